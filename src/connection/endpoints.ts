@@ -75,7 +75,7 @@ function parseEndpoint(text: string): ParsedEndpoint {
     case 'unix':
     case 'unixs': {
       const path = rest.replace(/^\/\//, '')
-      const target = path === '' ? `endpoint "${text}" names no socket` : { path }
+      const target = path === '' ? `endpoint "${text}" has no socket path` : { path }
       return { target, secure: scheme.length === 5 ? true : undefined }
     }
     default:

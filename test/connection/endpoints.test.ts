@@ -34,7 +34,7 @@ test.each([
   ['::1:2379', 'endpoint "::1:2379" is not of the form HOST:PORT'],
   ['a:65536', 'endpoint "a:65536" has the invalid port 65536'],
   ['ftp://a:21', 'endpoint "ftp://a:21" has the unknown scheme ftp'],
-  ['unix:', 'endpoint "unix:" names no socket'],
+  ['unix:', 'endpoint "unix:" has no socket path'],
   ['', 'endpoint "" has no port'],
 ])('reports why %j is not a valid endpoint', (text, problem) => {
   const { addresses, problems } = parseEndpoints([text], noTls)

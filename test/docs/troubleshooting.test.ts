@@ -39,7 +39,7 @@ const fixedPlaceholders: Readonly<Record<string, string>> = {
   anyone: 'tsctl',
   atLeader: 'tsctl --endpoints LEADER',
   keysHint: '`du` shows their size',
-  what: 'read or write KEY',
+  what: 'read or write permission for KEY',
   whom: 'to all users with the role ROLE',
   grant: 'tsctl --user root role grant-permission ROLE readwrite KEY',
 }

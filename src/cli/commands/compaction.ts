@@ -1,6 +1,6 @@
 // `compaction <revision>` discards the history of all keys before a revision.
 
-import type { KvClient } from '../../connection/codecs.js'
+import type { Connection } from '../../connection/connect.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { parseDecimalInt64, parseInt64, ValueError } from '../framework/flag-values.js'
@@ -21,13 +21,14 @@ export const compactionCommand = defineCommand({
     command
       .argument('[revision]')
       .option('--physical', 'wait until the old revisions are physically removed', false)
-      .option('--keep <revisions>', 'keep this many revisions before the newest one', parseInt64),
+      .option('--keep <revisions>', 'keep this many revisions before the newest one', parseKeep),
   options: parseCompactionOptions,
   async run(ctx, { revision: requestedRevision, keep, physical }) {
     await requireSingleCluster(ctx)
-    const { kv } = await ctx.connect()
+    const connection = await ctx.connect()
+    const { kv } = connection
     const revision =
-      keep === undefined ? requestedRevision : await computeRevisionForKeep(ctx, kv, keep)
+      keep === undefined ? requestedRevision : await computeRevisionForKeep(ctx, connection, keep)
     if (revision === undefined) return
     try {
       await kv.compact({ revision: String(revision), physical }, ctx.startCommandTimeout()())
@@ -41,6 +42,16 @@ export const compactionCommand = defineCommand({
     await ctx.write(`compacted revision ${revision}\n`)
   },
 })
+
+/** --keep is not a flag of etcdctl, so its error does not need Go's wording. */
+function parseKeep(text: string): bigint {
+  try {
+    return parseInt64(text)
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error
+    throw new ValueError('must be a number of revisions, such as 1000')
+  }
+}
 
 export function parseCompactionOptions(
   { physical, keep }: { physical: boolean; keep?: bigint | undefined },
@@ -69,14 +80,10 @@ export function parseCompactionOptions(
  */
 async function computeRevisionForKeep(
   ctx: CommandContext,
-  kv: KvClient,
+  connection: Connection,
   keep: bigint,
 ): Promise<bigint | undefined> {
-  const { header } = await kv.range(
-    { key: argToBytes('\0'), count_only: true },
-    ctx.startCommandTimeout()(),
-  )
-  const currentRevision = BigInt(header?.revision ?? '0')
+  const currentRevision = await readCurrentRevision(ctx, connection)
   const revision = currentRevision - keep
   if (revision > 0n) {
     ctx.warn(`the newest revision is ${currentRevision}; discarding history before ${revision}\n`)
@@ -84,4 +91,18 @@ async function computeRevisionForKeep(
   }
   ctx.warn(`nothing to compact: there are only ${currentRevision} revisions\n`)
   return undefined
+}
+
+/**
+ * A compaction needs no permission for any key, so a user who may not read gets the revision from
+ * the member's status. The compaction itself then shows whether the user may compact.
+ */
+async function readCurrentRevision(ctx: CommandContext, { kv, maintenance }: Connection) {
+  const budget = ctx.startCommandTimeout()
+  const request = { key: argToBytes('\0'), count_only: true }
+  const { header } = await kv.range(request, budget()).catch((error: unknown) => {
+    if (!(error instanceof EtcdError && error.code === 'permissionDenied')) throw error
+    return maintenance.status(budget())
+  })
+  return BigInt(header?.revision ?? '0')
 }

@@ -92,7 +92,7 @@ async function checkSource(ctx: CommandContext, from: string): Promise<readonly 
   const spec = await resolveSourceSpec(ctx, parseSourceFlag(from))
   if (spec?.kind !== 'cluster') return checkFiles(ctx, from)
   const findings = await withSource(ctx, spec, (source) => checkStoredTypes(ctx, source))
-  return findings.length > 0 ? findings : [okFileFinding('kubernetes', 'no objects of Kubernetes')]
+  return findings.length > 0 ? findings : [okFileFinding('kubernetes', 'no Kubernetes objects')]
 }
 
 /** Runs the checks of endpoints, cluster, members and backup. The findings are in step order. */

@@ -49,7 +49,7 @@ export class DatabaseRemedies {
     )
     const keys = await this.#currentKeys
     if (keys === 'denied') {
-      const keysHint = 'this user may not read all keys, but `doctor` finds that out as root'
+      const keysHint = 'to find out, run `doctor` as root, who may read all keys'
       return { ...observation, facts: { ...observation.facts, keysHint } }
     }
     this.#leaseCount ??= countLeases(this.#deps)

@@ -246,8 +246,10 @@ async function withGrantCommand(symptom: Observation, ctx: CommandContext): Prom
   const { user = '', kind, key, end } = symptom.facts
   if (symptom.symptom !== 'permissionDenied' || kind === undefined || key === undefined)
     return symptom
-  const keys = [key, ...(end === undefined ? [] : [end])].map(quoteForLocalShell).join(' ')
-  const facts = { ...symptom.facts, what: `${kind === 'read' ? kind : 'write'} ${keys}` }
+  const bounds = [key, ...(end === undefined ? [] : [end])].map(quoteForLocalShell)
+  const keys = bounds.join(' ')
+  const subject = end === undefined ? keys : `the keys from ${bounds.join(' to ')}`
+  const facts = { ...symptom.facts, what: `${kind} permission for ${subject}` }
   const role = await fetchFirstRole(user, ctx).catch(() => undefined)
   const root = rootCommand(ctx)
   const grantCommand = (roleName: string): string =>
@@ -260,7 +262,7 @@ async function withGrantCommand(symptom: Observation, ctx: CommandContext): Prom
   }
   const name = quoteForLocalShell(user)
   const createRoleCommand = `${root} role add ${name} && ${root} user grant-role ${name} ${name}`
-  const whom = `through a new role, ${user}`
+  const whom = `through a new role named ${user}`
   return {
     ...symptom,
     facts: { ...facts, whom, grant: `${createRoleCommand} && ${grantCommand(user)}` },

@@ -53,7 +53,7 @@ function enumNumber(value: unknown, numbers: Readonly<Record<string, number>>): 
   if (typeof value !== 'string') return value
   const normalized = normalizeEnumName(value)
   const match = Object.entries(numbers).find(([name]) => normalizeEnumName(name) === normalized)
-  if (match === undefined) throw new TypeError(`${value} is none of ${Object.keys(numbers)}`)
+  if (match === undefined) throw new TypeError(`${value} is not one of ${Object.keys(numbers)}`)
   return match[1]
 }
 

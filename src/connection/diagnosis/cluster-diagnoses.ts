@@ -12,7 +12,7 @@ const longTimeout = '--command-timeout 10m'
 const compactAll = `{tsctl} compaction --keep 0 --physical ${longTimeout}`
 const defragAndDisarm = `{defrag} ${longTimeout} && {tsctl} alarm disarm`
 const rollingDefrag = '{tsctl} defrag --cluster --rolling'
-const checkKeys = 'if current keys fill it ({keysHint}), delete some'
+const checkKeys = 'if current keys fill it ({keysHint}), delete some of them'
 const reduceKeys =
   'a compaction alone frees too little, so delete keys (`du` lists the largest) or restart the ' +
   'members with a larger --quota-backend-bytes'
@@ -20,18 +20,19 @@ const reduceLeases =
   'stop the client that grants them, and revoke them (`lease list` has their IDs) or wait until ' +
   'they expire'
 const unexplained = 'its current keys ({usage}), leases and old revisions do not explain its size'
-const tryAnyway = 'pages that are no longer needed may still count as used, so try to make room'
+const tryAnyway =
+  'pages that are no longer needed may still count as used, so try to compact and defragment'
 
 export const clusterDiagnoses = {
   ...atStep('login', {
     authFailed: permanent(
       'there is no user {user} with this password',
-      'check --user and --password, or let root set a new one (`user list` has the names): ' +
+      'check --user and --password, or set a new password as root (`user list` shows the users): ' +
         '{root} user passwd {user}',
     ),
     userEmpty: permanent(
       'this cluster requires a user',
-      'name one, and give its password at the prompt or in ETCDCTL_PASSWORD: --user=NAME',
+      'log in, with the password at the prompt or in ETCDCTL_PASSWORD: --user=NAME',
     ),
     passwordMissing: permanent(
       'the password of user {user} is missing or empty',
@@ -49,7 +50,7 @@ export const clusterDiagnoses = {
     ),
     slowLogin: warning(
       'a login takes {ms} ms at {where}',
-      'let clients keep their token instead of logging in for every request, or start the ' +
+      'make clients reuse their token instead of logging in for every request, or start the ' +
         'members with a lower --bcrypt-cost and set the passwords again',
     ),
     authOff: warning(
@@ -59,42 +60,42 @@ export const clusterDiagnoses = {
     ),
   }),
   ...atStep('permissions', {
-    permissionDenied: permanent('user {user} may not {what}', 'let root allow it {whom}: {grant}'),
+    permissionDenied: permanent('user {user} has no {what}', 'to grant it {whom}, run: {grant}'),
     rootNeeded: permanent(
-      'this is for users with the role root, which {user} does not have',
-      'use such a user: --user=root',
+      'this request needs the role root, which user {user} does not have',
+      'run the command as a user who has it: --user=root',
     ),
   }),
   ...atStep('quorum', {
     severalClusters: permanent(
       'the endpoints belong to {count} clusters: {clusters}',
-      'name endpoints of one cluster only: --endpoints=HOST:PORT,HOST:PORT',
+      'use the endpoints of only one cluster: --endpoints=HOST:PORT,HOST:PORT',
     ),
     noMajority: transient(
-      'only {count} of {total} members answer, too few for a majority',
-      'start these again: {members}',
+      'only {count} of {total} members respond, too few for a quorum',
+      'restart the missing members: {members}',
     ),
     neverMet: transient(
-      '{where} has not met the other members of its cluster yet',
-      'start those that its --initial-cluster names; its log says whom it cannot reach',
+      '{where} has not yet connected to the other members of its cluster',
+      'start the members in its --initial-cluster; its log names the unreachable peers',
     ),
     noClusterBehind: transient(
-      '{where} is a proxy, and the cluster behind it does not answer',
-      'start the members there, or correct the endpoints of the proxy; for details ask a ' +
+      '{where} is a proxy, and the cluster behind it does not respond',
+      'start its members, or correct the endpoints of the proxy; for details, connect to a ' +
         'member directly: --endpoints=HOST:PORT',
     ),
     learnerOnly: permanent(
-      '{where} is a learner, which cannot do this',
+      '{where} is a learner, which cannot serve this request',
       'use a voting member: --endpoints={voter}',
     ),
     memberDown: warning(
-      'member {member} does not answer; the cluster works without it',
-      'start it again on its data directory',
+      'member {member} does not respond; the cluster works without it',
+      'restart it with its existing data directory',
     ),
   }),
   ...atStep('leader', {
     noLeader: transient(
-      '{count} of {total} members answer, but they have no leader',
+      '{count} of {total} members respond, but they have no leader',
       'check that they can reach each other at their peer URLs: {peers}',
     ),
     loginWithoutLeader: variant(
@@ -107,7 +108,7 @@ export const clusterDiagnoses = {
   }),
   ...atStep('read', {
     tooSlow: transient(
-      'the cluster works, but did not answer in time',
+      'the cluster works, but did not respond in time',
       'allow more time with --command-timeout=30s, and find out what is slow: {tsctl} top',
     ),
     checkFailed: transient(
@@ -116,7 +117,7 @@ export const clusterDiagnoses = {
     ),
     slowRead: warning(
       'a read takes {ms} ms at {where}',
-      'use a nearer endpoint, and find out what else runs there',
+      'use a closer endpoint, and check the load on its machine',
     ),
   }),
   ...atStep('write', {
@@ -127,13 +128,13 @@ export const clusterDiagnoses = {
   }),
   ...atStep('disk', {
     slowDisk: warning(
-      'member {member} has a slow disk: {percentile} of its syncs is above {ms} ms ' +
+      'member {member} has a slow disk: {percentile} of its fsync times is above {ms} ms ' +
         '(limit: {limit} ms; {count} measured)',
       'unless its machine lacks processor time, move its data directory to an SSD that no other ' +
         'program writes to',
     ),
     slowCommit: warning(
-      'member {member} is slow to save its database: {percentile} of its commits is above ' +
+      'member {member} is slow to save its database: {percentile} of its commit times is above ' +
         '{ms} ms (limit: {limit} ms; {count} measured)',
       'give it a faster disk and enough processor time, or write fewer bytes',
     ),
@@ -141,9 +142,9 @@ export const clusterDiagnoses = {
   ...atStep('peers', {
     slowPeer: warning(
       'member {member} has a slow connection to {peer}: since its start, {percentile} of the ' +
-        'round trips is above {ms} ms (limit: {limit} ms; {count} measured)',
+        'round-trip times is above {ms} ms (limit: {limit} ms; {count} measured)',
       'check the network and the load of both machines; if they are far apart, raise ' +
-        '--heartbeat-interval to the round trip and --election-timeout to ten times that',
+        '--heartbeat-interval to the round-trip time and --election-timeout to ten times that',
     ),
   }),
   ...atStep('elections', {
@@ -154,7 +155,7 @@ export const clusterDiagnoses = {
     ),
     leaderStalls: warning(
       'the leader {member} stalls: its heartbeats were late {count} times in {duration}, and no ' +
-        'successor could be examined',
+        'other member could be checked as a replacement',
       'give it more processor time, for example by raising its CPU limit, and check its disk',
     ),
     frequentElections: warning(
@@ -165,62 +166,63 @@ export const clusterDiagnoses = {
   }),
   ...atStep('watchers', {
     slowWatchers: warning(
-      'member {member} has watchers that stay behind the writes: {count} (limit: 0)',
-      'find the clients that read their events too slowly, and let them watch fewer keys',
+      'member {member} has watchers that lag behind the writes: {count} (limit: 0)',
+      'find the clients that read their events too slowly, and make them watch fewer keys',
     ),
     watcherLeak: warning(
       'member {member} has {count} watchers, and their number keeps rising by {rate} a second',
-      'let clients cancel the watches that they no longer use; restarting such a client frees ' +
+      'make clients cancel the watches that they no longer use; restarting such a client frees ' +
         'its watchers',
     ),
     watchStreamLeak: warning(
       'member {member} has {count} watch streams, and their number keeps rising by {rate} a second',
-      'let clients share one connection and close the streams that they no longer use; ' +
+      'make clients share one connection and close the streams that they no longer use; ' +
         'restarting such a client frees its streams',
     ),
   }),
   ...atStep('quota', {
     quotaNearlyFull: warning(
-      'the database of {where} takes {percent}% of its quota',
-      `{beforeDefrag}${checkKeys}; then make room, which removes all history: ` +
+      'the database of {where} uses {percent}% of its quota',
+      `{beforeDefrag}${checkKeys}; then compact and defragment, which removes all history: ` +
         `${compactAll} && ${rollingDefrag}`,
     ),
     nearlyFullOfKeys: variant(
       'quotaNearlyFull',
       warning(
-        'the database of {where} takes {percent}% of its quota, mainly for current keys ({usage})',
-        `{beforeDefrag}${reduceKeys}; then make room, which removes all history: ` +
+        'the database of {where} uses {percent}% of its quota, mainly for current keys ({usage})',
+        `{beforeDefrag}${reduceKeys}; then compact and defragment, which removes all history: ` +
           `${compactAll} && ${rollingDefrag}`,
       ),
     ),
     nearlyFullOfHistory: variant(
       'quotaNearlyFull',
       warning(
-        'the database of {where} takes {percent}% of its quota, much of it for old revisions',
-        `{beforeDefrag}make room, which removes all history: ${compactAll} && ${rollingDefrag}`,
+        'the database of {where} uses {percent}% of its quota, much of it for old revisions',
+        '{beforeDefrag}compact and defragment, which removes all history: ' +
+          `${compactAll} && ${rollingDefrag}`,
       ),
     ),
     nearlyFullOfLeases: variant(
       'quotaNearlyFull',
       warning(
-        'the database of {where} takes {percent}% of its quota, much of it for {leases} leases',
-        `{beforeDefrag}${reduceLeases}; then make room, which pauses one member at a time: ` +
+        'the database of {where} uses {percent}% of its quota, much of it for {leases} leases',
+        `{beforeDefrag}${reduceLeases}; then defragment, which pauses one member at a time: ` +
           rollingDefrag,
       ),
     ),
     nearlyFullWithSnapshot: variant(
       'quotaNearlyFull',
       warning(
-        'the database of {where} takes {percent}% of its quota, much of it for pages that an ' +
+        'the database of {where} uses {percent}% of its quota, much of it for pages that an ' +
           'open snapshot holds or for old revisions',
-        `{beforeDefrag}after the snapshot, make room, which removes all history: ` +
+        `{beforeDefrag}after the snapshot, compact and defragment, which removes all history: ` +
           `${compactAll} && ${rollingDefrag}`,
       ),
     ),
     nearlyFullUnexplained: variant(
       'quotaNearlyFull',
       warning(
-        `the database of {where} takes {percent}% of its quota, and ${unexplained}`,
+        `the database of {where} uses {percent}% of its quota, and ${unexplained}`,
         `{beforeDefrag}${tryAnyway}, which removes all history: ` +
           `${compactAll} && ${rollingDefrag}`,
       ),
@@ -228,29 +230,29 @@ export const clusterDiagnoses = {
     nearlyFullOfFreePages: variant(
       'quotaNearlyFull',
       warning(
-        'the database of {where} takes {percent}% of its quota, much of it for free pages',
-        `{beforeDefrag}make room, which pauses one member at a time: ${rollingDefrag}`,
+        'the database of {where} uses {percent}% of its quota, much of it for free pages',
+        `{beforeDefrag}defragment, which pauses one member at a time: ${rollingDefrag}`,
       ),
     ),
   }),
   ...atStep('fragmentation', {
     fragmented: warning(
       '{percent}% of the database file of {where} is free space',
-      `{beforeDefrag}free it in a quiet hour, because members do not answer meanwhile: ` +
+      '{beforeDefrag}defragment when traffic is low, which pauses one member at a time: ' +
         rollingDefrag,
     ),
   }),
   ...atStep('alarms', {
     noSpace: permanent(
       'the database is full, and the cluster refuses writes',
-      `{beforeDefrag}${checkKeys}; then make room, which removes all history: ` +
+      `{beforeDefrag}${checkKeys}; then compact and defragment, which removes all history: ` +
         `${compactAll} && ${defragAndDisarm}`,
     ),
     fullOfKeys: variant(
       'noSpace',
       permanent(
         'the database is full of current keys ({usage}), and the cluster refuses writes',
-        `{beforeDefrag}${reduceKeys}; then make room, which removes all history: ` +
+        `{beforeDefrag}${reduceKeys}; then compact and defragment, which removes all history: ` +
           `${compactAll} && ${defragAndDisarm}`,
       ),
     ),
@@ -258,14 +260,15 @@ export const clusterDiagnoses = {
       'noSpace',
       permanent(
         'the database is full of old revisions and free pages, and the cluster refuses writes',
-        `{beforeDefrag}make room, which removes all history: ${compactAll} && ${defragAndDisarm}`,
+        '{beforeDefrag}compact and defragment, which removes all history: ' +
+          `${compactAll} && ${defragAndDisarm}`,
       ),
     ),
     fullOfLeases: variant(
       'noSpace',
       permanent(
         'the database is full of {leases} leases, and the cluster refuses writes',
-        `{beforeDefrag}${reduceLeases}; then make room, ` +
+        `{beforeDefrag}${reduceLeases}; then defragment, ` +
           `which removes no data: ${defragAndDisarm}`,
       ),
     ),
@@ -274,7 +277,7 @@ export const clusterDiagnoses = {
       permanent(
         'the database is full of pages that an open snapshot holds or of old revisions, and the ' +
           'cluster refuses writes',
-        `{beforeDefrag}after the snapshot, make room, which removes all history: ` +
+        `{beforeDefrag}after the snapshot, compact and defragment, which removes all history: ` +
           `${compactAll} && ${defragAndDisarm}`,
       ),
     ),
@@ -290,16 +293,17 @@ export const clusterDiagnoses = {
       'noSpace',
       permanent(
         'the database is full of free pages, and the cluster refuses writes',
-        `{beforeDefrag}make room, which removes no data: ${defragAndDisarm}`,
+        `{beforeDefrag}defragment, which removes no data: ${defragAndDisarm}`,
       ),
     ),
     alarmLeft: permanent(
-      'the database has room, but the alarm NOSPACE is still on, so the cluster refuses writes',
-      'switch the alarm off: {tsctl} alarm disarm',
+      'the database has free space, but the NOSPACE alarm is still active, so the cluster ' +
+        'refuses writes',
+      'disarm the alarm: {tsctl} alarm disarm',
     ),
     diskFull: permanent(
       'the disk of {member} is full, and it refuses writes',
-      'make room there (df -h shows where); it continues by itself',
+      'free space on that disk (see df -h); the member then resumes automatically',
     ),
     memoryFull: permanent(
       'the memory of {member} is full, and the cluster refuses writes',
@@ -314,7 +318,7 @@ export const clusterDiagnoses = {
   }),
   ...atStep('clock', {
     clockDiffers: warning(
-      'the clocks here and at {where} differ by {seconds} s',
+      'the clocks of this machine and of {where} differ by {seconds} s',
       'synchronize both with a time server: sudo timedatectl set-ntp true',
     ),
   }),
@@ -331,12 +335,13 @@ export const clusterDiagnoses = {
       'read the log of its agent, or start one: {tsctl} backup follow {path}',
     ),
     backupOfOtherHistory: warning(
-      'the backup in {path} belongs to another history',
+      'the backup in {path} belongs to another cluster, or predates a restore',
       'if this cluster was restored or replaced, start the agent: {tsctl} backup follow {path}',
     ),
     backupUnrestorable: warning(
       'the newest state of the backup in {path} cannot be restored',
-      'a running agent takes a new snapshot; if none runs: {tsctl} backup follow {path}',
+      'a running backup agent will take a new snapshot; otherwise start one: ' +
+        '{tsctl} backup follow {path}',
     ),
     backupDamaged: warning(
       'a file of the backup in {path} is missing or damaged',
@@ -344,7 +349,7 @@ export const clusterDiagnoses = {
     ),
     backupUnreadable: warning(
       'the backup in {path} cannot be read',
-      'get access to it, or correct the context: tsctl context set NAME --backup FOLDER',
+      'check its permissions, or correct the context: tsctl context set NAME --backup FOLDER',
     ),
   }),
 }

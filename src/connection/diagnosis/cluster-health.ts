@@ -75,11 +75,11 @@ export function assessHealth(views: readonly MemberView[]): HealthSummary {
   const voters = views.filter(isVoter)
   const spareVoters = voters.filter(isHealthy).length - quorumSize(voters.length)
   const alarms = [...new Set(views.flatMap(({ member }) => alarmsOf(member, views)))]
-  const count = `${healthy.length} of ${views.length} members healthy`
+  const count = `${healthy.length} of ${views.length}`
   const alarmSuffix = alarms.length === 0 ? '' : `; alarm: ${alarms.join(', ')}`
   const text = listsRealMembers(views)
-    ? `${count}, ${describeTolerance(spareVoters)}`
-    : count.replace('members', unlistedMembersLabel)
+    ? `${count} members healthy, ${describeTolerance(spareVoters)}`
+    : `${count} endpoints healthy (the server does not list its members)`
   return {
     text: `${text}${alarmSuffix}`,
     isHealthy: healthy.length === views.length && alarms.length === 0,
@@ -94,14 +94,12 @@ export function assessHealth(views: readonly MemberView[]): HealthSummary {
 const listsRealMembers = (views: readonly MemberView[]): boolean =>
   views.length === 0 || !views.every(({ member }) => hasNoId(member))
 
-const unlistedMembersLabel = 'endpoints (which do not tell of members)'
-
 /**
  * Describes the fault tolerance of a cluster. `spareVoters` is the number of healthy voters minus
  * the quorum size.
  */
 export function describeTolerance(spareVoters: number): string {
-  if (spareVoters < 0) return 'no majority: the cluster takes no writes'
+  if (spareVoters < 0) return 'no quorum: the cluster cannot accept writes'
   if (spareVoters === 0) return 'tolerates no failure'
   return spareVoters === 1 ? 'tolerates 1 failure' : `tolerates ${spareVoters} failures`
 }

@@ -30,7 +30,7 @@ export class LoginTimeoutError extends Error {
   readonly hasLeader: boolean
 
   constructor({ hasLeader }: { hasLeader: boolean }, cause: unknown) {
-    super(hasLeader ? 'the login does not finish in time' : 'no leader, so no login', { cause })
+    super(hasLeader ? 'the login timed out' : 'cannot log in without a leader', { cause })
     this.hasLeader = hasLeader
   }
 }
@@ -282,9 +282,9 @@ function findPermanentProblem(error: unknown): Observation | undefined {
 function describeProblem([view]: readonly EndpointView[], { timeoutMs }: StatusQueryDeps): string {
   if (view === undefined) return 'not started yet'
   const { result, error } = view
-  if (result !== undefined) return `another member answers at ${view.endpoint}`
+  if (result !== undefined) return `another member responds at ${view.endpoint}`
   // Replace Go's "context deadline exceeded", which means nothing to most users.
-  if (isTimeout(error)) return `no answer within ${timeoutMs / 1000}s`
+  if (isTimeout(error)) return `no response within ${timeoutMs / 1000}s`
   return error instanceof Error ? error.message : String(error)
 }
 

@@ -9,7 +9,7 @@ import {
   type RequestOp,
   TxnRequest,
 } from '../../protocol/etcd/gen/rpc.js'
-import { type EtcdErrorCode, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
+import { EtcdError, type EtcdErrorCode, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import {
   type Address,
   type DialDiagnosis,
@@ -28,6 +28,7 @@ import {
   failedCallOf,
   NoAddressError,
 } from '../errors.js'
+import { unnamedErrorCode } from '../unnamed-errors.js'
 import { LoginTimeoutError } from './cluster-view.js'
 import { diagnose, type Observation, type Symptom } from './diagnosis.js'
 import { diagnoseOverHttp } from './http-probe.js'
@@ -225,8 +226,8 @@ const protocolsByReplyPattern: readonly (readonly [RegExp, string])[] = [
   [/^HTTP\/1/, 'HTTP/1.1'],
   [/^SSH-/, 'SSH'],
   [/^PostgreSQL$|^[ER]\0\0/, 'PostgreSQL'],
-  [/^-[A-Z]+ /, 'the protocol of Redis'],
-  [/^...\0\n\d/s, 'the protocol of MySQL'],
+  [/^-[A-Z]+ /, 'the Redis protocol'],
+  [/^...\0\n\d/s, 'the MySQL protocol'],
   [/^220[ -]/, 'SMTP or FTP'],
 ]
 
@@ -245,15 +246,15 @@ function diagnoseCertificate(
   const dayOf = (date: string): string => new Date(date).toISOString().slice(0, 10)
   switch (fault) {
     case 'unknownAuthority': {
-      const issuer = certificate?.issuer?.replace(/\n/g, ', ') ?? 'an authority'
+      const issuer = certificate?.issuer?.replace(/\n/g, ', ') ?? '(name unavailable)'
       return { symptom: 'unknownAuthority', facts: { ...facts, issuer } }
     }
     case 'expired': {
-      const date = certificate === undefined ? 'a day in the past' : dayOf(certificate.validTo)
+      const date = certificate === undefined ? 'an unknown date' : dayOf(certificate.validTo)
       return { symptom: 'expired', facts: { ...facts, date } }
     }
     case 'notYetValid': {
-      const date = certificate === undefined ? 'a later day' : dayOf(certificate.validFrom)
+      const date = certificate === undefined ? 'a future date' : dayOf(certificate.validFrom)
       const now = new Date(clock.wall()).toISOString().slice(0, 10)
       return { symptom: 'notYetValid', facts: { ...facts, date, now } }
     }
@@ -327,7 +328,9 @@ function diagnoseSingleError(error: Error, facts: Observation['facts']): readonl
   if (error instanceof ConnectionError && error.exitCode === 128)
     return diagnoseTlsFiles(error, facts)
   const message = 'details' in error ? String(error.details) : error.message
-  const code = etcdErrorCode(message)
+  const code = error instanceof EtcdError ? error.code : etcdErrorCode(message)
+  // etcd sends this text only for calls that need root.
+  if (unnamedErrorCode(error) === 'permissionDenied') return [{ symptom: 'rootNeeded', facts }]
   if (code === 'permissionDenied') return [diagnosePermissionDenied(error, facts)]
   const symptom = code === undefined ? undefined : symptomsByErrorCode[code]
   if (symptom !== undefined) return [{ symptom, facts }]

@@ -44,7 +44,7 @@ const placeholderDefaults: Readonly<Record<string, string>> = {
   peers: 'see member list',
   member: 'a member',
   keysHint: '`du` shows their size',
-  what: 'do this',
+  what: 'permission for the keys that this request uses',
   whom: 'to a role of that user',
   grant: '{root} role grant-permission ROLE readwrite KEY',
 }

@@ -12,22 +12,22 @@ export const endpointDiagnoses = {
       'write it as HOST:PORT or URL, such as --endpoints=127.0.0.1:2379',
     ),
     noSuchHost: transient(
-      'the name {host} does not exist',
+      'the host name {host} does not exist',
       'correct it, or use the IP address: --endpoints=ADDRESS:{port}',
     ),
     noNameServer: transient(
-      'no name server answers for {host}',
-      'use the IP address until one does: --endpoints=ADDRESS:{port}',
+      'the DNS lookup of {host} failed or timed out',
+      'check the DNS server, or use the IP address: --endpoints=ADDRESS:{port}',
     ),
   }),
   ...atStep('address', {
     noSocket: transient(
       'there is no socket {path}',
-      'start the server, or name its socket: --endpoints=unix:FILE',
+      'start the server, or give the path of its socket: --endpoints=unix:FILE',
     ),
     forbidden: permanent(
       'this user may not open the socket {path}',
-      'allow it: sudo setfacl -m u:$(id -un):rw {path}',
+      'grant access: sudo setfacl -m u:$(id -un):rw {path}',
     ),
     noRoute: transient(
       'there is no route from here to {where}',
@@ -37,15 +37,15 @@ export const endpointDiagnoses = {
   ...atStep('tcp', {
     refused: transient(
       'nothing listens at {where}',
-      'start the server there, or use its address: --endpoints=HOST:PORT',
+      'start the server, or correct the address: --endpoints=HOST:PORT',
     ),
     noAnswer: transient(
-      '{where} does not answer: the machine is down, or a firewall is in the way',
-      'open the port for this machine, and try: nc -vz {address} {port}',
+      '{where} does not respond: the machine is down, or a firewall blocks the port',
+      'allow connections from this machine, and test the port: nc -vz {address} {port}',
     ),
     other: transient(
       '{where} cannot be reached: {detail}',
-      'find out how far a call gets: {tsctl} doctor',
+      'find out which step of the connection fails: {tsctl} doctor',
     ),
   }),
   ...atStep('tls', {
@@ -53,30 +53,30 @@ export const endpointDiagnoses = {
     speaksPlain: permanent('{where} does not use TLS', 'use --endpoints=http://{where}'),
     unknownAuthority: permanent(
       'the certificate of {where} is signed by unknown authority {issuer}',
-      "name the file with that authority's certificate: --cacert=FILE",
+      "give that authority's certificate: --cacert=FILE",
     ),
     expired: permanent(
       'the certificate of {where} expired on {date}',
-      'renew it on the server; for one of kubeadm: kubeadm certs renew etcd-server',
+      'renew it on the server; with kubeadm: kubeadm certs renew etcd-server',
     ),
     notYetValid: permanent(
-      'the certificate of {where} is valid only from {date}, but the clock here says {now}',
+      'the certificate of {where} is valid only from {date}, but the date on this machine is {now}',
       'set the clock: sudo timedatectl set-ntp true',
     ),
     wrongName: permanent(
       'the certificate of {where} is for {names}, not for {host}',
-      'use a name that it has: --endpoints=https://{name}:{port}',
+      'use a name that the certificate lists: --endpoints=https://{name}:{port}',
     ),
     noNames: permanent(
-      'the certificate of {where} names no host',
-      'create one whose extension subjectAltName contains {host}',
+      'the certificate of {where} lists no host names',
+      'create one whose subjectAltName extension contains {host}',
     ),
     wrongPurpose: permanent(
       'the certificate of {where} is for clients, not for servers',
       'create one with the extension extendedKeyUsage=serverAuth',
     ),
     certificateMissing: permanent(
-      '{where} asks for a client certificate',
+      '{where} requires a client certificate',
       'give one with its key: --cert=FILE --key=FILE',
     ),
     certificateRefused: permanent(
@@ -85,28 +85,28 @@ export const endpointDiagnoses = {
     ),
     ownExpired: permanent(
       '{where} refuses this client certificate, which expired on {date}',
-      'make a new one; for that of the API server: kubeadm certs renew apiserver-etcd-client',
+      'renew it; for the Kubernetes API server: kubeadm certs renew apiserver-etcd-client',
     ),
     tlsFailed: permanent(
-      'TLS with {where} fails: {detail}',
+      'the TLS handshake with {where} failed: {detail}',
       'see what the server offers: openssl s_client -connect {where}',
     ),
     unreadableFile: permanent(
       'this user may not read {file}',
-      'allow it: sudo setfacl -m u:$(id -un):r {file}',
+      'grant access: sudo setfacl -m u:$(id -un):r {file}',
     ),
     missingFile: permanent('there is no file {file}', 'correct --cert, --key or --cacert'),
     unfitFile: permanent(
-      '{file} holds no certificate',
-      'name the file that does: --cert=FILE, or --cacert=FILE for that of an authority',
+      '{file} does not contain a certificate',
+      'give a PEM certificate: --cert=FILE for the client, or --cacert=FILE for the authority',
     ),
     noKeyInFile: permanent(
-      '{file} holds no private key that can be read',
-      'name the file that does: --key=FILE',
+      '{file} does not contain a readable private key',
+      'give a private key in PEM format: --key=FILE',
     ),
     keyEncrypted: permanent(
       'the private key {file} is encrypted',
-      'write a copy without its passphrase that only you can read, and name it with --key: ' +
+      'write a decrypted copy that only you can read, and pass it to --key: ' +
         '(umask 077 && openssl pkey -in {file} -out {file}.plain)',
     ),
     keyOfAnother: permanent(
@@ -120,27 +120,24 @@ export const endpointDiagnoses = {
     ),
     expiresSoon: warning(
       'the certificate of {where} expires soon, on {date}',
-      'renew it before that day; for one of kubeadm: kubeadm certs renew all',
+      'renew it before that day; with kubeadm: kubeadm certs renew all',
     ),
   }),
   ...atStep('http2', {
     silent: transient(
-      '{where} accepts connections but never answers',
-      'check the port; start the other members, because etcd waits for a majority; ' +
-        'restart it if it hangs',
+      '{where} accepts connections but never responds',
+      'check the port; if other members are down, start them, because etcd waits for a quorum; ' +
+        'if the server hangs, restart it',
     ),
     hungUp: transient(
-      '{where} closes the connection without an answer',
-      'check the port (the default of etcd is 2379) and the log there',
+      '{where} closes the connection without a response',
+      "check the port (etcd's default is 2379) and the server's log",
     ),
     otherService: permanent(
       '{where} speaks {protocol}: it is not etcd',
-      "use etcd's port for clients: --endpoints={host}:2379",
+      "use etcd's client port: --endpoints={host}:2379",
     ),
-    peerPort: permanent(
-      "{where} is etcd's port for other members",
-      'use the port for clients: --endpoints={client}',
-    ),
+    peerPort: permanent("{where} is etcd's peer port", 'use the client port: --endpoints={client}'),
     httpProxy: permanent(
       '{where} is a proxy in front of etcd that does not forward HTTP/2',
       "make it forward HTTP/2 (nginx: listen with http2, and grpc_pass), or use etcd's own " +
@@ -152,7 +149,7 @@ export const endpointDiagnoses = {
     ),
     grpcOnly: warning(
       '{where} serves only gRPC, and no HTTP paths such as /metrics',
-      "name the member's --listen-metrics-urls (k3s and RKE2: http://127.0.0.1:2381) with " +
+      "pass the member's --listen-metrics-urls (k3s and RKE2: http://127.0.0.1:2381) to " +
         '--metrics-endpoints',
     ),
     noHttp2OverTls: permanent(
@@ -162,12 +159,12 @@ export const endpointDiagnoses = {
   }),
   ...atStep('version', {
     notEtcd: permanent(
-      "{where} speaks HTTP/2, but does not know etcd's calls",
-      'name an endpoint of etcd, --endpoints=HOST:2379; a proxy in front of it must forward ' +
+      '{where} speaks HTTP/2, but does not serve the etcd API',
+      'use an etcd endpoint: --endpoints=HOST:2379; a proxy in front of etcd must forward ' +
         'gRPC (nginx: grpc_pass)',
     ),
     oldServer: warning(
-      '{where} runs etcd {version}, which gets no more fixes',
+      '{where} runs etcd {version}, which no longer receives fixes',
       'upgrade member by member, one minor version at a time, to 3.6 or newer',
     ),
   }),

@@ -84,7 +84,7 @@ export async function httpGet(
       })
       response.on('error', reject)
     })
-    const timeoutFault = { fault: 'silent', reason: 'no answer', usesTls: secure } as const
+    const timeoutFault = { fault: 'silent', reason: 'no response', usesTls: secure } as const
     request.on('timeout', () => request.destroy(new DialError(address, timeoutFault)))
     request.on('error', (error) => {
       if (signal?.aborted) reject(error)

@@ -2,52 +2,52 @@
 // finds them in the members' metrics, which do not say who the clients are.
 import { atStep, warning } from './diagnosis-entry.js'
 
-const figures = '(limit: {limit}; most at member {member})'
+const figures = '(limit: {limit}; busiest member: {member})'
 
 export const loadDiagnoses = atStep('load', {
   manyLogins: warning(
     `clients log in {rate} times a second ${figures}`,
-    'let them keep their connection and token, or use client certificates; every login computes ' +
+    'make them keep their connection and token, or use client certificates; every login computes ' +
       'a slow password hash',
   ),
   manyLeaseGrants: warning(
     `clients are granted {rate} leases a second ${figures}`,
-    'let each client keep one lease alive, or share a lease among keys that expire together; ' +
+    'make each client keep one lease alive, or share a lease among keys that expire together; ' +
       'every grant and every expiry is written to disk',
   ),
   manyKeepAlives: warning(
     `clients renew leases {rate} times a second ${figures}`,
-    'let them use fewer leases or longer TTLs, and renew after a third of the TTL',
+    'make them use fewer leases or longer TTLs, and renew after a third of the TTL',
   ),
   manyWatchRequests: warning(
     `clients create or cancel {rate} watches a second ${figures}`,
-    'let them keep their watches open, and wait before they retry one that failed',
+    'make them keep their watches open, and wait before they retry one that failed',
   ),
   manyReads: warning(
     `clients make {rate} {method} calls a second ${figures}`,
-    'let clients that poll read once and then watch',
+    'make clients read once and then watch, instead of polling',
   ),
   manyMaintenanceCalls: warning(
-    `clients start the maintenance call {method} {rate} times a second ${figures}`,
+    `clients call the maintenance method {method} {rate} times a second ${figures}`,
     'run the job that makes these calls less often; each one processes the whole database',
   ),
   manyCalls: warning(
     `clients call {method} {rate} times a second ${figures}`,
-    'find the client that makes this call in a loop, and let it wait or keep the result',
+    'find the client that makes this call in a loop, and make it wait or cache the result',
   ),
   ineffectiveWrites: warning(
     '{rate} transactions, puts and deletions a second change no key (limit: {limit})',
-    'let clients that poll or retry a failed comparison watch the key instead',
+    'make clients watch the key, instead of polling or retrying a failed comparison',
   ),
   largeReads: warning(
     'member {member} sends about {mb} MB a second for large reads ({rate} a second, {kb} kB on ' +
       'average)',
-    'let clients read a prefix once and then watch it, or read fewer keys; the log of the member ' +
+    "make clients read a prefix once and then watch it, or read fewer keys; the member's log " +
       'names the keys of slow reads, and this shows the large prefixes: {tsctl} du --depth 2',
   ),
   watchFanOut: warning(
     'member {member} sends about {mb} MB a second to watchers, {count} events for each write',
-    'let clients watch only the keys that they need, or write these keys less often',
+    'make clients watch only the keys that they need, or write these keys less often',
   ),
   slowRequests: warning(
     'member {member} was slow to execute {count} requests in {duration}',
@@ -62,8 +62,8 @@ export const loadDiagnoses = atStep('load', {
   ),
   writeStalled: warning(
     'one of {count} test writes took {ms} ms (limit: {limit} ms)',
-    'look for a request that holds up all others, such as the end of a lease with many keys, a ' +
-      'large deletion or a defragmentation: {tsctl} top',
+    'look for a request that holds up all others, such as the expiry of a lease with many ' +
+      'keys, a large deletion or a defragmentation: {tsctl} top',
   ),
   failedProposals: warning(
     '{proposals} of member {member} failed or timed out',
@@ -72,18 +72,18 @@ export const loadDiagnoses = atStep('load', {
   ),
   leaseLeak: warning(
     'there are at least {count} leases, and their number keeps rising by {rate} a second',
-    'let clients revoke the leases that they no longer use, or ask for shorter TTLs; every lease ' +
+    'make clients revoke the leases that they no longer use, or use shorter TTLs; every lease ' +
       'takes memory and space in the database',
   ),
   stalledSnapshot: warning(
     'a client has opened a snapshot of member {member} and read nothing for at least ' +
       '{duration}, so compactions free no space there',
-    'end that client, such as a backup job that hangs, or restart the member; do not defragment ' +
-      'before, because that blocks all requests until the snapshot ends',
+    'stop that client, such as a backup job that hangs, or restart the member; do not defragment ' +
+      'until then, because that blocks all requests until the snapshot ends',
   ),
   growthNotFreed: warning(
     'the database of member {member} grows by {kb} kB a second in spite of compactions, and ' +
       'reaches its quota in about {duration}',
-    'end any snapshot that has stalled, or find out which keys grow: {tsctl} top',
+    'cancel any snapshot that has stalled, or find out which keys grow: {tsctl} top',
   ),
 })

@@ -36,7 +36,7 @@ export function defragPrecaution(readings: readonly MemberReading[]): Observatio
   const names = readings.filter(holdsSnapshot).map(({ name }) => `member ${name}`)
   if (names.length === 0) return {}
   const beforeDefrag =
-    `first end the client that reads a snapshot from ${names.join(' and ')}, or let it finish, ` +
+    `first stop the client that reads a snapshot from ${names.join(' and ')}, or let it finish, ` +
     'because defrag blocks all requests until then; '
   return { beforeDefrag }
 }

@@ -171,7 +171,7 @@ export class MetricsReader {
         return { problem: `${url}/metrics responds with status ${response.status}` }
       }
       const metrics = parseMemberMetrics(response.text)
-      if (metrics === undefined) return { problem: `${url}/metrics has no metrics of etcd` }
+      if (metrics === undefined) return { problem: `${url}/metrics has no etcd metrics` }
       return { metrics, atMs, memberTime: Date.parse(response.date ?? '') || undefined, endpoint }
     } catch (error) {
       const scheme = error instanceof HttpGetError ? schemesBySymptom[error.symptom] : undefined

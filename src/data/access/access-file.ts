@@ -179,7 +179,8 @@ function readRange(node: DocumentNode): KeyRange {
   const fieldCount = node.values.size
   if (key && fieldCount === 1) return { key, range_end: Buffer.alloc(0) }
   if (prefix && fieldCount === 1) return prefixRange(prefix)
-  if (to?.length === 0) throw new WrittenProblem(node.line, 'to is empty; omit it for no limit')
+  if (to?.length === 0)
+    throw new WrittenProblem(node.line, 'the field "to" is empty; omit it for no limit')
   if (from && fieldCount === (to ? 2 : 1)) return { key: from, range_end: to ?? openEnd }
   throw new WrittenProblem(node.line, `expected ${rangeForms}`)
 }

@@ -147,7 +147,7 @@ function planGrants(
       const problem =
         grant.key.length === 0
           ? 'the key is empty; write { prefix: "" } for all keys'
-          : 'the range has no keys: to must sort after from'
+          : 'the range has no keys: "to" must sort after "from"'
       throw lineError(file, grant.line, problem)
     }
     if (before === undefined) additions.push({ kind: 'grant', role, grant })
@@ -227,15 +227,15 @@ function planUnlisted(input: PlanInput): AccessPlan {
   const reason = '--prune never removes root or the user who runs the command'
   const notices = unlistedUsers
     .filter(isProtected)
-    .map((user) => `user ${user} is not in the file and stays: ${reason}`)
+    .map((user) => `user ${user} is not in the file, but is kept: ${reason}`)
   return { changes, notices }
 }
 
 function describeUnlisted(noun: string, { length }: readonly string[]): string[] {
   if (length === 0) return []
   return length === 1
-    ? [`1 ${noun} is not in the file and stays (--prune removes it)`]
-    : [`${length} ${noun}s are not in the file and stay (--prune removes them)`]
+    ? [`1 ${noun} is not in the file, but is kept (--prune removes it)`]
+    : [`${length} ${noun}s are not in the file, but are kept (--prune removes them)`]
 }
 
 /** Throws if nobody could administer the cluster once authentication is enabled. */
@@ -253,7 +253,7 @@ function checkRootCanLogIn({ current, file, rules }: PlanInput): void {
   const { certificateUser } = rules
   if (hasOtherAdministrator || (certificateUser && hasRootRole(certificateUser))) return
   const problem = certificateUser
-    ? `this connection's is for ${certificateUser}, who lacks the role root; connect with root's`
+    ? `the current one is for ${certificateUser}, who lacks the role root; connect with root's`
     : 'this connection has none; connect with one'
   throw lineError(
     file,

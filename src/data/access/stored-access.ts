@@ -59,7 +59,7 @@ async function readSnapshotAccess(file: string, files: Files): Promise<AccessSta
   // Opening the records rejects a truncated file, and the database of another program.
   const records = await openRecords(file, { files }).catch((cause: Error) => {
     if (cause.name !== 'CorruptionError') throw cause
-    const problem = `${file} is not a snapshot of etcd, or a damaged one: ${cause.message}`
+    const problem = `${file} is damaged, or is not an etcd snapshot: ${cause.message}`
     throw new SourceError(problem, { cause })
   })
   await records.close()

@@ -71,9 +71,9 @@ function parseUnquoted(text: string, { nextLine }: { nextLine: string }): Parsed
 }
 
 const onlyCommentMistake =
-  'the value is only a comment, and so empty; quote text that starts with #, ' +
+  'the value is empty, because # starts a comment; quote text that starts with #, ' +
   'or put a space after the # of a comment'
-const multiLineMistake = 'a value of several lines must be quoted'
+const multiLineMistake = 'a multi-line value must be quoted'
 
 function findMistake(unquoted: string): string | undefined {
   // The last line of base64 often ends with `=`, and would then be read as a name.

@@ -5,7 +5,9 @@ import * as yaml from 'yaml'
 import { conflictMessage, isConflictMarker } from './conflict-markers.js'
 import { tooDeepMessage, WrittenProblem } from './document.js'
 
-export const tagMessage = 'import cannot store a value with a tag; quote text that starts with !'
+export const tagMessage = 'this YAML tag is not supported; quote text that starts with !'
+export const unknownAliasMessage =
+  'no anchor is defined before this alias; quote text that starts with *'
 export const missingSpaceMessage = 'a space is missing after the colon'
 export const missingQuoteMessage = 'missing closing quote'
 const tabMessage = 'the line is indented with a tab; indent with spaces'
@@ -51,7 +53,15 @@ const messagesByCode: Partial<Record<yaml.ErrorCode, string>> = {
 /** Returns the first syntax error of `document`, which was parsed from `text`, if it has one. */
 export function findSyntaxError(document: yaml.Document, text: string): WrittenProblem | undefined {
   const [error] = document.errors
-  if (error === undefined) return undefined
+  return error && describeYamlError(error, document, text)
+}
+
+/** Describes one of the errors or warnings of `document`, which was parsed from `text`. */
+export function describeYamlError(
+  error: yaml.YAMLError,
+  document: yaml.Document,
+  text: string,
+): WrittenProblem {
   const [offset] = error.pos
   const problemAt = (start: number, message: string): WrittenProblem =>
     new WrittenProblem(lineAt(text, start), message)

@@ -23,6 +23,7 @@ import {
   missingQuoteMessage,
   missingSpaceMessage,
   tagMessage,
+  unknownAliasMessage,
 } from './yaml-errors.js'
 import { type Field, type YamlPair, YamlReferences } from './yaml-references.js'
 import { describeTypo } from './yaml-typos.js'
@@ -131,7 +132,8 @@ class YamlConverter {
     const line = this.lineOf(node)
     if (yaml.isAlias(node)) return this.#expandAlias(node, line)
     if (this.#aliasDepth > 0) this.#countExpansion(charactersPerNode, line)
-    if (this.#ancestors.has(node)) throw new WrittenProblem(line, 'the node contains itself')
+    if (this.#ancestors.has(node))
+      throw new WrittenProblem(line, 'an alias refers to a value that contains the alias itself')
     if (this.#ancestors.size > depthMax) throw new WrittenProblem(line, tooDeepMessage)
     if (yaml.isScalar(node)) return this.#convertScalar(node, { line, isFlow })
     this.#ancestors.add(node)
@@ -144,11 +146,7 @@ class YamlConverter {
 
   #expandAlias(alias: yaml.Alias, line: number): DocumentNode {
     const node = this.#references.resolve(alias)
-    if (node === undefined)
-      throw new WrittenProblem(
-        line,
-        'no anchor is defined before this alias; quote text that starts with *',
-      )
+    if (node === undefined) throw new WrittenProblem(line, unknownAliasMessage)
     this.#aliasDepth++
     const value = this.convert(node)
     this.#aliasDepth--
@@ -292,12 +290,12 @@ class YamlConverter {
     if (anchor !== undefined)
       this.#reportMistake(
         line,
-        'the value is only an anchor, and so empty; quote text that starts with &',
+        'the value is empty, because & starts an anchor; quote text that starts with &',
       )
     else if (valueLikeCommentPattern.test(this.#source))
       this.#reportMistake(
         line,
-        'the value is only a comment, and so empty; quote text that starts with #, ' +
+        'the value is empty, because # starts a comment; quote text that starts with #, ' +
           'or put a space after the # of a comment',
       )
   }

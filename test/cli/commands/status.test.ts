@@ -66,7 +66,7 @@ test('queries all members concurrently, each with its own timeout', async () => 
   // Including startup, the command must take less than 1.5 seconds.
   expect(Math.max(...limits)).toBeLessThanOrEqual(800)
   expect(code).toBe(1)
-  expect(`${stdout}`).toMatch(/^m3 .*no answer .*no answer within 0\.8s\n2 of 3 /m)
+  expect(`${stdout}`).toMatch(/^m3 .*no answer .*no response within 0\.8s\n2 of 3 /m)
 })
 
 test('does not log in unless the server requires it, because a login needs a leader', async () => {
@@ -78,7 +78,7 @@ test.each([
   ['3 of 3 members healthy, tolerates 1 failure', 0, {}],
   ['2 of 3 members healthy, tolerates no failure', 1, { '3': undefined }],
   [
-    '1 of 3 members healthy, no majority: the cluster takes no writes',
+    '1 of 3 members healthy, no quorum: the cluster cannot accept writes',
     1,
     { '1': undefined, '3': undefined },
   ],

@@ -161,10 +161,10 @@ describe('the diagnosis table', () => {
   test('describes the side effects of a disruptive command before suggesting it', () => {
     const announced: readonly (readonly [RegExp, RegExp])[] = [
       [/\} compaction /, /remove/],
-      [/ \{?defrag\b/, /make room|members do not answer meanwhile|remove/],
-      [/ alarm disarm/, /switch the alarm off|allow writes again|make room|add it again/],
+      [/ \{?defrag\b/, /pauses one member|remove/],
+      [/ alarm disarm/, /disarm the alarm|allow writes again|which removes|add it again/],
       [/ auth enable/, /locks out every client without a user/],
-      [/ passwd /, /set a new one/],
+      [/ passwd /, /set a new password/],
     ]
     for (const [command, args] of announced) {
       const remedies = signs

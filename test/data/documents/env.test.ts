@@ -112,7 +112,7 @@ test.each([
   ['A="C:\\apps\\new"', 'line 1: \\n or \\r is a line break'],
   ['A=# note', 'line 1: the value is a comment'],
   ['A=`x`', 'line 1: the value starts with a backtick'],
-  ['A=-Xmx1g \\\n  zone=north', 'line 1: a value of several lines must be quoted'],
+  ['A=-Xmx1g \\\n  zone=north', 'line 1: a multi-line value must be quoted'],
 ])('%j is a likely mistake', async (text, cause) => {
   expect(await readSettings(text, '.env')).toEqual({
     values: expect.anything(),

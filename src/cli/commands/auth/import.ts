@@ -2,6 +2,7 @@
 // checks the file, the plan and the passwords before the first change, and sends only differences.
 import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
+import { isPasswordRejected } from '../../../connection/unnamed-errors.js'
 import { parseAccessFile } from '../../../data/access/access-file.js'
 import { type AccessChange, planAccess } from '../../../data/access/access-plan.js'
 import { applyAccessChange, readClusterAccess } from '../../../data/access/cluster-access.js'
@@ -89,9 +90,8 @@ async function findRejectedPasswords(
   const call = { deadlineMs: ctx.globals.commandTimeoutMs }
   const rejected: string[] = []
   for (const [name, password] of passwords) {
-    await auth.authenticate({ name, password }, call).catch((error: Error) => {
-      // The error for a user without a password has no code of its own.
-      if (!error.message.includes('authentication failed')) throw error
+    await auth.authenticate({ name, password }, call).catch((error: unknown) => {
+      if (!isPasswordRejected(error)) throw error
       rejected.push(name)
     })
   }

@@ -107,7 +107,7 @@ export function parseResidentMemory(metrics: string): MemoryReading {
   const text = line?.slice(memoryMetric.length).trim() ?? ''
   if (text === '') return { problem: `could not find: ${memoryMetric}` }
   const bytes = Number(text)
-  return Number.isNaN(bytes) ? { problem: `parse error: ${text} is no number` } : { bytes }
+  return Number.isNaN(bytes) ? { problem: `parse error: ${text} is not a number` } : { bytes }
 }
 
 /**

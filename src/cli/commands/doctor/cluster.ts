@@ -3,6 +3,7 @@
 
 import {
   assessQuorum,
+  describeTolerance,
   diagnoseUnformedCluster,
   reportedProblem,
 } from '../../../connection/diagnosis/cluster-health.js'
@@ -59,10 +60,9 @@ export async function checkCluster(
   if (members.length > 0 && voterCount === 0 && symptoms.length === 0) {
     findings.push(unmeasuredFinding('quorum', 'this server does not list its members'))
   } else if (respondingCount === voterCount && voterCount > 0) {
-    const toleratedText = toleratedFailureCount === 0 ? 'none' : String(toleratedFailureCount)
-    findings.push(
-      okFinding('quorum', `all ${voterCount} members answer, and ${toleratedText} may fail`),
-    )
+    const responding = `${respondingCount} of ${voterCount} voting members responding`
+    const tolerance = describeTolerance(toleratedFailureCount)
+    findings.push(okFinding('quorum', `${responding}; the cluster ${tolerance}`))
   }
   if (leaderName !== undefined) findings.push(okFinding('leader', leaderName))
   const user = ctx.globals.user.replace(/:.*/s, '')

@@ -72,7 +72,7 @@ export async function checkEndpoint(
     rejections.length > 0 ||
     (!connectFailure && view.members.length > 0)
   if (!isReached && connectFailure === undefined) {
-    const detail = view.error instanceof Error ? view.error.message : 'no answer'
+    const detail = view.error instanceof Error ? view.error.message : 'no response'
     findings.push(
       problemFinding({ symptom: 'other', facts: { where: endpoint, detail } }, endpoint),
     )
@@ -126,7 +126,7 @@ function transportFindings(
   else {
     const isIpAddress = isIP(address.host) !== 0
     findings.push(
-      ok('name', isIpAddress ? 'an IP address' : `${address.host} leads to ${ip}`),
+      ok('name', isIpAddress ? 'an IP address' : `${address.host} resolves to ${ip}`),
       ok('address', isIpAddress ? address.host : ip),
     )
   }
@@ -135,7 +135,7 @@ function transportFindings(
     ok('tls', isSecure ? describeCertificateChain(portInfo) : 'not used'),
     ...checkCertificateExpiry(endpoint, portInfo, now),
   )
-  findings.push(ok('http2', 'spoken'))
+  findings.push(ok('http2', 'supported'))
   return findings
 }
 

@@ -18,7 +18,7 @@ import { withSource } from '../../framework/sources.js'
 import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 import { humanSize } from '../../output/numbers.js'
 import { openBackupStore } from '../backup/folder.js'
-import { type FileFinding, okFileFinding, runFileCheck } from './finding.js'
+import { type FileFinding, formatCount, okFileFinding, runFileCheck } from './finding.js'
 import { checkStoredTypes } from './stored-types.js'
 
 /** Checks the data directory, snapshot file or backup at `path`. */
@@ -51,17 +51,18 @@ async function checkBackup(ctx: CommandContext, path: string): Promise<FileFindi
     wall: ctx.clock.wall,
   })
   const [firstProblem] = problems
-  const rebuiltText = `${comparedCount} made again from the changes`
+  const checked = `${formatCount(snapshotCount, 'snapshot')} checked`
+  const rebuilt = `${comparedCount} rebuilt from the change log`
   const backupFinding: FileFinding =
     firstProblem === undefined
-      ? okFileFinding('database', `sound, ${snapshotCount} snapshots, ${rebuiltText}`)
+      ? okFileFinding('database', `intact, ${checked}, ${rebuilt}`)
       : {
           step: 'database',
           result: 'failure',
           problem: 'damagedBackup',
-          seen: `${firstProblem}; ${problems.length} in all`,
+          seen: `${firstProblem}; ${formatCount(problems.length, 'problem')} in total`,
           remedy:
-            'the moments before and after the damage can still be restored; list all problems: ' +
+            'revisions before and after the damage can still be restored; list all problems: ' +
             formatSuggestedCommand(['backup', 'verify', path], ctx),
         }
   const newestSnapshot = (await files.list(path))
@@ -84,12 +85,14 @@ function* checkIntegrity(
 ): Iterable<FileFinding> {
   const [firstProblem] = report.findings
   if (firstProblem !== undefined) {
-    const offsetSuffix = firstProblem.offset === 0 ? '' : ` at ${firstProblem.offset}`
+    const offsetSuffix = firstProblem.offset === 0 ? '' : ` at offset ${firstProblem.offset}`
     yield {
       step: 'database',
       result: 'failure',
       problem: 'damagedDatabase',
-      seen: `${file}${offsetSuffix}: ${firstProblem.what}; ${report.findingCount} in all`,
+      seen:
+        `${file}${offsetSuffix}: ${firstProblem.what}; ` +
+        `${formatCount(report.findingCount, 'problem')} in total`,
       remedy:
         wal === undefined
           ? 'take another backup'
@@ -98,8 +101,8 @@ function* checkIntegrity(
     }
   } else {
     const isCopy = wal === undefined && report.digest === 'missing'
-    const hint = isCopy ? '; a copy without a digest, so restore it with --skip-hash-check' : ''
-    yield okFileFinding('database', `sound, ${humanSize(sizeBytes)}${hint}`)
+    const hint = isCopy ? '; it has no checksum, so restore it with --skip-hash-check' : ''
+    yield okFileFinding('database', `intact, ${humanSize(sizeBytes)}${hint}`)
   }
   if (wal === undefined) return
   if ('problem' in wal) {
@@ -109,8 +112,8 @@ function* checkIntegrity(
       problem: 'damagedLog',
       seen: wal.problem,
       remedy:
-        'remove the member and add it again. If it is the last one, create a new one from ' +
-        'its database, which loses the changes that only the log has: ' +
+        'remove the member and add it again. If it is the only member, restore from its ' +
+        'database, which loses the changes that are only in the WAL: ' +
         formatSuggestedCommand(['snapshot', 'restore', file, '--skip-hash-check']),
     }
   } else if (database !== undefined && database.consistentIndex > wal.lastIndex) {
@@ -120,14 +123,14 @@ function* checkIntegrity(
       problem: 'shortLog',
       seen:
         `the database is at entry ${database.consistentIndex}, ` +
-        `and the log ends at ${wal.lastIndex}`,
-      remedy: `the directory has parts of different members: find the log that belongs to ${path}`,
+        `but the WAL ends at entry ${wal.lastIndex}`,
+      remedy: `the database and the WAL do not match; find the WAL that belongs to ${path}`,
     }
   } else {
     const tornSuffix = wal.isTorn
       ? '; its last write is incomplete, which the next start repairs'
       : ''
-    yield okFileFinding('log', `sound, up to entry ${wal.lastIndex}${tornSuffix}`)
+    yield okFileFinding('log', `intact, up to entry ${wal.lastIndex}${tornSuffix}`)
   }
 }
 
@@ -138,19 +141,17 @@ const newestMinor = 8
 
 function* checkVersions({ storageVersion, clusterVersion }: DatabaseInfo): Iterable<FileFinding> {
   const minor = Math.max(minorVersion(storageVersion), minorVersion(clusterVersion))
-  if (minor === 0) yield okFileFinding('version', 'has no version; etcd 3.4 and later can open it')
-  else if (minor > newestMinor) yield okFileFinding('version', `etcd 3.${minor} and later open it`)
-  else {
-    const upgradeNote = 'one minor version at a time in a cluster of several'
-    yield okFileFinding(
-      'version',
-      `of etcd 3.${minor}; that and later ones open it, ${upgradeNote}`,
-    )
+  if (minor === 0) {
+    yield okFileFinding('version', 'no version is recorded; etcd 3.4 and later can open it')
+    return
   }
+  const versions = `written by etcd 3.${minor}; etcd 3.${minor} and later can open it`
+  const upgradeNote = minor > newestMinor ? '' : ' (upgrade a cluster one minor version at a time)'
+  yield okFileFinding('version', versions + upgradeNote)
 }
 
 const membershipRemedy =
-  'start etcd 3.5.26 or a later 3.5 on every member first, which corrects this; then upgrade'
+  'before you upgrade to 3.6, run etcd 3.5.26 or a later 3.5 on every member, which repairs this'
 
 /**
  * Checks for known upgrade problems. It compares the member list in the database with the one in
@@ -172,7 +173,7 @@ function* checkUpgradeProblems(database: DatabaseInfo, log: WalInfo): Iterable<F
       problem: 'returningMembers',
       seen:
         `the database still has removed members: ${removedMembers.map(formatMember).join(', ')}; ` +
-        'with etcd 3.6 they come back and count for the majority',
+        'etcd 3.6 treats them as members again and counts them for the quorum',
       remedy: membershipRemedy,
     }
   }
@@ -182,27 +183,28 @@ function* checkUpgradeProblems(database: DatabaseInfo, log: WalInfo): Iterable<F
       result: 'failure',
       problem: 'forgottenPromotion',
       seen:
-        `promoted, but still learners in the database: ${learners.map(formatMember).join(', ')}; ` +
-        'with etcd 3.6 they have no vote, and with two of them no member starts',
+        'the database still lists promoted members as learners: ' +
+        `${learners.map(formatMember).join(', ')}; on etcd 3.6 they cannot vote, ` +
+        'and if there are two or more, no member starts',
       remedy: membershipRemedy,
     }
   }
   if (removedMembers.length === 0 && learners.length === 0) {
     const voters = members.filter(({ isLearner }) => !isLearner)
-    yield okFileFinding(
-      'members',
-      `${voters.length} with a vote, ${members.length - voters.length} learners`,
-    )
+    const learnerCount = formatCount(members.length - voters.length, 'learner')
+    yield okFileFinding('members', `${formatCount(voters.length, 'voter')}, ${learnerCount}`)
   }
   if (log.v2RequestCount > 0) {
     yield {
       step: 'upgrade',
       result: 'warning',
       problem: 'oldRequests',
-      seen: `the log has ${log.v2RequestCount} requests of the v2 API; etcd 3.7.0 to 3.7.3 panic`,
+      seen:
+        `the WAL has ${formatCount(log.v2RequestCount, 'v2 API request')}, ` +
+        'on which etcd 3.7.0 to 3.7.3 panic',
       remedy: 'skip those versions: upgrade from 3.6 to 3.7.4 or later',
     }
-  } else yield okFileFinding('upgrade', 'later versions of etcd know all requests in the log')
+  } else yield okFileFinding('upgrade', 'later versions of etcd support all requests in the WAL')
 }
 
 /** Reports on the members of a snapshot, which has no log to compare them with. */
@@ -216,8 +218,8 @@ function* checkSnapshotMembers({ storageVersion, members }: DatabaseInfo): Itera
     problem: 'membersUnknown',
     seen:
       learners.length > 0
-        ? `${learners.length} learners: an upgrade to 3.6 treats them as learners, even if ` +
-          `they were promoted`
+        ? `the snapshot lists ${formatCount(learners.length, 'learner')}; ` +
+          'etcd 3.6 relies on that list, which may wrongly include promoted members'
         : 'a snapshot does not show whether an upgrade to 3.6 brings back removed members',
     remedy:
       'check the directory of a stopped member, or upgrade to etcd 3.5.26 or a later ' +

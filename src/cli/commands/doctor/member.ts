@@ -92,7 +92,7 @@ async function checkQuota(
   const { sizeBytes, quotaBytes } = space
   const size = humanSize(sizeBytes)
   if (quotaBytes === undefined) {
-    return unmeasuredFinding('quota', `${size}; this version does not say its quota`, endpoint)
+    return unmeasuredFinding('quota', `${size}; this server does not report its quota`, endpoint)
   }
   if (!Number.isFinite(quotaBytes)) return okFinding('quota', `${size}, without a quota`, endpoint)
   const percent = Math.round((100 * sizeBytes) / quotaBytes)
@@ -106,7 +106,7 @@ async function checkQuota(
 
 function checkFragmentation(endpoint: string, { sizeBytes, inUseBytes }: DatabaseSpace): Finding {
   if (inUseBytes <= 0 || inUseBytes > sizeBytes) {
-    return unmeasuredFinding('fragmentation', 'this server does not say', endpoint)
+    return unmeasuredFinding('fragmentation', 'not reported by this server', endpoint)
   }
   const percent = Math.round((100 * (sizeBytes - inUseBytes)) / sizeBytes)
   if (sizeBytes < fragmentedBytesMin || percent < fragmentedPercent) {
@@ -122,9 +122,11 @@ function checkClock(
   endpoint: string,
   clock: { serverMs: number; localMs: number } | undefined,
 ): Finding {
-  if (clock === undefined) return unmeasuredFinding('clock', 'the port does not say', endpoint)
+  if (clock === undefined)
+    return unmeasuredFinding('clock', 'not reported by this server', endpoint)
   const differenceMs = Math.abs(clock.serverMs - clock.localMs)
-  if (differenceMs <= clockSkewMsMax) return okFinding('clock', 'the same as here', endpoint)
+  if (differenceMs <= clockSkewMsMax)
+    return okFinding('clock', 'in sync with this machine', endpoint)
   const seconds = String(Math.round(differenceMs / 1000))
   return problemFinding({ symptom: 'clockDiffers', facts: { where: endpoint, seconds } }, endpoint)
 }
@@ -144,7 +146,8 @@ export function getUpgradeAdvice(endpoint: string, version: string): readonly Fi
   const [, minor, patch] = /^3\.(\d+)\.(\d+)/.exec(version) ?? []
   const lacksFix = Number(minor) < 5 || (minor === '5' && Number(patch) < membershipFixPatch)
   if (!lacksFix) return []
-  const advice = `before etcd 3.6 comes 3.5.${membershipFixPatch} or a later 3.5`
-  const reason = 'which corrects the members that 3.6 would read'
-  return [okFinding('version', `${advice}, ${reason}; doctor --from DIR says more`, endpoint)]
+  const advice =
+    `upgrade to etcd 3.5.${membershipFixPatch} or a later 3.5 before 3.6, because it repairs the ` +
+    'stored member list; to check a stopped member, run `tsctl doctor --from DIR`'
+  return [okFinding('version', advice, endpoint)]
 }

@@ -35,7 +35,7 @@ import { waitAtMost } from '../../../connection/retry.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'
 import { hexId } from '../../output/numbers.js'
-import { type Finding, okFinding, problemFinding } from './finding.js'
+import { type Finding, formatCount, okFinding, problemFinding } from './finding.js'
 import { TestWrites } from './test-writes.js'
 
 export interface MetricsOptions {
@@ -144,7 +144,7 @@ const needsRates = (periods: readonly MemberPeriod[], now: number): boolean =>
   })
 
 const metricsRemedy =
-  "give the members' --listen-metrics-urls to --metrics-endpoints (k3s and RKE2: 127.0.0.1:2381)"
+  "pass the members' --listen-metrics-urls to --metrics-endpoints (k3s and RKE2: 127.0.0.1:2381)"
 
 interface SummaryOptions {
   readonly now: number
@@ -161,7 +161,7 @@ const syncCountMin = 5
 function explainUnmeasuredDisk({ counts }: MemberPeriod, { isReadOnly }: SummaryOptions) {
   const count = observationCount(counts?.fsync ?? [])
   if (count >= (isReadOnly ? syncCountMin : 1)) return undefined
-  const reason = count === 0 ? 'nothing was synced' : 'too little was synced'
+  const reason = count === 0 ? 'no fsync occurred' : 'too few fsyncs occurred'
   return isReadOnly ? `${reason}, and the context forbids the test write` : reason
 }
 
@@ -194,29 +194,31 @@ function describeStep(
 ): string {
   const p99 = (histogram: Histogram): string => {
     const bounds = quantileBounds(histogram, 0.99)
-    return bounds === undefined ? 'none yet' : `p99 ${formatLatencyBounds(bounds)}`
+    return bounds === undefined ? 'not measured yet' : `p99 ${formatLatencyBounds(bounds)}`
   }
   const descriptions = periods.map((period) => {
     const { name, sample, problem, measuredMs } = period
     if (sample === undefined) return `${name}: no metrics${step === 'disk' ? ` (${problem})` : ''}`
-    const { counts, roundTrips, watchers = 'an unknown number', slowWatchers } = sample.metrics
+    const { counts, roundTrips, watchers, slowWatchers } = sample.metrics
     const roundTripsToAll = [...roundTrips.values()].reduce(addHistograms, [])
     const uptime = formatRoughDuration(uptimeMs(sample, options.now))
     const diskReason = explainUnmeasuredDisk(period, options)
     const callRate = callRates([period]).reduce((sum, { perSecond }) => sum + perSecond, 0)
+    const watcherCount =
+      watchers === undefined ? 'an unknown number of watchers' : formatCount(watchers, 'watcher')
     const figures = {
       disk: diskReason
         ? `not measured (${diskReason})`
-        : `syncs ${p99(period.counts?.fsync ?? [])}`,
+        : `fsync ${p99(period.counts?.fsync ?? [])}`,
       peers: periods.length === 1 ? 'no peers' : `round trips ${p99(roundTripsToAll)}`,
-      elections: `${counts.leaderChanges ?? 0} in ${uptime}`,
+      elections: `${formatCount(counts.leaderChanges ?? 0, 'leader change')} in ${uptime}`,
       watchers:
         slowWatchers === undefined
-          ? 'no plausible count of slow watchers'
-          : `${watchers}, none stays behind`,
+          ? 'the number of slow watchers is missing or invalid'
+          : `${watcherCount}, none lagging`,
       load:
         measuredMs < loadPeriodMsMin
-          ? 'rates are measured with --for'
+          ? 'use --for to measure request rates'
           : `${Math.round(callRate)} calls a second`,
     }
     return `${name}: ${figures[step]}`

@@ -3,7 +3,7 @@
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 import type { Column } from '../../output/column.js'
-import type { Finding } from './finding.js'
+import { type Finding, formatCount } from './finding.js'
 import { metricSteps } from './metrics.js'
 
 /** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
@@ -56,7 +56,10 @@ export async function reportFindings(
   const failures = findings.filter(({ result }) => result === 'failure')
   const warnings = findings.filter(({ result }) => result === 'warning')
   if (failures.length > 0 || (strict && warnings.some(isRequested))) {
-    const parts = [formatCount(failures.length, 'failure'), formatCount(warnings.length, 'warning')]
+    const parts = [
+      formatNonZero(failures.length, 'failure'),
+      formatNonZero(warnings.length, 'warning'),
+    ]
     throw new CommandError(parts.filter((part) => part !== '').join(', '), { exitCode: 1 })
   }
   if (
@@ -106,8 +109,8 @@ async function printVerdict(
   const unmeasured = findings.filter(({ isIncomplete }) => isIncomplete)
   const examined = findings.filter(({ isIncomplete }) => !isIncomplete)
   const warningCount = examined.filter(({ result }) => result === 'warning').length
-  const verdict = warningCount === 0 ? 'No problems' : formatCount(warningCount, 'warning')
-  const passed = `${formatCount(examined.length - warningCount, 'check') || 'no check'} passed`
+  const verdict = warningCount === 0 ? 'No problems' : formatNonZero(warningCount, 'warning')
+  const passed = `${formatNonZero(examined.length - warningCount, 'check') || 'no check'} passed`
   const summary = `${verdict}; ${passed}${isBrief ? ' (--all lists them)' : ''}`
   const lines = [
     isBrief && `Examined: ${listSteps(examined)}`,
@@ -130,8 +133,8 @@ const listUnmeasured = (rows: readonly FindingRow[]): string =>
 const listSteps = (rows: readonly FindingRow[]): string =>
   [...new Set(rows.map(({ step }) => step))].join(', ')
 
-const formatCount = (count: number, noun: string): string =>
-  count === 0 ? '' : `${count} ${noun}${count === 1 ? '' : 's'}`
+const formatNonZero = (count: number, noun: string): string =>
+  count === 0 ? '' : formatCount(count, noun)
 
 const columns: readonly Column<FindingRow>[] = [
   { name: 'step', isLeftAligned: true, value: ({ step }) => step },

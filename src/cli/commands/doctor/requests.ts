@@ -6,23 +6,24 @@ import type { Connection } from '../../../connection/connect.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { serverMessageOf } from '../../../connection/errors.js'
 import { GuardError } from '../../../connection/guard.js'
+import { isUnsupported } from '../../../connection/unnamed-errors.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../framework/command.js'
-import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
+import {
+  type Finding,
+  formatCount,
+  okFinding,
+  problemFinding,
+  runCheck,
+  unmeasuredFinding,
+} from './finding.js'
 
 export interface ClusterCheckDeps {
   readonly ctx: CommandContext
   readonly connection: Connection
   readonly facts: Observation['facts']
 }
-
-/**
- * Returns whether `error` means that the server does not implement the request. Kine, which
- * emulates etcd for Kubernetes, returns such errors for requests that Kubernetes does not use.
- */
-const isUnsupported = (error: unknown): boolean =>
-  /not supported|unsupported|not implemented/.test(serverMessageOf(error) ?? '')
 
 const isDenied = (error: unknown): boolean =>
   error instanceof EtcdError && error.code === 'permissionDenied'
@@ -38,7 +39,8 @@ export async function checkLogin(deps: ClusterCheckDeps, loginMs: number): Promi
   const slowness = assessLoginTime(deps, loginMs)
   if (isEnabled === undefined) {
     return [
-      slowness ?? unmeasuredFinding('login', 'the server does not report whether it is needed'),
+      slowness ??
+        unmeasuredFinding('login', 'the server does not report whether authentication is enabled'),
     ]
   }
   if (!isEnabled) {
@@ -66,11 +68,12 @@ function assessLoginTime({ ctx, facts }: ClusterCheckDeps, loginMs: number): Fin
 async function checkPermissions({ connection: { auth }, facts }: ClusterCheckDeps, name: string) {
   const callOptions = { deadlineMs: requestTimeoutMs }
   const { roles } = await auth.userGet({ name }, callOptions)
-  if (roles.includes('root')) return [okFinding('permissions', 'all, by the role root')]
+  if (roles.includes('root')) return [okFinding('permissions', 'full access through the role root')]
   const responses = await Promise.all(roles.map((role) => auth.roleGet({ role }, callOptions)))
   const count = responses.reduce((sum, { perm }) => sum + perm.length, 0)
   if (count === 0) return [problemFinding({ symptom: 'permissionDenied', facts })]
-  return [okFinding('permissions', `${count}, by the roles ${roles.join(', ')}`)]
+  const source = `${roles.length === 1 ? 'the role' : 'the roles'} ${roles.join(', ')}`
+  return [okFinding('permissions', `${formatCount(count, 'permission')} through ${source}`)]
 }
 
 /** A key that is not expected to exist. No check writes it. */
@@ -126,12 +129,15 @@ export async function checkLatency(
     await probeRequests[operation](connection, { deadlineMs: requestTimeoutMs })
   } catch (error) {
     if (error instanceof GuardError)
-      return [unmeasuredFinding(operation, 'not tried: the context forbids it')]
+      return [unmeasuredFinding(operation, 'not tested, because the context forbids writes')]
     // An unsupported request is not a problem. A request that fails with "permission denied" is
     // timed like a successful one, because it went through consensus before it was rejected.
     if (isUnsupported(error))
       return [
-        unmeasuredFinding(operation, `this server does not take it: ${serverMessageOf(error)}`),
+        unmeasuredFinding(
+          operation,
+          `this server does not support the test request: ${serverMessageOf(error)}`,
+        ),
       ]
     if (!isDenied(error)) throw error
   }
@@ -154,7 +160,7 @@ export async function checkAlarms(
     if (!isUnsupported(error)) throw error
     return undefined
   })
-  if (response === undefined) return [okFinding('alarms', 'this server has none')]
+  if (response === undefined) return [okFinding('alarms', 'not supported by this server')]
   const alarmTypes = new Set(response.alarms.map(({ alarm }) => alarm))
   const findings: Finding[] = []
   if (alarmTypes.has(1)) findings.push(problemFinding(await explainNoSpace()))
@@ -197,7 +203,12 @@ export async function checkHistory(
   }
   const responses = await Promise.all(historyDepths.map(isRetained))
   if (responses.includes(undefined))
-    return [unmeasuredFinding('history', 'this user may not see it')]
+    return [
+      unmeasuredFinding(
+        'history',
+        'this user may not read old revisions, or the server does not support that',
+      ),
+    ]
   const deepestRetained = historyDepths.findLast((_, index) => responses[index]) ?? 0
   if (deepestRetained >= longHistoryRevisions) {
     return [

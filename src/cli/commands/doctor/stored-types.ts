@@ -7,7 +7,7 @@ import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import type { CommandContext } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
-import { type FileFinding, okFileFinding } from './finding.js'
+import { type FileFinding, formatCount, okFileFinding } from './finding.js'
 
 /**
  * The removed types, by the first Kubernetes version that lacks them, according to its deprecated
@@ -114,12 +114,13 @@ function malformedFinding({
   count: number
   firstKeys: string[]
 }): FileFinding {
+  const keys = firstKeys.join(', ')
   const more = count > firstKeys.length ? ` and ${count - firstKeys.length} more` : ''
   return {
     step: 'kubernetes',
     result: 'failure',
     problem: 'malformedObject',
-    seen: `malformed, so Kubernetes cannot list their kind: ${firstKeys.join(', ')}${more}`,
+    seen: `malformed objects prevent Kubernetes from listing their kind: ${keys}${more}`,
     remedy:
       'in the cluster, restore an earlier value of each key with `rollback`, or delete the key',
   }
@@ -141,14 +142,17 @@ function assessTypes(counts: Map<string, number>): FileFinding[] {
           {
             ...okFileFinding(
               'kubernetes',
-              `${encryptedCount} encrypted, so their types are unknown`,
+              `cannot check the type of ${formatCount(encryptedCount, 'encrypted object')}`,
             ),
             isIncomplete: true,
           },
         ]
   if (outdatedTypes.length === 0) {
     return [
-      okFileFinding('kubernetes', `${counts.size} types, none of them removed`),
+      okFileFinding(
+        'kubernetes',
+        `${formatCount(counts.size, 'type')}, none in a removed API version`,
+      ),
       ...encryptedFindings,
     ]
   }
@@ -157,8 +161,10 @@ function assessTypes(counts: Map<string, number>): FileFinding[] {
       step: 'kubernetes',
       result: 'warning',
       problem: 'oldStoredVersion',
-      seen: `${count} stored as ${type}, which Kubernetes ${version} and later cannot read`,
-      remedy: `before that upgrade, write them again: ${formatRewriteCommand(type)}`,
+      seen:
+        `${formatCount(count, 'object')} stored as ${type}, ` +
+        `which Kubernetes ${version} and later cannot read`,
+      remedy: `before that upgrade, rewrite them: ${formatRewriteCommand(type)}`,
     }),
   )
   return [...encryptedFindings, ...warnings]

@@ -26,7 +26,7 @@ export async function changePasswordOffline(
     setPassword(dataDir, change, { ...deps, random: ctx.random }),
   )
   await ctx.write('Password updated\n')
-  if (memberCount < 2) return ctx.write(`Start the member: ${user} can log in.\n`)
+  if (memberCount < 2) return ctx.write(`Start the member; ${user} can then log in.\n`)
   const [endpoint] = localMember?.clientUrls ?? []
   const target = endpoint === undefined ? undefined : { endpoints: [endpoint] }
   const command = formatSuggestedCommand(['--user', user, 'user', 'passwd', user], ctx, target)

@@ -11,6 +11,7 @@ import {
   visit,
   type YAMLMap,
 } from 'yaml'
+import { describeYamlError, unknownAliasMessage } from '../../../data/documents/yaml-errors.js'
 import { UsageError } from '../command.js'
 
 export interface ContextsDocument {
@@ -22,18 +23,6 @@ export interface ContextsDocument {
    * Returns the one-based line of the key at the path `keys`, or of its deepest existing ancestor.
    */
   lineOf(keys: readonly string[]): number
-}
-
-const yamlErrorMessages: Readonly<Record<string, string>> = {
-  BAD_ALIAS: 'an alias (*) without its anchor (&); quote a value that begins with *',
-  BAD_INDENT: 'the indentation does not match the lines above',
-  BAD_SCALAR_START: 'a value that begins with this character must be quoted',
-  BLOCK_AS_IMPLICIT_KEY: 'a value that contains ": " must be quoted',
-  DUPLICATE_KEY: 'this key appears twice',
-  MISSING_CHAR: 'a quote, bracket or colon is missing here',
-  MULTILINE_IMPLICIT_KEY: 'a colon is missing after a key',
-  TAB_AS_INDENT: 'indent with spaces, not with tabs',
-  TAG_RESOLVE_FAILED: 'quote a value that begins with !',
 }
 
 /** Creates an error that points to a line of the contexts file. */
@@ -51,8 +40,8 @@ export function parseContextsDocument(text: string, file: string): ContextsDocum
   const lineAt = (offset: number): number => lineCounter.linePos(offset).line
   const [firstError] = [...yaml.errors, ...yaml.warnings]
   if (firstError !== undefined) {
-    const message = yamlErrorMessages[firstError.code] ?? 'invalid YAML'
-    throw createConfigError(file, lineAt(firstError.pos[0]), message)
+    const { line, message } = describeYamlError(firstError, yaml, text)
+    throw createConfigError(file, line, message)
   }
   const lineOf = (keys: readonly string[]): number => {
     let node: unknown = yaml.contents
@@ -76,11 +65,7 @@ function resolveContent(
   visit(yaml, {
     Alias(_key, alias) {
       if (alias.resolve(yaml) !== undefined) return
-      throw createConfigError(
-        file,
-        lineOfOffset(alias.range?.[0] ?? 0),
-        yamlErrorMessages.BAD_ALIAS ?? '',
-      )
+      throw createConfigError(file, lineOfOffset(alias.range?.[0] ?? 0), unknownAliasMessage)
     },
   })
   try {

@@ -139,7 +139,8 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
 - role shop: read /shared/
 `
     expect(await importText(secondFile, '--dry-run', '--exit-code')).toBe(
-      `7\n${changes}1 user is not in the file and stays (--prune removes it)\n1 role is not in the file and stays (--prune removes it)\n`,
+      `7\n${changes}1 user is not in the file, but is kept (--prune removes it)\n` +
+        `1 role is not in the file, but is kept (--prune removes it)\n`,
     )
     expect(await importText(secondFile, '--prune')).toMatch(/^7.*delete 1 user and delete 1 role/s)
     expect(await importText(secondFile, '--prune', '--yes')).toBe(

@@ -122,7 +122,7 @@ test('verify --live does not report missing snapshots as lag', async () => {
 
 test('doctor --from recognizes a backup folder', async () => {
   const { code, stdout } = await cli('doctor', '--from', folder)
-  expect([code, stdout]).toEqual([0, expect.stringMatching(/^ok +database +sound, \d+ snapshots/)])
+  expect([code, stdout]).toEqual([0, expect.stringMatching(/^ok +database +intact, \d+ snapshot/)])
   expect(stdout).toMatch(/^ok +version /m)
 })
 

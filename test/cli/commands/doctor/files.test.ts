@@ -74,14 +74,15 @@ describe('the data directory of a healthy member', () => {
     const args = ['doctor', '--from', server.endpoint, '-w', 'json']
     const { stdout } = await run(args, { connection: 'real' })
     expect(problems(JSON.parse(`${stdout}`))).toEqual(['oldStoredVersion'])
-    expect(`${stdout}`).toContain('1 encrypted, so their types are unknown')
+    expect(`${stdout}`).toContain('cannot check the type of 1 encrypted object')
     const running = await run(['doctor', '--from', server.dataDir])
     expect(running.stderr).toMatch(/^Error: .* is in use by process \d+: stop it/)
     await server.stop()
     const { code, rows } = await runDoctor(server.dataDir)
     expect([code, problems(rows)]).toEqual([0, ['oldStoredVersion']])
     expect(rows.at(-1)?.seen).toBe(
-      '2 stored as policy/v1beta1 PodDisruptionBudget, which Kubernetes 1.25 and later cannot read',
+      '2 objects stored as policy/v1beta1 PodDisruptionBudget, ' +
+        'which Kubernetes 1.25 and later cannot read',
     )
     const copy = path.join(parent, 'copy.db')
     await copyFile(server.dbFile, copy)

@@ -121,7 +121,7 @@ test.each([-3, 1.8e19])('a count of %d slow watchers is no finding', async (coun
   const { step } = await doctor([`--endpoints=${endpoint}`, `--metrics-endpoints=${metrics}`])
   expect(step('watchers')).toMatchObject({
     result: 'ok',
-    seen: expect.stringMatching(/no plausible/),
+    seen: expect.stringMatching(/missing or invalid/),
   })
 })
 

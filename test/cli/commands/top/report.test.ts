@@ -102,7 +102,7 @@ test('a slow disk is named', async () => {
   const load = writeSecond(server, [{ ...knownWriters.noise, perSecond: 6 }])
   const text = await runSteppedTop([endpointFlag(server)], [load])
   disk.syncMs = 0
-  expect(text).toMatch(/^Member a has a slow disk: the [\w ]+ of its syncs is above \d+ ms/m)
+  expect(text).toMatch(/^Member a has a slow disk: the [\w ]+ of its fsync times is above \d+ ms/m)
 })
 
 describe('the formats', () => {

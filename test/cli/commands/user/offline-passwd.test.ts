@@ -40,7 +40,7 @@ test('the new password works after the next start, and nothing else changes', as
   expect(await readFile(dbFile)).toEqual(before)
   const { code, stdout } = await passwd(dataDir)
   expect([code, `${stdout}`]).toEqual([
-    ...[0, 'Password updated\nStart the member: root can log in.\n'],
+    ...[0, 'Password updated\nStart the member; root can then log in.\n'],
   ])
   await server.restart()
   const runAs = runnerFor(server.endpoint)

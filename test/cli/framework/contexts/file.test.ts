@@ -47,13 +47,13 @@ test('rejects a legacy code page and reports the line', async () => {
 
 /** `SECRET` represents a password, which must not appear in any message. */
 test.each([
-  ['current: a\ncontexts:\n\ta: 1\n', 3, 'indent with spaces, not with tabs'],
-  ['current: a\ncontexts:\n  a:\n    password: *SECRET\n', 4, 'an alias (*) without'],
-  ['current: a\ncontexts:\n  a:\n    password: "SECRET\n', 5, 'a quote, bracket or colon'],
-  ['current: a\ncontexts:\n  a:\n    password: SEC: RET\n', 4, 'must be quoted'],
-  ['current: a\ncontexts:\n  a:\n    password: @SECRET\n', 4, 'must be quoted'],
-  ['current: a\ncontexts:\n  a:\n    password: !SECRET x\n', 4, 'quote a value that begins with'],
-  ['current: a\ncontexts:\n  a: {}\n  a: {}\n', 4, 'this key appears twice'],
+  ['current: a\ncontexts:\n\ta: 1\n', 3, 'indent with spaces'],
+  ['current: a\ncontexts:\n  a:\n    password: *SECRET\n', 4, 'no anchor is defined'],
+  ['current: a\ncontexts:\n  a:\n    password: "SECRET\n', 4, 'missing closing quote'],
+  ['current: a\ncontexts:\n  a:\n    password: SEC: RET\n', 4, 'quote it'],
+  ['current: a\ncontexts:\n  a:\n    password: @SECRET\n', 4, 'quote it'],
+  ['current: a\ncontexts:\n  a:\n    password: !SECRET x\n', 4, 'quote text that starts with !'],
+  ['current: a\ncontexts:\n  a: {}\n  a: {}\n', 4, 'a name appears twice'],
   ['current: a\ncontexts:\n  a: SECRET\n', 3, 'a is not a mapping'],
   ['current: a\ncontexts:\n  a:\n    user: x\n', 3, 'the context a has no endpoints'],
   ['current: a\ncontexts:\n  a:\n    endpoint: x:1\n', 3, 'unknown fields: endpoint (line 4)'],

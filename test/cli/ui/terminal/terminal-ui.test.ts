@@ -300,7 +300,7 @@ test('waits for an unreachable cluster and reloads when it is back', async () =>
   await screen.waitForScreen(/▸ a +of a[\s\S]*History/)
   proxy.refuse()
   screen.type('j')
-  await screen.waitForScreen(/closes the connection without an answer/)
+  await screen.waitForScreen(/closes the connection without a response/)
   proxy.resume()
   await run('put', 'b', 'new')
   await screen.waitForScreen(/▸ b +new +│ new/)

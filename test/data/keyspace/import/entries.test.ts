@@ -125,7 +125,7 @@ test.each<[string, string, string]>([
   ],
   ['a set', 'a: !!set {x, y}', 'line 1: import cannot store a value with a tag'],
   ['an unknown anchor', 'a: 1\nb: *x', 'line 2: '],
-  ['an anchor within itself', 'a: &x\n  b: *x', 'contains itself'],
+  ['an anchor within itself', 'a: &x\n  b: *x', 'contains the alias itself'],
   ['a merge of text', 'a:\n  <<: 1', 'line 2: the value of << must be a mapping'],
   ['a name that is a list', '? [a, b]\n: 1', 'line 1: a name must be text'],
   ['aliases that expand exponentially', aliasBomb(), 'aliases expand to more than'],
@@ -175,10 +175,10 @@ test.each([
 })
 
 test.each([
-  ['a: &s3cret', 'line 1: the value is only an anchor'],
+  ['a: &s3cret', 'line 1: the value is empty, because & starts an anchor'],
   ['a: {b:s3cret}', 'line 1: a name has no value'],
   ['a:\n\u00a0\u00a0b: 1', 'line 2: a name starts with a no-break'],
-  ['A=-----BEGIN KEY-----\ns3cret==', 'line 1: a value of several lines must be quoted'],
+  ['A=-----BEGIN KEY-----\ns3cret==', 'line 1: a multi-line value must be quoted'],
 ])('the likely mistake %j is a warning, and an error for --prune', async (text, message) => {
   const deps = { files: {} as Files, readStdin: async () => Buffer.from(text) }
   const options = {

@@ -1,0 +1,27 @@
+// This module recognizes the errors that servers send with a generic status code and without a name
+// in etcd's API. They arrive as an `RpcError`, and only their text on the wire identifies them.
+
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../protocol/grpc/status.js'
+
+const codesByWireText = new Map<string, 'noPasswordUser' | 'permissionDenied' | 'unsupported'>([
+  ['auth: authentication failed, password was given for no password user', 'noPasswordUser'],
+  // Before 3.6, etcd sends this for maintenance calls such as Defragment and Snapshot.
+  ['auth: permission denied', 'permissionDenied'],
+  // Kine, which emulates etcd for Kubernetes, sends these for requests that Kubernetes never makes.
+  ['alarm is not supported', 'unsupported'],
+  ['etcdserver: unsupported operations in txn request', 'unsupported'],
+])
+
+export const unnamedErrorCode = (error: unknown) =>
+  error instanceof RpcError ? codesByWireText.get(error.details) : undefined
+
+/** Returns whether the server does not implement the request. */
+export const isUnsupported = (error: unknown): boolean =>
+  (error instanceof RpcError && error.code === Status.unimplemented) ||
+  unnamedErrorCode(error) === 'unsupported'
+
+/** Returns whether a login failed because the user does not exist or has another or no password. */
+export const isPasswordRejected = (error: unknown): boolean =>
+  (error instanceof EtcdError && error.code === 'authFailed') ||
+  unnamedErrorCode(error) === 'noPasswordUser'
