@@ -65,8 +65,8 @@ async function defragUnderLoad(program: Program): Promise<void> {
   expect(Math.min(...(await Promise.all(clients)))).toBeGreaterThan(0)
   expect([code, stderr]).toEqual([0, ''])
   const lines = `${stdout}`.trimEnd().split('\n')
-  expect(lines.filter((line) => / is done: /.test(line))).toHaveLength(3)
-  const moves = lines.filter((line) => / has handed over to /.test(line)).length
+  expect(lines.filter((line) => /^Defragmented /.test(line))).toHaveLength(3)
+  const moves = lines.filter((line) => /^Transferred leadership /.test(line)).length
   expect(moves).toBeLessThanOrEqual(1)
   // Each leader change starts a term. On a busy machine there may be additional elections.
   const terms = Number((await statusOf()).raftTerm) - Number(raftTerm)

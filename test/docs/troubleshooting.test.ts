@@ -47,7 +47,9 @@ const fixedPlaceholders: Readonly<Record<string, string>> = {
 /** Replaces each fact in a message with a placeholder such as HOST or PORT. */
 const placeholders = new Proxy(fixedPlaceholders, {
   get: (_, name: string) =>
-    name === 'precondition' ? undefined : (fixedPlaceholders[name] ?? name.toUpperCase()),
+    ['precondition', 'note'].includes(name)
+      ? undefined
+      : (fixedPlaceholders[name] ?? name.toUpperCase()),
 })
 
 function tableOf(steps: readonly DiagnosisStep[]): string {

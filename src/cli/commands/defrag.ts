@@ -10,7 +10,9 @@ import {
   listEndpoints,
   withEndpoint,
 } from '../framework/endpoints.js'
+import { parseMinFree, shouldDefragmentEndpoint } from './defrag/min-free.js'
 import { declareDataDirFlag, runOfflineDefrag } from './defrag/offline.js'
+
 export const defragCommand = defineCommand({
   declareArgs: (command) =>
     declareDataDirFlag(
@@ -21,7 +23,12 @@ export const defragCommand = defineCommand({
           'with --cluster: wait for each member to recover, and process the leader last',
           false,
         )
-        .option('--skip-unreachable', 'with --cluster: skip members that do not respond', false),
+        .option('--skip-unreachable', 'with --cluster: skip members that do not respond', false)
+        .option(
+          '--min-free <amount>',
+          'skip members with less free space, such as 40% or 500MB',
+          parseMinFree,
+        ),
     ),
   options(options) {
     const { rolling, skipUnreachable, cluster, dataDir } = options
@@ -31,16 +38,23 @@ export const defragCommand = defineCommand({
     if (skipUnreachable && (!cluster || rolling || dataDir !== '')) {
       throw new UsageError('--skip-unreachable needs --cluster, and cannot be used with --rolling')
     }
+    if (options.minFree !== undefined && dataDir !== '') {
+      throw new UsageError(
+        '--min-free needs a running member, so it cannot be used with --data-dir',
+      )
+    }
     return options
   },
   async run(ctx, options) {
     if (options.dataDir !== '') return runOfflineDefrag(ctx, options)
-    if (options.rolling) return (await import('./defrag/rolling.js')).runRollingDefrag(ctx)
+    const { minFree } = options
+    if (options.rolling) return (await import('./defrag/rolling.js')).runRollingDefrag(ctx, minFree)
     let failureCount = 0
     const endpoints = options.skipUnreachable
       ? await (await import('./defrag/reachable.js')).listReachableEndpoints(ctx)
       : await listEndpoints(ctx, options)
     for (const endpoint of endpoints) {
+      if (minFree && !(await shouldDefragmentEndpoint(ctx, endpoint, minFree))) continue
       const startMs = ctx.clock.now()
       const failure = await withEndpoint(ctx, endpoint, ({ maintenance }) =>
         maintenance.defragment(ctx.startCommandTimeout()()),
@@ -48,7 +62,7 @@ export const defragCommand = defineCommand({
         () => undefined,
         (error) => {
           if (isFatalError(error)) throw error
-          return errorMessage(error)
+          return { error }
         },
       )
       const took = `took ${formatGoDuration(elapsedNs(ctx, startMs))}`
@@ -56,7 +70,10 @@ export const defragCommand = defineCommand({
         await ctx.write(`Finished defragmenting etcd member[${endpoint}]. ${took}\n`)
       } else {
         failureCount++
-        ctx.warn(`Failed to defragment etcd member[${endpoint}]. ${took}. (${failure})\n`)
+        const { explainEndpointError } = await import('../framework/explain-error.js')
+        const reason = errorMessage(failure.error)
+        ctx.warn(explainEndpointError(failure.error, ctx))
+        ctx.warn(`Failed to defragment etcd member[${endpoint}]. ${took}. (${reason})\n`)
       }
     }
     if (failureCount > 0) throw new CommandError('', { exitCode: 1 })

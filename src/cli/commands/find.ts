@@ -28,6 +28,7 @@ import {
 import { checkDeletedFlags, sinceFlag } from '../framework/deleted-flags.js'
 import { parseSafeInt, ValueError } from '../framework/flag-values.js'
 import { printRowsWithHeader } from '../framework/header-line.js'
+import { parseSizeBytes } from '../framework/size-flag.js'
 import {
   fromFlagHelp,
   parseSeparator,
@@ -199,19 +200,6 @@ function parseSortOrder(text: string): SortOrder {
   const order = sortOrders.find((candidate) => candidate === text)
   if (order !== undefined) return order
   throw new ValueError(`must be one of ${sortOrders.join(', ')}`)
-}
-
-const bytesPerUnit: Readonly<Record<string, number>> = { '': 1, k: 1e3, m: 1e6, g: 1e9 }
-
-/**
- * Parses a size such as `500`, `10k` or `1M` into bytes. As in the output, units are decimal (10k
- * is 10,000), unless an `i` follows (10Ki is 10,240).
- */
-export function parseSizeBytes(text: string): number {
-  const [, digits, unit = '', binary] = /^(\d+(?:\.\d+)?)\s*([kmg]?)(i?)b?$/i.exec(text) ?? []
-  if (digits === undefined) throw new ValueError('must be a size, such as 500, 10k or 1M')
-  const factor = bytesPerUnit[unit.toLowerCase()] ?? 1
-  return Number(digits) * (binary ? 1024 ** Math.round(Math.log10(factor) / 3) : factor)
 }
 
 const columns: readonly Column<FoundKey>[] = [

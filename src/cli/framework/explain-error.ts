@@ -18,6 +18,7 @@ import {
 import { diagnoseNoSpaceAlarm, spacesOf } from '../../connection/diagnosis/database-space.js'
 import { diagnoseError, refineObservation } from '../../connection/diagnosis/diagnose-failure.js'
 import { formatExplanation, type Observation } from '../../connection/diagnosis/diagnosis.js'
+import { withProxyNote } from '../../connection/diagnosis/etcdctl-proxy.js'
 import type { CommandContext } from './command.js'
 import { tlsSettingsFromFlags } from './connect-options.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
@@ -53,12 +54,9 @@ const explanationLinesMax = 3
  */
 export async function explainError(error: unknown, ctx: CommandContext): Promise<string> {
   if (error instanceof Error && error.message === '' && !hasCode(error, deadlineCodes)) return ''
-  const { user, commandTimeoutMs } = ctx.globals
+  const { commandTimeoutMs } = ctx.globals
   const endpoints = await ctx.endpoints().catch(() => [])
-  const facts = {
-    where: endpoints.join(', '),
-    user: user.replace(/:.*/s, '') || 'of this certificate',
-  }
+  const facts = { where: endpoints.join(', '), user: userLabel(ctx) }
   const errorSymptoms = diagnoseError(error, facts).map((symptom) => withLoginCause(symptom, ctx))
   // If the only symptom is that the server had not responded by the deadline, it may just have
   // needed more time. Probe the members to find out.
@@ -71,14 +69,31 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
   const detailedSymptoms = await Promise.all(
     symptoms.map((symptom) => addDetails(symptom, endpoints, ctx)),
   )
-  const lines = [
-    ...new Set(
-      detailedSymptoms.map((symptom) =>
-        formatExplanation(withCommandFacts(symptom, ctx), quoteForLocalShell),
-      ),
-    ),
-  ]
-  return lines
+  return formatLines(
+    detailedSymptoms.map((symptom) => withProxyNote(symptom, ctx.env)),
+    ctx,
+  )
+}
+
+/**
+ * Returns the line that explains the failure of one of several endpoints, if the error's own text
+ * would mislead: the user lacks the role root, or etcdctl would have used a proxy.
+ */
+export function explainEndpointError(error: unknown, ctx: CommandContext): string {
+  const symptoms = diagnoseError(error, { user: userLabel(ctx) })
+    .map((symptom) => withProxyNote(symptom, ctx.env))
+    .filter(({ symptom, facts }) => symptom === 'rootNeeded' || facts.note !== undefined)
+  return formatLines(symptoms, ctx)
+}
+
+const userLabel = ({ globals }: CommandContext): string =>
+  globals.user.replace(/:.*/s, '') || 'of this certificate'
+
+function formatLines(symptoms: readonly Observation[], ctx: CommandContext): string {
+  const lines = symptoms.map((symptom) =>
+    formatExplanation(withCommandFacts(symptom, ctx), quoteForLocalShell),
+  )
+  return [...new Set(lines)]
     .slice(0, explanationLinesMax)
     .map((line) => `${line}\n`)
     .join('')

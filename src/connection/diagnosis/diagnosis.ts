@@ -54,7 +54,8 @@ const argumentFacts: ReadonlySet<string> = new Set(['file', 'path', 'user'])
 
 /**
  * Returns the table entry for an observation with its placeholders filled in. `quote` escapes facts
- * that appear in commands. The fact `precondition` precedes a remedy that has commands.
+ * that appear in commands. The fact `precondition` precedes a remedy that has commands, and the
+ * fact `note` precedes any remedy.
  */
 export function diagnose(
   { symptom, facts }: Observation,
@@ -69,13 +70,13 @@ export function diagnose(
       ? quote(facts[name])
       : fact(placeholder, name),
   )
-  const { precondition } = facts
+  const { precondition, note } = facts
   const hasPrecondition = precondition !== undefined && commandPattern.test(entry.remedy)
   return {
     ...entry,
     symptom,
     cause,
-    remedy: hasPrecondition ? `${precondition}; ${remedy}` : remedy,
+    remedy: [note, hasPrecondition && precondition, remedy].filter(Boolean).join('; '),
   }
 }
 

@@ -89,7 +89,7 @@ describe('the thresholds', () => {
     const texts = [histogramText(commit, {}), histogramText(commit, { 512: 9 })]
     expect(causes(texts)).toEqual([])
     expect(causes(asEtcd(texts))).toEqual([
-      expect.stringContaining('of its commits is above 256 ms (limit: 128 ms; 9 measured)'),
+      expect.stringContaining('of its commit times is above 256 ms (limit: 128 ms; 9 measured)'),
     ])
   })
 

@@ -62,7 +62,7 @@ test.each<[string | Buffer, string]>([
   ['roles:\n  a:\n  - read: { prefix: }', 'line 3: prefix must be text'],
   ['roles:\n  a:\n  - read: { key: a, to: b }', 'line 3: expected { key'],
   ['roles:\n  a:\n  - read: { keyBase64: "!" }', 'line 3: keyBase64 is not base64'],
-  ['roles:\n  a:\n  - read: { from: a, to: "" }', 'line 3: to is empty'],
+  ['roles:\n  a:\n  - read: { from: a, to: "" }', 'line 3: the field "to" is empty'],
   ['roles:\n  a:\n  - read: { from: b, to: a }', 'line 3: the range has no keys'],
   ['roles:\n  a:\n  - read: { key: "" }', 'line 3: the key is empty'],
   ['roles:\n  root:\n  - read: /x/', 'line 2: the role root always has full access'],

@@ -60,7 +60,7 @@ test('merge keys that expand exponentially are refused', () => {
 test.each(['a: #s3cret', 'a:   ##s3cret # old\r\n', 'a:\n- #s3cret', 'a: {b: #s3cret\n }'])(
   'the comment in %j is a likely mistake',
   (text) => {
-    expect(read(text)[0]).toMatch(/^\d: the value is only a comment(?!.*s3cret)/)
+    expect(read(text)[0]).toMatch(/^\d: the value is empty, because # starts(?!.*s3cret)/)
   },
 )
 
@@ -137,7 +137,7 @@ test.each([
   ["a: 'it's3cret'", '1: unexpected text in column 8'],
   ['a: 1\nb = s3cret', '2: expected a name, a colon and a space'],
   ['a: @s3cret', '1: the text starts with a character that YAML reserves'],
-  ['a: &x\n  <<: *x', '2: the node contains itself'],
+  ['a: &x\n  <<: *x', '2: an alias refers to a value that contains'],
   ['a: &x [1]\nb:\n  <<: *x', '3: the value of << must be a mapping'],
   ['!!binary aGk=: s3cret', '1: a name must be text'],
 ])('the error for %j is %s', (text, expected) => {

@@ -97,7 +97,7 @@ export async function runOfflineDefrag(ctx: CommandContext, options: OfflineOpti
     )
     const log = createEtcdutlLog(ctx)
     if (log === undefined) {
-      const sizes = `${humanSize(before)} -> ${humanSize(after)}`
+      const sizes = `from ${humanSize(before)} to ${humanSize(after)}`
       ctx.warn(`Finished defragmenting etcd data[${dataDir}]: ${sizes}\n`)
     }
     log?.info('finished defragmenting directory', {

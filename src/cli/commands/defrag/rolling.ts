@@ -5,7 +5,7 @@
 // state blocks all writes. The leader therefore transfers leadership first. A transfer has its own
 // cost: writes that arrive during it are lost, and their clients wait seconds for the error. The
 // transfer is therefore skipped if no other member took longer than `leaderPauseMsMax` to
-// defragment.
+// defragment. If --min-free has skipped all others, the pause is unknown, and the leader transfers.
 
 import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
@@ -15,6 +15,7 @@ import { errorMessage, withEndpoint } from '../../framework/endpoints.js'
 import { surveyMembers } from '../../framework/member-survey.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
 import { humanSize } from '../../output/numbers.js'
+import { type MinFree, shouldDefragment } from './min-free.js'
 
 /** How long to wait for a member to catch up, or for all members to recognize a new leader. */
 const waitTimeoutMs = 60_000
@@ -25,22 +26,29 @@ const leaderPauseMsMax = 1000
 /** The interval at which member status is polled while waiting. */
 const pollIntervalMs = 100
 
-export async function runRollingDefrag(ctx: CommandContext): Promise<void> {
+export async function runRollingDefrag(ctx: CommandContext, minFree?: MinFree): Promise<void> {
   let views = await pollMembers(ctx)
   checkHealthy(views)
-  await ctx.write(formatPlan(views))
-  const pendingIds = new Set(views.map(({ member }) => member.ID))
-  let slowestMs = 0
+  const selected = views.filter(
+    (view) =>
+      minFree === undefined ||
+      shouldDefragment(ctx, { name: memberName(view), status: view.result?.status }, minFree),
+  )
+  if (selected.length === 0) return
+  await ctx.write(formatPlan(selected, views))
+  const pendingIds = new Set(selected.map(({ member }) => member.ID))
+  let slowestMs: number | undefined
   while (pendingIds.size > 0) {
     const next = pickNextMember(views, pendingIds)
     try {
-      const shouldTransfer = isLeader(next) && slowestMs > leaderPauseMsMax
+      const shouldTransfer =
+        isLeader(next) && (slowestMs === undefined || slowestMs > leaderPauseMsMax)
       const successor = shouldTransfer ? pickSuccessor(next, views) : undefined
       if (successor !== undefined) await transferLeadership(ctx, next, successor)
       const startMs = ctx.clock.now()
       await defragment(ctx, next)
       const tookMs = ctx.clock.now() - startMs
-      slowestMs = Math.max(slowestMs, tookMs)
+      slowestMs = Math.max(slowestMs ?? 0, tookMs)
       views = await waitForCatchUp(ctx, next)
       await ctx.write(formatMemberResult(next, views, tookMs))
     } catch (error) {
@@ -85,20 +93,19 @@ function pickSuccessor(leader: MemberView, views: readonly MemberView[]): Member
 const appliedIndex = ({ result }: MemberView): number =>
   Number(result?.status.raftAppliedIndex ?? 0)
 
-function formatPlan(views: readonly MemberView[]): string {
-  const [leader] = views.filter(isLeader)
-  const others = views.filter((view) => view !== leader).map(memberName)
-  if (leader === undefined) return `One after the other: ${others.join(', ')}\n`
+function formatPlan(selected: readonly MemberView[], views: readonly MemberView[]): string {
+  const leader = selected.find(isLeader)
+  const others = selected.filter((view) => view !== leader).map(memberName)
+  if (leader === undefined) return `Order: ${others.join(', ')}\n`
   const name = memberName(leader)
+  const order = `Order: ${[...others, name].join(', ')} (leader)\n`
   if (pickSuccessor(leader, views) === undefined) {
-    const order = [...others, name].join(', ')
-    return `${order}: nobody else can lead, so clients may have to wait\n`
+    const consequence = 'clients will wait while it is defragmented'
+    return `${order}${name} is the only voting member, so ${consequence}\n`
   }
-  const limit = `${leaderPauseMsMax / 1000}s`
-  return (
-    `One after the other: ${others.join(', ')}, then ${name}, which leads. ` +
-    `It hands over first if the others took longer than ${limit}\n`
-  )
+  const condition =
+    others.length === 0 ? '' : ` if another member takes longer than ${leaderPauseMsMax / 1000}s`
+  return `${order}${name} will transfer leadership first${condition}\n`
 }
 
 async function transferLeadership(
@@ -109,10 +116,10 @@ async function transferLeadership(
   await withEndpoint(ctx, leader.result?.endpoint ?? '', ({ maintenance }) =>
     maintenance.moveLeader({ targetID: successor.member.ID }, ctx.startCommandTimeout()()),
   )
-  await waitUntil(ctx, `every member follows ${memberName(successor)}`, (views) =>
+  await waitUntil(ctx, `${memberName(successor)} is the leader`, (views) =>
     views.every(({ result }) => result?.status.leader === successor.member.ID),
   )
-  await ctx.write(`${memberName(leader)} has handed over to ${memberName(successor)}\n`)
+  await ctx.write(`Transferred leadership from ${memberName(leader)} to ${memberName(successor)}\n`)
 }
 
 async function defragment(ctx: CommandContext, { result }: MemberView): Promise<void> {
@@ -147,9 +154,9 @@ function formatMemberResult(
   tookMs: number,
 ): string {
   const sizeOf = (view: MemberView | undefined) => humanSize(view?.result?.status.dbSize ?? 0)
-  const sizes = `${sizeOf(findSameMember(before, views))}, before ${sizeOf(before)}`
+  const sizes = `from ${sizeOf(before)} to ${sizeOf(findSameMember(before, views))}`
   const took = formatGoDuration(BigInt(Math.round(tookMs)) * 1_000_000n)
-  return `${memberName(before)} is done: ${sizes}; took ${took}\n`
+  return `Defragmented ${memberName(before)} ${sizes} in ${took}\n`
 }
 
 /**
@@ -179,6 +186,6 @@ function stoppedError(
   pendingIds: ReadonlySet<string>,
 ) {
   const remaining = views.filter(({ member }) => pendingIds.has(member.ID)).map(memberName)
-  const message = `stopped: ${errorMessage(error)}; not done: ${remaining.join(', ')}`
+  const message = `stopped: ${errorMessage(error)}; remaining members: ${remaining.join(', ')}`
   return new CommandError(message, { exitCode: 1, cause: error })
 }

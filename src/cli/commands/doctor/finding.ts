@@ -8,6 +8,7 @@ import {
   diagnose,
   type Observation,
 } from '../../../connection/diagnosis/diagnosis.js'
+import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
 import { serverMessageOf } from '../../../connection/errors.js'
 import type { CommandContext } from '../../framework/command.js'
 import { errorMessage } from '../../framework/endpoints.js'
@@ -87,7 +88,8 @@ export async function runCheck(
 export function withRemedy({ observation, ...finding }: Finding, ctx: CommandContext): Finding {
   if (observation === undefined) return finding
   const refined = withLoginCause(observation, ctx)
-  const { remedy } = diagnose(withCommandFacts(refined, ctx), quoteForLocalShell)
+  const detailed = withCommandFacts(withProxyNote(refined, ctx.env), ctx)
+  const { remedy } = diagnose(detailed, quoteForLocalShell)
   const { symptom: problem, cause: seen } = diagnose(refined)
   return refined === observation ? { ...finding, remedy } : { ...finding, problem, seen, remedy }
 }

@@ -11,11 +11,12 @@ const members = ['1', '2', '3'].map((ID) => {
 
 /**
  * Runs the command on three fake members, of which the first is the leader. `tookMs` is the
- * duration of each defragmentation.
+ * duration of each defragmentation. With `fragmentedIds`, --min-free selects only those members.
  */
-async function runRollingDefrag({ tookMs = 0, dead = '', dyingAt = '' }) {
+async function runRollingDefrag({ tookMs = 0, dead = '', dyingAt = '' }, fragmentedIds?: string[]) {
   const events: string[] = []
   let leader = '1'
+  const minFreeFlags = fragmentedIds ? ['--min-free=40%'] : []
   let aheadMs = 0
   const clock: Clock = {
     ...systemClock,
@@ -27,14 +28,15 @@ async function runRollingDefrag({ tookMs = 0, dead = '', dyingAt = '' }) {
     },
   }
   const { code, stdout, stderr } = await run(
-    ['defrag', '--cluster', '--rolling', '--endpoints=http://10.0.0.1:2379'],
+    ['defrag', '--cluster', '--rolling', '--endpoints=http://10.0.0.1:2379', ...minFreeFlags],
     {
       clock,
       connection: ({ endpoints }) => {
         const ID = /\.(\d):/.exec(endpoints[0] ?? '')?.[1] ?? ''
         const status = async () => {
           if (ID === dead) throw new Error('it is gone')
-          const more = { raftIndex: '9', raftAppliedIndex: '9', dbSize: '20480' }
+          const dbSizeInUse = fragmentedIds?.includes(ID) ? '4096' : '16384'
+          const more = { raftIndex: '9', raftAppliedIndex: '9', dbSize: '20480', dbSizeInUse }
           return StatusResponse.fromPartial({ header: { member_id: ID }, leader, ...more })
         }
         const defragment = async () => {
@@ -62,7 +64,7 @@ test('defragments the leader last, and transfers leadership first if the other m
   const slow = await runRollingDefrag({ tookMs: 5000 })
   const order = ['defragment 2', 'defragment 3', '1 hands over', 'defragment 1']
   expect([slow.code, slow.events]).toEqual([0, order])
-  expect(slow.stdout).toMatch(/^One after the other: m2, m3, then m1, which leads/)
+  expect(slow.stdout).toMatch(/^Order: m2, m3, m1 \(leader\)\n/)
 })
 
 test('stops if a member is unhealthy at the start or becomes unhealthy midway', async () => {
@@ -72,8 +74,25 @@ test('stops if a member is unhealthy at the start or becomes unhealthy midway', 
   const midway = await runRollingDefrag({ dyingAt: '2' })
   expect([midway.code, midway.events]).toEqual([1, ['defragment 2']])
   expect(midway.stderr).toBe(
-    'Error: stopped: member m2 is not healthy: it is gone; not done: m1, m2, m3\n',
+    'Error: stopped: member m2 is not healthy: it is gone; remaining members: m1, m2, m3\n',
   )
+})
+
+test.each([
+  [[], []],
+  [['3'], ['defragment 3']],
+  [
+    ['1', '3'],
+    ['defragment 3', 'defragment 1'],
+  ],
+  // No other member shows how long the leader will pause.
+  [['1'], ['1 hands over', 'defragment 1']],
+])('--min-free defragments only the members %j, and reports the others', async (ids, expected) => {
+  const { code, events, stderr } = await runRollingDefrag({}, ids)
+  const lines = members
+    .filter(({ ID }) => !ids.includes(ID))
+    .map(({ name }) => `Skipped ${name}: 4.1 kB of 20 kB (20%) is free, less than --min-free 40%\n`)
+  expect([code, events, stderr]).toEqual([0, expected, lines.join('')])
 })
 
 test('--rolling requires --cluster', async () => {

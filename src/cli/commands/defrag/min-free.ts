@@ -1,0 +1,84 @@
+// This module implements `defrag --min-free`, which skips the members whose database file has too
+// little free space to be worth the pause of a defragmentation.
+
+import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
+import type { CommandContext } from '../../framework/command.js'
+import { errorMessage, isFatalError, withEndpoint } from '../../framework/endpoints.js'
+import { ValueError } from '../../framework/flag-values.js'
+import { parseSizeBytes } from '../../framework/size-flag.js'
+import { humanSize } from '../../output/numbers.js'
+
+/** The free space that a database file must have. `text` is the value as the user wrote it. */
+export type MinFree = { readonly text: string } & (
+  | { readonly percent: number }
+  | { readonly bytes: number }
+)
+
+/** A bare number is rejected, because `40` is more likely a forgotten `%` than 40 bytes. */
+export function parseMinFree(text: string): MinFree {
+  if (/^\d+(\.\d+)?%$/.test(text)) {
+    const percent = Number.parseFloat(text)
+    if (percent >= 100) throw new ValueError('must be below 100%')
+    return { text, percent }
+  }
+  try {
+    if (/[a-z]$/i.test(text)) return { text, bytes: parseSizeBytes(text) }
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error
+  }
+  throw new ValueError('must be a percentage or a size with a unit, such as 40% or 500MB')
+}
+
+interface Candidate {
+  /** The member's name or endpoint, for messages. */
+  readonly name: string
+  readonly status: StatusResponse | undefined
+}
+
+/**
+ * Returns whether to defragment a member, and reports it if it is skipped. A member is skipped only
+ * if its sizes are known, so that a missing measurement cannot let a database fill up.
+ */
+export function shouldDefragment(
+  ctx: CommandContext,
+  { name, status }: Candidate,
+  minFree: MinFree,
+): boolean {
+  const sizeBytes = Number(status?.dbSize ?? 0)
+  const inUseBytes = Number(status?.dbSizeInUse ?? 0)
+  if (sizeBytes <= 0 || inUseBytes <= 0) {
+    warnUnmeasured(ctx, name, 'the server does not report it')
+    return true
+  }
+  // The two sizes are not read atomically, so the size in use may be the larger one.
+  const freeBytes = Math.max(0, sizeBytes - inUseBytes)
+  const percent = (100 * freeBytes) / sizeBytes
+  if ('percent' in minFree ? percent >= minFree.percent : freeBytes >= minFree.bytes) return true
+  // Rounding up would print "40%" for a member that is below 40%.
+  const figures = `${humanSize(freeBytes)} of ${humanSize(sizeBytes)} (${Math.floor(percent)}%)`
+  ctx.warn(`Skipped ${name}: ${figures} is free, less than --min-free ${minFree.text}\n`)
+  return false
+}
+
+/** Like `shouldDefragment`, but requests the status from `endpoint` first. */
+export async function shouldDefragmentEndpoint(
+  ctx: CommandContext,
+  endpoint: string,
+  minFree: MinFree,
+): Promise<boolean> {
+  let status: StatusResponse
+  try {
+    // --command-timeout is for the defragmentation, and may be many minutes.
+    const callOptions = { deadlineMs: ctx.globals.dialTimeoutMs || 2000 }
+    status = await withEndpoint(ctx, endpoint, ({ maintenance }) => maintenance.status(callOptions))
+  } catch (error) {
+    if (isFatalError(error)) throw error
+    warnUnmeasured(ctx, endpoint, errorMessage(error))
+    return true
+  }
+  return shouldDefragment(ctx, { name: endpoint, status }, minFree)
+}
+
+function warnUnmeasured(ctx: CommandContext, name: string, reason: string): void {
+  ctx.warn(`Warning: the free space of ${name} is unknown (${reason}); defragmenting it anyway\n`)
+}

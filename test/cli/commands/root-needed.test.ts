@@ -1,0 +1,36 @@
+// Tests that a denied maintenance command asks for the role root, not for a permission on keys.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
+import { startServer } from '../../../src/sdk/test-server/library.js'
+import { failing, run } from '../framework/run.js'
+
+let server: Awaited<ReturnType<typeof startServer>>
+
+const runAs = (user: string, line: string) =>
+  run([...line.split(' '), `--endpoints=${server.endpoint}`, `--user=${user}:pw`], {
+    connection: 'real',
+  })
+
+beforeAll(async () => {
+  server = await startServer({ auth: { rootPassword: 'pw' } })
+  await runAs('root', 'user add shop:pw')
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+const explanation = /^this request needs the role root, which user shop does not have; /m
+
+test.each(['compaction 1', 'compaction --keep 0', 'defrag'])('%s', async (line) => {
+  const { code, stderr } = await runAs('shop', line)
+  expect([code, stderr]).toEqual([1, expect.stringMatching(explanation)])
+})
+
+test('the text with which etcd 3.4 and 3.5 deny a maintenance call', async () => {
+  const defragment = failing(new RpcError(Status.unknown, 'auth: permission denied'))
+  const connection = () => ({ maintenance: { defragment } })
+  expect((await run(['defrag', '--user=shop:pw'], { connection })).stderr).toMatch(explanation)
+})
+
+test('compaction --keep explains that it does not take a duration', async () => {
+  const { code, stderr } = await run(['compaction', '--keep', '1h'])
+  expect([code, stderr]).toEqual([1, expect.stringContaining('must be a number of revisions')])
+})
