@@ -121,7 +121,7 @@ test.each([
   ['a.yaml', 'A=1', 'as with --format env'],
   ['a.jsonl', '{"a":1}', 'as with --format json'],
   ['a.yaml', 'db:\n  port:5433', 'line 2: a space is missing'],
-  ['a.env', 'PW = #x7', 'only a comment'],
+  ['a.env', 'PW = #x7', '# starts a comment'],
   ['a.properties', 're=^\\d+\\.txt$', 'a backslash that starts no escape'],
   ['a.properties', 'dir=C:\\new', 'Windows path'],
   ['a.properties', '[db]', 'no [sections]'],
@@ -338,7 +338,7 @@ test.each([[[]], [['--prune']]])('a lease on a key of the file is named with %j'
 })
 
 test.each([
-  ['a.yaml', 'users:\nroles: #a', 'line 2: the value is only a comment'],
+  ['a.yaml', 'users:\nroles: #a', 'line 2: the value is empty, because #'],
   ['a.yaml', 'users:\nroles:\n  \u00a0a:', 'line 3: a name starts with a no-break'],
   ['a.yaml', 'users:\nroles:\n  a:\n  - readwrite:\n      prefix: >\n', 'line 5: no text follows'],
   ['a.json', '{"users": {}, "roles": {a: []}}', 'can be read only as YAML'],

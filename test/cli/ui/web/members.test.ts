@@ -60,7 +60,7 @@ describeWithBrowser('a cluster', () => {
     await page.locator('.finding', { hasText: followers[0]?.name ?? '' }).waitFor()
 
     await followers[1]?.kill()
-    await page.getByRole('heading', { name: 'no majority' }).waitFor()
+    await page.getByRole('heading', { name: 'no quorum' }).waitFor()
     await page.getByRole('button', { name: 'Keys' }).click()
     await page.getByText('as at').waitFor()
     await page.reload()
