@@ -3,6 +3,9 @@
 // monitor, but neither snapshots nor key indexes.
 //
 //     npx tsx scripts/bucket-day.ts --changes 2 --value-bytes 1000 --upload-every 5
+
+import { silentLog } from '../src/platform/log.js'
+import { captureLog } from '../test/support/capture-log.js'
 import '../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import { ChainWriter } from '../src/data/backup/agent/chain-writer.js'
@@ -71,7 +74,7 @@ const store = new BucketStore(bucket, 'day', {
   clock,
   intervalMs: everyMs,
   signal,
-  log: console.log,
+  log: captureLog(console.log),
 })
 const writer = new ChainWriter(store, await readChain(store), clock.wall)
 const startSegment = (after: number) => writer.startSegment({ history: 'h', clusterId: 'c', after })
@@ -82,7 +85,7 @@ const journal = {
   checkIsOnlyWriter: async () => {},
   async discardSnapshot() {},
 }
-new BackupMonitor(journal, { store, clock, signal, log() {} }).start()
+new BackupMonitor(journal, { store, clock, signal, log: silentLog }).start()
 let revision = 1
 for (let second = 0; second < 86_400; second++) {
   for (let remaining = random(2 * Number(values.changes) + 1); remaining > 0; remaining--) {

@@ -11,7 +11,7 @@ import {
   readTrimmedFile,
   waitForExit,
 } from '../platform/process-state.js'
-import { DataDirError, toDataDirError } from './errors.js'
+import { DirInUseError, toDataDirError } from './errors.js'
 
 /** Acquires the lock and returns a function that releases it. */
 export async function acquireLock(file: string, owner: LockOwner, files: Files): Promise<Release> {
@@ -25,7 +25,7 @@ export async function acquireLock(file: string, owner: LockOwner, files: Files):
   // it was still empty and removed it as stale.
   if (release === undefined || !(await isOurs())) {
     await release?.()
-    throw inUseError(file, 'another process')
+    throw inUseError(file)
   }
   return async () => {
     try {
@@ -69,7 +69,7 @@ async function removeStaleLock(file: string, owner: LockOwner, files: Files): Pr
   if (holderIdentity !== '' && (await owner.isAlive(holderIdentity, file))) {
     const isOnlyPid = !holderIdentity.includes(' ')
     const advice = isOnlyPid ? '; if that process is not tsctl, remove the file' : ''
-    throw inUseError(file, `process ${pidFromIdentity(holderIdentity)}`, advice)
+    throw inUseError(file, pidFromIdentity(holderIdentity), advice)
   }
   // Another server that is starting may have found the same stale lock and already replaced it.
   // Move the file aside, check that it is the one that was inspected, and move it back if it is
@@ -78,14 +78,15 @@ async function removeStaleLock(file: string, owner: LockOwner, files: Files): Pr
   await files.rename(file, asidePath)
   if ((await readTrimmedFile(asidePath, files)) !== holderIdentity) {
     await files.rename(asidePath, file)
-    throw inUseError(file, 'another process')
+    throw inUseError(file)
   }
   await files.remove(asidePath)
 }
 
-function inUseError(file: string, holder: string, advice = ''): DataDirError {
+function inUseError(file: string, pid?: number, advice = ''): DirInUseError {
+  const holder = pid === undefined ? 'another process' : `process ${pid}`
   const dir = file.replace(/\/member\/[^/]*$/, '')
-  return new DataDirError(`data-dir "${dir}" is in use by ${holder} (${file})${advice}`)
+  return new DirInUseError(`data-dir "${dir}" is in use by ${holder} (${file})${advice}`, pid)
 }
 
 export interface LockOwner {

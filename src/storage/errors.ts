@@ -34,6 +34,17 @@ export class DataDirError extends Error {
   override readonly name = 'DataDirError'
 }
 
+/** Another process holds the lock of the directory. */
+export class DirInUseError extends DataDirError {
+  /** The ID of that process, if it is known. */
+  readonly holderPid: number | undefined
+
+  constructor(message: string, holderPid: number | undefined) {
+    super(message)
+    this.holderPid = holderPid
+  }
+}
+
 /** The WAL stopped accepting writes after an I/O error. It must be reopened. */
 export class WalBrokenError extends Error {
   override readonly name = 'WalBrokenError'

@@ -101,7 +101,7 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
     await using writer = startFollowing(location, env)
     await expect
       .poll(writer.log, polling)
-      .toContain(`continues after revision ${recording.revision}`)
+      .toContain(`backup resumed\t{"after-revision": ${recording.revision}}`)
     const continued = { revision: recording.revision + 1, gaps: 1, problems: 0 }
     await expect.poll(status, polling).toMatchObject([continued])
     const value = `get app/a --print-value-only --snapshot ${location}`

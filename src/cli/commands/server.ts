@@ -6,13 +6,14 @@
 // server is ready, unless that would mix with the log.
 import { startChild } from '../../platform/child-process.js'
 import { systemClock } from '../../platform/clock.js'
+import { systemFiles } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
+import { systemRandom } from '../../platform/random.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { etcdVersion } from '../../protocol/etcd/version.js'
 import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
 import { effectiveConfigLogFields } from '../../server/effective-config.js'
-import { openLogOutputs } from '../../server/log-outputs.js'
-import { createSystemPlatform, type Platform } from '../../server/platform.js'
+import { createSystemPlatform } from '../../server/platform.js'
 import { startServer } from '../../server/server.js'
 import { describeChildFailure } from '../framework/child-process.js'
 import {
@@ -23,10 +24,11 @@ import {
   type Environment,
   UsageError,
 } from '../framework/command.js'
+import { type LogConfig, resolveLogConfig } from '../framework/log/log-settings.js'
+import { type OpenLog, openLog } from '../framework/log/open-log.js'
 import { runCommand } from './run.js'
 import { declareServerFlags, parseServerSettings } from './server/flags.js'
 import { disableParallelScavenge, maintainHeapHeadroom } from './server/garbage-collection.js'
-import { type LogConfig, resolveLogConfig } from './server/log-settings.js'
 import { createFlagLookup, type FlagLookup, unsupportedSettings } from './server/setting.js'
 
 /**
@@ -38,11 +40,6 @@ export { runCommand }
 export interface ServerOptions {
   config: ServerConfig
   log: LogConfig
-  /**
-   * Whether the user chose a log format or output explicitly. If so, the log is not converted to
-   * the short form on a terminal.
-   */
-  hasExplicitLogFlags: boolean
   /** The warnings to log once the logger has been created. */
   warnings: readonly string[]
 }
@@ -116,10 +113,8 @@ function parseServerOptions(flagLookup: FlagLookup, unknownKeys: readonly string
     ...ignored.map((name) => etcdWarningFor(name) ?? `--${name} has no effect in this server`),
     ...unknownKeys.map((key) => `${key} in the configuration file is not a setting of a server`),
   ]
-  const hasExplicitLogFlags = ['log-format', 'log-outputs'].some(
-    (name) => flagLookup(name) !== undefined,
-  )
-  return { config, log: resolveLogConfig(log), hasExplicitLogFlags, warnings }
+  const isExplicit = ['log-format', 'log-outputs'].some((name) => flagLookup(name) !== undefined)
+  return { config, log: resolveLogConfig(log, { isExplicit }), warnings }
 }
 
 async function readConfigFileOptions(
@@ -149,34 +144,17 @@ function reportInvalidSettings(ctx: CommandContext, error: Error): Error {
 }
 
 async function serve(ctx: CommandContext, options: ServerOptions): Promise<void> {
-  const { log } = options
-  const terminalLog = isInteractiveLog(ctx, options)
-    ? await import('./server/terminal-log.js')
-    : undefined
-  const writeToStderr = (line: string) =>
-    ctx.warn(terminalLog?.formatTerminalLogLine(line, ctx.stderr.columns) ?? line)
-  const outputs = openLogOutputs({
-    ...log,
-    streams: [
-      ...(log.isToStderr ? [writeToStderr] : []),
-      ...(log.isToStdout ? [createStdoutWriter(ctx)] : []),
-    ],
-    wall: systemClock.wall,
-    onProblem: (text) => ctx.warn(text),
-  })
-  const platform = createSystemPlatform(log.level, (line) => outputs.write(line), log.format)
+  await using opened = await openLog(ctx, options.log)
+  const { log } = opened
   try {
-    await runServer(ctx, options, platform)
+    await runServer(ctx, options, opened)
   } catch (error) {
     const message = describeServerError(error as Error)
-    platform.log.fatal(error instanceof StoppedError ? 'server error' : 'bootstrap failed', {
+    log.fatal(error instanceof StoppedError ? 'server error' : 'bootstrap failed', {
       error: message,
     })
     // Repeat the message on standard error only if the log goes somewhere else.
-    const isLoggedToStderr = log.isToStderr || (log.isToStdout && ctx.isOneOutput)
-    throw new CommandError(isLoggedToStderr ? '' : message, { exitCode: 1, cause: error })
-  } finally {
-    await outputs.close()
+    throw new CommandError(opened.reachesStderr ? '' : message, { exitCode: 1, cause: error })
   }
 }
 
@@ -204,35 +182,12 @@ interface NetError extends NodeJS.ErrnoException {
   port?: number
 }
 
-/** Returns whether the log is read by an interactive user instead of a log collector. */
-const isInteractiveLog = (
-  ctx: CommandContext,
-  { log, hasExplicitLogFlags }: ServerOptions,
-): boolean =>
-  ctx.stderr.isTTY === true && ctx.program === 'tsctl' && log.isToStderr && !hasExplicitLogFlags
-
 /** A fatal error in a member that had already started serving. */
 class StoppedError extends Error {}
 
-/** The maximum amount of log output buffered for a slow reader. Further lines are dropped. */
-const pendingBytesMax = 1024 * 1024
-
-function createStdoutWriter(ctx: CommandContext): (line: string) => void {
-  let pendingBytes = 0
-  return (line) => {
-    if (pendingBytes > pendingBytesMax) return
-    pendingBytes += line.length
-    const settle = () => {
-      pendingBytes -= line.length
-    }
-    // Write errors can be ignored: if standard output is closed, `ctx.signal` is aborted, which
-    // stops the server.
-    ctx.write(line).then(settle, settle)
-  }
-}
-
-async function runServer(ctx: CommandContext, options: ServerOptions, platform: Platform) {
+async function runServer(ctx: CommandContext, options: ServerOptions, opened: OpenLog) {
   const { config, log, warnings } = options
+  const platform = { files: systemFiles, clock: systemClock, random: systemRandom, log: opened.log }
   ctx.catchInterrupts()
   platform.log.info(
     'starting an etcd server',
@@ -250,8 +205,7 @@ async function runServer(ctx: CommandContext, options: ServerOptions, platform: 
   try {
     const sharesOutputWithLog = log.isToStdout || (log.isToStderr && ctx.isOneOutput)
     if (!sharesOutputWithLog) await ctx.write(`serving clients on ${server.endpoints.join(', ')}\n`)
-    if (isInteractiveLog(ctx, options))
-      ctx.warn(formatReadyMessage(server.endpoints, config.dataDir))
+    if (opened.isInteractive) ctx.warn(formatReadyMessage(server.endpoints, config.dataDir))
     await notifySystemd(ctx.env, platform.log)
     const failure = await Promise.race([server.failed, waitForAbort(ctx.signal)])
     if (failure !== undefined) throw new StoppedError(failure.message, { cause: failure })

@@ -112,6 +112,7 @@ export function createCommandRun(
 ): CommandRun {
   const { env, clock, random, lookup, onInterrupt } = io
   const { writer, warn } = output
+  const warnOrLog = (text: string): void => (context.logWarning ?? warn)(text)
   const abortController = new AbortController()
   // Every in-flight RPC adds a listener to this signal, and there is no limit on the number of such
   // RPCs.
@@ -135,7 +136,7 @@ export function createCommandRun(
   const loadBucketOpener = once(async () => {
     const { createBucketOpener } = await import('./buckets.js')
     const flags = { globals: globals(), explicitFlags: parsed.explicitFlags }
-    const host = { env, files: io.files, clock, random, warn }
+    const host = { env, files: io.files, clock, random, warn: warnOrLog }
     return createBucketOpener(host, flags, abortController.signal)
   })
   const bucket = async (name: string, endpoint?: string): Promise<Bucket> =>
@@ -165,7 +166,11 @@ export function createCommandRun(
       ? runPrompt()
       : context.withTerminalReleased(runPrompt)
   }
-  const connectDeps = { password: promptPassword, resolveSrv: io.resolveSrv ?? resolveSrv, warn }
+  const connectDeps = {
+    password: promptPassword,
+    resolveSrv: io.resolveSrv ?? resolveSrv,
+    warn: warnOrLog,
+  }
   const resolveDefaultOptions = async (): Promise<ConnectOptions> => {
     if (resolvedSettings().context === undefined)
       return resolveConnectOptions(globals(), connectDeps)

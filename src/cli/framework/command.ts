@@ -139,6 +139,8 @@ export interface CommandContext extends HostDeps {
    * the terminal while `prompt` reads a password.
    */
   withTerminalReleased?: <T>(prompt: () => Promise<T>) => Promise<T>
+  /** A hook that a command with a log sets. It takes the warnings of connections and buckets. */
+  logWarning?: (text: string) => void
   /** Prompts for yes or no on standard error. */
   confirm(question: string): Promise<boolean>
   /** Standard input as chunks, for commands that produce output while they read. */

@@ -3,6 +3,7 @@
 import type { SessionErrorListener, SessionTask } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connection.js'
 import { isTransientFailure } from '../../connection/failure-rules.js'
+import type { Log } from '../../platform/log.js'
 import type { CommandContext } from './command.js'
 
 const noticeDelayMs = 400
@@ -30,11 +31,35 @@ const checksBeforeNotice = 3
 /** A stream that cannot be established fails again within this time. */
 const streamRetryMs = 2000
 
-/** Reports the outages of a connection until the result is disposed. */
-export function reportOutages(
+type WatchedConnection = Pick<Connection, 'lastConnectError' | 'lastStreamFailure'>
+
+/** Prints the outages of a connection until the result is disposed. */
+export const reportOutages = (
   { clock, warn }: Pick<CommandContext, 'clock' | 'warn'>,
-  connection: Pick<Connection, 'lastConnectError' | 'lastStreamFailure'>,
+  connection: WatchedConnection,
   clusterName = 'the cluster',
+): Disposable =>
+  observeOutages(clock, connection, {
+    onStart: (cause) => warn(`${clusterName} is unavailable, retrying: ${cause.message}\n`),
+    onEnd: () => warn(`reconnected to ${clusterName}\n`),
+  })
+
+/** Logs the outages of a connection until the result is disposed. */
+export const logOutages = (
+  { clock, log }: Pick<CommandContext, 'clock'> & { log: Log },
+  connection: WatchedConnection,
+  clusterName = 'the cluster',
+): Disposable =>
+  observeOutages(clock, connection, {
+    onStart: (cause) =>
+      log.warn(`${clusterName} is unavailable; retrying`, { error: cause.message }),
+    onEnd: () => log.info(`reconnected to ${clusterName}`),
+  })
+
+function observeOutages(
+  clock: CommandContext['clock'],
+  connection: WatchedConnection,
+  { onStart, onEnd }: { onStart(cause: Error): void; onEnd(): void },
 ): Disposable {
   let outage: { checkCount: number; startMs: number; isReported: boolean } | undefined
   const timer = clock.every(checkIntervalMs, () => {
@@ -42,7 +67,7 @@ export function reportOutages(
     const isFailing = failure !== undefined && clock.now() - failure.atMs < streamRetryMs
     const cause = lastConnectError ?? (isFailing ? failure.error : undefined)
     if (cause === undefined) {
-      if (outage?.isReported) warn(`reconnected to ${clusterName}\n`)
+      if (outage?.isReported) onEnd()
       outage = undefined
       return
     }
@@ -52,7 +77,7 @@ export function reportOutages(
     // Several streams may each fail once within a short time, and continue on another member.
     if (lastConnectError === undefined && failedAtMs - outage.startMs < streamRetryMs) return
     outage.isReported = true
-    warn(`${clusterName} is unavailable, retrying: ${cause.message}\n`)
+    onStart(cause)
   })
   return { [Symbol.dispose]: () => timer.cancel() }
 }

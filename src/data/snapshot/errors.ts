@@ -8,12 +8,15 @@ export class SnapshotError extends Error {
   override readonly name = 'SnapshotError'
   /** Advice for the user on how to fix the problem. */
   readonly hint: string | undefined
+  /** The path of the file, if the error means that it is damaged or unreadable. */
+  readonly file: string | undefined
 
   constructor(
     message: string,
-    { hint, ...options }: ErrorOptions & { hint?: string | undefined } = {},
+    { hint, file, ...options }: ErrorOptions & { hint?: string | undefined; file?: string } = {},
   ) {
     super(message, options)
     this.hint = hint
+    this.file = file
   }
 }

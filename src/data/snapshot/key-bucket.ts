@@ -28,7 +28,7 @@ export async function openSnapshot(
 ): Promise<Database> {
   return openDatabase(file, { files }).catch((error) => {
     if (error instanceof Error && 'syscall' in error) {
-      throw new SnapshotError(formatSystemError('open', file, error), { cause: error })
+      throw new SnapshotError(formatSystemError('open', file, error), { file, cause: error })
     }
     throw error
   })
@@ -76,5 +76,7 @@ export function undecodableRecordError(
   index: number,
 ): SnapshotError {
   const location = `${database.file} at ${leaf.offset(index)}`
-  return new SnapshotError(`cannot read ${location}: the record does not decode`)
+  return new SnapshotError(`cannot read ${location}: the record is malformed`, {
+    file: database.file,
+  })
 }

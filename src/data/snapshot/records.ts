@@ -137,7 +137,9 @@ export async function readLeaseTtls(database: Database): Promise<Map<bigint, num
     for (const { value } of leaf) {
       const lease = decodeLease(value)
       if (lease === undefined) {
-        throw new SnapshotError(`cannot read ${database.file}: a lease does not decode`)
+        throw new SnapshotError(`cannot read ${database.file}: a lease record is malformed`, {
+          file: database.file,
+        })
       }
       ttls.set(lease.id, lease.ttlSeconds)
     }
@@ -157,12 +159,12 @@ export async function openRecords(
     if (!(error instanceof CorruptionError)) throw error
     const handle = await options.files.open(file, 'read')
     const truncation = await diagnoseTruncation(file, handle).finally(() => handle.close())
-    throw truncation === undefined ? error : new SnapshotError(truncation, { cause: error })
+    throw truncation === undefined ? error : new SnapshotError(truncation, { file, cause: error })
   })
   try {
     // Other programs also use bbolt, and their databases would look like an empty store.
     if (!database.bucketNames.some((name) => name === 'key' || name === 'meta')) {
-      throw new SnapshotError(`${file} is a database of another program, not of etcd`)
+      throw new SnapshotError(`${file} is a database of another program, not of etcd`, { file })
     }
     const compactRevision = await readCompactRevision(database)
     const last = await database.lastLeaf('key')

@@ -15,6 +15,7 @@ import { SimulatedProcess } from '../../simulation/backup/process.js'
 import { restoreMember } from '../../simulation/backup/restores.js'
 import { copyContents, createFolder, type Storage } from '../../simulation/backup/storage.js'
 import { VirtualTime } from '../../simulation/virtual-time.js'
+import { captureLog } from '../../support/capture-log.js'
 import { seededRandom } from '../../support/fake-files.js'
 
 interface AgentOptions extends Partial<BackupAgentDeps> {
@@ -28,7 +29,7 @@ export function simulateAgent(storage: Storage) {
   const machine = { time, random, wall: () => 1_800_000_000_000 + time.now }
   const cluster = new ModelCluster(time, random)
   const logLines: string[] = []
-  const log = (text: string): void => void logLines.push(text)
+  const log = captureLog((line) => void logLines.push(line))
   const { signal } = new AbortController()
   let historyCount = 0
   async function follow(process: SimulatedProcess, options: AgentOptions): Promise<void> {
@@ -61,7 +62,7 @@ export function simulateAgent(storage: Storage) {
     /** Starts an agent, and returns a function that kills it. */
     start(options: AgentOptions = {}): () => void {
       const process = new SimulatedProcess(machine)
-      follow(process, options).catch((error) => log(`ends: ${error.message}`))
+      follow(process, options).catch((error) => logLines.push(`ends: ${error.message}`))
       return () => process.lifetime.end()
     },
     /** Writes one change a second. */

@@ -10,6 +10,7 @@ import { readChain } from '../../../src/data/backup/chain/chain.js'
 import type { Store } from '../../../src/data/backup/store/store.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { systemRandom } from '../../../src/platform/random.js'
+import { captureLog } from '../../support/capture-log.js'
 
 const dayMs = 24 * 60 * 60 * 1000
 
@@ -42,7 +43,7 @@ export function startTestAgent(
   const ended = runBackupAgent({
     store,
     connection,
-    log: tell,
+    log: captureLog(tell),
     signal: stopping.signal,
     snapshotEveryMs: dayMs,
     clock: systemClock,

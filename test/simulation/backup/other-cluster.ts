@@ -1,11 +1,13 @@
 // This module mixes the files of another cluster's backup into a copy of the simulated one, and
 // checks that no read passes that cluster's keys off as ours.
+
 import assert from 'node:assert'
 import { runBackupAgent } from '../../../src/data/backup/agent/backup-agent.js'
 import { lastSegment } from '../../../src/data/backup/chain/chain.js'
 import { openMomentRecords } from '../../../src/data/backup/read/moment.js'
 import { openStore } from '../../../src/data/backup/store/open-store.js'
 import { type MomentSpec, withMoment } from '../../../src/data/keyspace/backup-moment.js'
+import { silentLog } from '../../../src/platform/log.js'
 import { VirtualTime } from '../virtual-time.js'
 import { ModelCluster } from './model-cluster.js'
 import { connectToModel } from './model-connection.js'
@@ -31,7 +33,7 @@ export async function recordOtherBackup({ random, wall }: Machine): Promise<Cont
     snapshotEveryMs: 1,
     clock: process.clock,
     signal: new AbortController().signal,
-    log() {},
+    log: silentLog,
   })
   process.clock.every(writeIntervalMs, () => cluster.write())
   await Promise.race([running, time.runUntil(2000 + random(2000))])

@@ -1,12 +1,14 @@
 // This module simulates a continuous backup from a seed. The agent, its lock, `prune`, `verify` and
 // the readers are the real ones; the cluster, the clock and the folder or bucket are simulated.
 // Each step applies one fault or lets time pass, and `BackupChecker` then checks all invariants.
+
 import assert from 'node:assert'
 import { runBackupAgent } from '../../../src/data/backup/agent/backup-agent.js'
 import { type Chain, readChain } from '../../../src/data/backup/chain/chain.js'
 import { planPrune, removePrunedFiles } from '../../../src/data/backup/maintenance/prune.js'
 import { lockStore } from '../../../src/data/backup/store/lock.js'
 import { openStore } from '../../../src/data/backup/store/open-store.js'
+import { captureLog } from '../../support/capture-log.js'
 import { seededRandom } from '../../support/fake-files.js'
 import { VirtualTime } from '../virtual-time.js'
 import { BackupChecker } from './checks.js'
@@ -188,7 +190,7 @@ class BackupSimulation {
     const abortController = new AbortController()
     const { signal } = abortController
     const number = this.#agents.length
-    const log = (text: string): void => this.#log(`agent ${number}: ${text}`)
+    const log = captureLog((line) => this.#log(`agent ${number}: ${line}`))
     const keepForMs = random(2) === 0 ? this.#keepForMs : undefined
     this.#hasPruned ||= keepForMs !== undefined
     const historyId = () => Buffer.of(this.#cluster.position.history, random(256), random(256))
@@ -213,7 +215,7 @@ class BackupSimulation {
     }
     const process = this.#startCommand((started) =>
       follow(started).catch((error) => {
-        log(`ends: ${error.message}`)
+        log.error(`ends: ${error.message}`)
         const isRefused = ['SecondWriterError', 'FolderError'].includes(error.name)
         if (!isRefused && !signal.aborted && !this.#isRemovedFile(error)) throw error
       }),

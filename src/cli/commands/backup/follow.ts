@@ -9,13 +9,21 @@ import { lockStore } from '../../../data/backup/store/lock.js'
 import { openStore } from '../../../data/backup/store/open-store.js'
 import { isOutage } from '../../../data/s3/errors.js'
 import { forSingleWriter } from '../../../data/s3/single-writer.js'
+import type { Log } from '../../../platform/log.js'
 import { type CommandContext, defineCommand, UsageError } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
-import { reportOutages } from '../../framework/waiting-notice.js'
+import {
+  declareLogFlags,
+  type LogFlags,
+  resolveAgentLog,
+  runWithLog,
+} from '../../framework/log/agent-log.js'
+import type { LogConfig } from '../../framework/log/log-settings.js'
+import { logOutages } from '../../framework/waiting-notice.js'
 import { requireFolderArg } from './folder.js'
 import { parseMetricsAddress, serveMetrics } from './metrics.js'
 
-interface FollowFlags {
+interface FollowFlags extends LogFlags {
   snapshotEvery?: number | undefined
   uploadEvery?: number | undefined
   keepFor?: number | undefined
@@ -34,57 +42,56 @@ export interface FollowOptions {
   isSingleWriter: boolean
   /** The address on which to serve Prometheus metrics. */
   metrics?: { host: string; port: number }
+  log: LogConfig
 }
 
 const reopenDelayMs = 2000
 
 export const followCommand = defineCommand({
   declareArgs: (command) =>
-    command
-      .argument('<folder>')
-      .option(
-        '--snapshot-every <duration>',
-        'interval between snapshots (default 1d)',
-        parseLongDurationMs,
-      )
-      .option(
-        '--upload-every <duration>',
-        'interval between uploads to S3 (default 5s)',
-        parseLongDurationMs,
-      )
-      .option(
-        '--keep-for <duration>',
-        'prune what is older than this (e.g. 14d)',
-        parseLongDurationMs,
-      )
-      .option('--single-writer', 'promise that no other agent runs, if S3 lacks conditional writes')
-      .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics'),
+    declareLogFlags(
+      command
+        .argument('<folder>')
+        .option(
+          '--snapshot-every <duration>',
+          'interval between snapshots (default 1d)',
+          parseLongDurationMs,
+        )
+        .option(
+          '--upload-every <duration>',
+          'interval between uploads to S3 (default 5s)',
+          parseLongDurationMs,
+        )
+        .option(
+          '--keep-for <duration>',
+          'remove data older than this (e.g. 14d)',
+          parseLongDurationMs,
+        )
+        .option('--single-writer', 'allow S3 without conditional writes; run only one agent')
+        .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics'),
+    ),
   options: parseFollowOptions,
   async run(ctx, options) {
     // A signal is the normal way to stop the agent. Catch it, so that the changes received so far
     // are synced before the process exits.
     ctx.catchInterrupts()
-    const { clock, signal } = ctx
-    const log = (text: string): void =>
-      ctx.warn(`${new Date(clock.wall()).toISOString().replace(/\.\d+/, '')} ${text}\n`)
-    // A running agent retries by itself. This loop covers the requests that open the backup.
-    while (!signal.aborted) {
-      try {
-        return await follow(ctx, options, log)
-      } catch (error) {
-        if (signal.aborted || !isOutage(error)) throw error
-        log(`${error.message}: tries again`)
-        await pause(ctx, reopenDelayMs, { signal }).catch(() => {})
+    await runWithLog(ctx, { name: 'backup agent', config: options.log }, async (log) => {
+      const { signal } = ctx
+      // A running agent retries by itself. This loop covers the requests that open the backup.
+      while (!signal.aborted) {
+        try {
+          return await follow(ctx, options, log)
+        } catch (error) {
+          if (signal.aborted || !isOutage(error)) throw error
+          log.warn('failed to open the backup; retrying', { error: error.message })
+          await pause(ctx, reopenDelayMs, { signal }).catch(() => {})
+        }
       }
-    }
+    })
   },
 })
 
-async function follow(
-  ctx: CommandContext,
-  options: FollowOptions,
-  log: (text: string) => void,
-): Promise<void> {
+async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Promise<void> {
   const { folder, snapshotEveryMs, uploadEveryMs, keepForMs, isSingleWriter } = options
   const { clock, random, signal, files } = ctx
   const openBucket: CommandContext['openBucket'] = isSingleWriter
@@ -99,7 +106,7 @@ async function follow(
     metricsServer = options.metrics && (await serveMetrics(getStatus, options.metrics))
     const readStore = await openStore(folder, ctx)
     const connection = await ctx.connect()
-    using _outages = reportOutages({ clock, warn: (line) => log(line.trimEnd()) }, connection)
+    using _outages = logOutages({ clock, log }, connection)
     await runBackupAgent({
       store,
       readStore,
@@ -114,7 +121,7 @@ async function follow(
         monitor = opened
       },
     })
-    log('stopped')
+    log.info('backup agent stopped')
   } finally {
     metricsServer?.close()
     await unlock()
@@ -141,6 +148,7 @@ export function parseFollowOptions(
     keepFor: keepForMs,
     singleWriter: isSingleWriter = false,
     metrics,
+    ...logFlags
   }: FollowFlags,
   args: readonly string[],
 ): FollowOptions {
@@ -156,6 +164,7 @@ export function parseFollowOptions(
     isSingleWriter,
     snapshotEveryMs,
     uploadEveryMs,
+    log: resolveAgentLog(logFlags),
     ...(metrics && { metrics: parseMetricsAddress(metrics) }),
   }
 }

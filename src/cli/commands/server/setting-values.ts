@@ -3,7 +3,6 @@
 // environment variables often have uppercase values. As a result, some values are accepted that
 // etcd would reject.
 
-import type { LogLevel } from '../../../platform/log.js'
 import { formatMilliseconds } from '../../../protocol/etcd/duration.js'
 import {
   parseBool,
@@ -14,6 +13,7 @@ import {
   parseSafeUint,
   ValueError,
 } from '../../framework/flag-values.js'
+import { oneOf, parseLogLevel } from '../../framework/log/log-settings.js'
 import type { FlagLookup, Setting, SettingValues, TokenConfig } from './setting.js'
 
 interface ParseContext {
@@ -100,12 +100,6 @@ function parseList(text: string): readonly string[] {
     .filter((item) => item !== '')
 }
 
-function oneOf<T extends string>(text: string, allowed: readonly T[]): T {
-  const match = allowed.find((item) => item.toLowerCase() === text.toLowerCase())
-  if (match === undefined) throw new ValueError(`${text} is not one of ${allowed.join(', ')}`)
-  return match
-}
-
 /** Parses a version such as 3.4 or 3.4.2, and returns it with a patch number of 0. */
 function parseVersion(text: string): string {
   const [, numbers] = /^v?(\d+\.\d+)(\.\d+)?$/.exec(text) ?? []
@@ -120,17 +114,6 @@ function parseVersion(text: string): string {
 function parseRetention(text: string, mode: string | undefined): number {
   if (mode?.toLowerCase() === 'revision') return parseSafeInt(text)
   return /^\d+$/.test(text) ? parseSafeUint(text) * 60 * 60 * 1000 : parseGoDurationMs(text)
-}
-
-const levels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const
-
-/**
- * Parses a log level. `warning` is accepted for `warn`, and etcd's `panic` and `dpanic` map to
- * `error`.
- */
-function parseLogLevel(text: string): LogLevel {
-  const level = oneOf(text.replace(/^dpanic$/i, 'panic').replace(/^warning$/i, 'warn'), levels)
-  return level === 'panic' ? 'error' : level
 }
 
 // The value of --auth-token is parsed as in etcd:

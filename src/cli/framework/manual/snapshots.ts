@@ -9,14 +9,17 @@ it at any point in time: FOLDER@14:05, FOLDER@20m, FOLDER@1756. For a single-fil
 # backup follow
 Runs the backup agent, which takes a snapshot and then records every change until it is stopped.
 After a crash, it resumes where it left off. It verifies each new snapshot, replaces one that can no
-longer be used, and with --keep-for prunes the backup. Events that an operator should know about are
-logged to standard error. The backup can also be in an S3 bucket: s3://BUCKET/PREFIX (see
+longer be used, and with --keep-for prunes the backup. It logs to standard error, with the log flags
+and formats of the server. The backup can also be in an S3 bucket: s3://BUCKET/PREFIX (see
 --s3-endpoint).
 - back up to a directory
 $ tsctl backup follow /backup/prod --keep-for 14d
 ! needs a running backup agent
 - back up to an S3 bucket
 $ tsctl backup follow s3://backups/prod
+! needs a running backup agent
+- log JSON lines for a log collector
+$ tsctl backup follow /backup/prod --log-format json
 ! needs a running backup agent
 - show what has changed in the last 20 minutes
 $ tsctl diff /app/ --from /backup/prod@20m

@@ -68,7 +68,7 @@ async function runSessions(deps: BackupAgentDeps, journal: Journal): Promise<voi
       isFragmented = error instanceof LargeAnswerError
       if (journal.position?.lastRevision !== startPosition?.lastRevision) retryMs = minRetryMs
       const isPlanned = isFragmented || error instanceof RestartSession
-      if (!isPlanned) log(`${messageOf(error)}: tries again`)
+      if (!isPlanned) log.warn('backup interrupted; retrying', { error: messageOf(error) })
       await pause({ clock }, retryMs, { signal }).catch(() => {})
       retryMs = Math.min(2 * retryMs, maxRetryMs)
     }

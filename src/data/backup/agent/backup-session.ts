@@ -141,7 +141,8 @@ export class BackupSession {
       }
     } catch (error) {
       // The next session determines how many revisions were lost.
-      if (error instanceof CompactedError) throw new Error('changes were compacted meanwhile')
+      if (error instanceof CompactedError)
+        throw new Error('the cluster compacted changes that the backup lacks')
       throw error
     }
   }
@@ -180,11 +181,12 @@ export class BackupSession {
       // Read the backup's last revision before the RPC, because events keep arriving during it.
       const { lastRevision } = this.#position
       const revision = await fetchRevision(connection, this.#signal)
-      if (revision < lastRevision) throw new Error(`the cluster is back at revision ${revision}`)
+      if (revision < lastRevision)
+        throw new Error(`the cluster's revision went back from ${lastRevision} to ${revision}`)
       await this.#journal.writeSample({ sentAt, revision, compactRevision })
       const isStalled = revision > lastRevision && stall.last === lastRevision
       stall = { last: lastRevision, polls: isStalled ? stall.polls + 1 : 0 }
-      if (stall.polls > maxStalledPolls) throw new Error('no changes arrive from this member')
+      if (stall.polls > maxStalledPolls) throw new Error('the member has stopped sending changes')
       if (isFragmented && revision === lastRevision) throw new RestartSession()
       if (pollCount % pollsPerCompactionCheck === 0) {
         compactRevision = await fetchCompactRevision(connection, compactRevision, this.#signal)
@@ -252,12 +254,17 @@ export class BackupSession {
       const name = indexFileName(finished.name)
       try {
         await writeIndex(store, finished, { readStore, signal: this.#signal })
-        if (isRetrying) log(`${name} is there now`)
+        if (isRetrying) log.info('wrote the key index after a retry', { file: name })
         isRetrying = false
       } catch (error) {
         if (this.#signal.aborted) throw error
         // The backup is complete without the index, so this is not fatal.
-        if (!isRetrying) log(`${name} is missing, and reading takes longer: ${messageOf(error)}`)
+        if (!isRetrying) {
+          log.warn('failed to write a key index; reading the backup will be slower', {
+            file: name,
+            error: messageOf(error),
+          })
+        }
         isRetrying = isDiskFullError(error) || (error instanceof BucketError && error.isTransient)
         if (isRetrying) await this.#pause(backoffMs)
       }
@@ -269,17 +276,17 @@ export class BackupSession {
     const { clock, snapshotEveryMs, leases } = this.#deps
     const { snapshot, pendingSnapshot, changedBytes } = this.#position
     if (pendingSnapshot !== undefined) return undefined
-    if (snapshot === undefined) return 'there is no usable one'
+    if (snapshot === undefined) return 'the backup has no usable snapshot'
     if (this.#outdated?.file === snapshot.file) return this.#outdated.reason
     // Use the absolute difference: if the clock was ahead when the snapshot was taken, the
     // snapshot's time is in the future, which would delay the next snapshot.
     const ageMs = Math.abs(clock.wall() - snapshot.time)
-    if (ageMs >= snapshotEveryMs) return 'the last one is old'
+    if (ageMs >= snapshotEveryMs) return 'the snapshot interval has passed'
     if (leases.needsSnapshot && ageMs >= minLeaseSnapshotIntervalMs) {
-      return 'the TTLs of some leases could not be requested'
+      return 'the TTLs of some leases could not be read'
     }
     const isOutgrown = changedBytes > Math.max(snapshot.size, minChangedBytes)
-    return isOutgrown ? 'there are many changes' : undefined
+    return isOutgrown ? 'the changes have outgrown the last snapshot' : undefined
   }
 
   /** Returns whether a snapshot was taken. */
@@ -292,17 +299,17 @@ export class BackupSession {
       const snapshot = await takeSnapshot(file, snapshotDeps)
       if (snapshot.revision < minRevision) {
         await removeIfAllowed(store, snapshot.file)
-        throw new Error('the member that sent it is lagging')
+        throw new Error('snapshot discarded: the member that sent it is lagging')
       }
       const isFirstWithAuth = snapshot.auth.isEnabled && !this.#position.snapshot?.auth.isEnabled
       const authDisabledAt = isFirstWithAuth ? this.#authDisabledAt : undefined
       await this.#journal.addSnapshot({ ...snapshot, ...(authDisabledAt && { authDisabledAt }) })
       leases.noteSnapshot(snapshot.revision)
-      log(`took a snapshot at revision ${snapshot.revision}, because ${reason}`)
+      log.info('took a snapshot', { revision: snapshot.revision, file: snapshot.file, reason })
       return true
     } catch (error) {
       if (this.#signal.aborted || mayBeFatal(error)) throw error
-      log(`could not take a snapshot: ${messageOf(error)}`)
+      log.warn('failed to take a snapshot; retrying', { error: messageOf(error) })
       return false
     }
   }

@@ -7,6 +7,7 @@
 
 import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
+import type { Log } from '../../../platform/log.js'
 import type { Random } from '../../../platform/random.js'
 import { isDiskFullError } from '../../../platform/system-error.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
@@ -40,8 +41,7 @@ export interface JournalDeps {
   readonly clock: Clock
   readonly random: Random
   readonly signal: AbortSignal
-  /** Logs a message for the operator. */
-  log(text: string): void
+  readonly log: Log
 }
 
 /** The point at which a backup ends: its history and its last complete revision. */
@@ -306,7 +306,7 @@ export class Journal {
     const isJump = Math.abs(stepMs) > maxClockStepMs
     this.#wallClock = { offsetMs, jumpMs: this.#wallClock.jumpMs + (isJump ? stepMs : 0) }
     if (!isJump) return
-    log(`the clock was set ${stepMs > 0 ? 'forward' : 'back'} by ${Math.abs(stepMs) / 1000} s`)
+    log.warn('the system clock jumped', { 'offset-seconds': stepMs / 1000 })
   }
 
   /** Starts a segment at `position`, which replaces the current position only if that succeeds. */
@@ -363,11 +363,14 @@ export class Journal {
     for (let isLogged = false; ; isLogged = true) {
       try {
         const result = await task()
-        if (isLogged) log(`there is room in ${store.name} again: continues`)
+        if (isLogged) log.info('space is available again; resuming', { backup: store.name })
         return result
       } catch (error) {
         if (!isDiskFullError(error)) throw error
-        if (!isLogged) log(`no room left in ${store.name}: waits for some, and loses nothing`)
+        if (!isLogged) {
+          const risk = 'changes are lost only if the cluster compacts them meanwhile'
+          log.error(`no space left for the backup; waiting (${risk})`, { backup: store.name })
+        }
         await pause({ clock }, diskFullRetryMs, { signal })
       }
     }
@@ -381,7 +384,7 @@ export class Journal {
 function checkConsecutive(previousRevision: number, changes: readonly Change[]): void {
   let last = previousRevision
   for (const { revision } of changes) {
-    if (revision > last + 1) throw new Error(`revision ${last + 1} did not come, but ${revision}`)
+    if (revision > last + 1) throw new Error(`expected revision ${last + 1}, received ${revision}`)
     last = revision
   }
 }

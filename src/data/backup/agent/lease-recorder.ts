@@ -2,8 +2,10 @@
 // so the recorder requests the TTL of each new lease. Its queue outlives a session of the agent,
 // and is rebuilt from the backup's files when the agent starts. If leases have to be left out of
 // the queue, the recorder asks for a snapshot, which has the TTLs of all leases that still exist.
+
 import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
+import type { Log } from '../../../platform/log.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { type BackupConnection, fetchLeaseTtl } from '../cluster/cluster-queries.js'
 import { LeaseTracker } from '../format/lease-tracker.js'
@@ -19,7 +21,7 @@ export interface LeaseRecorderDeps {
   readonly clock: Clock
   /** The maximum length of the queue. */
   readonly maxPendingLeases?: number | undefined
-  log(text: string): void
+  readonly log: Log
 }
 
 /** A queue of this length takes a few megabytes, and a cluster serves it within a minute. */
@@ -94,7 +96,9 @@ export class LeaseRecorder {
         await this.#addUnrecorded(store, moment)
       } catch (error) {
         if (signal.aborted) throw error
-        this.#deps.log(`could not check which leases lack a TTL: ${messageOf(error)}`)
+        this.#deps.log.warn('failed to check which leases have no recorded TTL', {
+          error: messageOf(error),
+        })
         this.#skip(moment.revision)
       }
     }
@@ -129,7 +133,9 @@ export class LeaseRecorder {
       const [failure] = await this.#recordBatch(signal)
       signal.throwIfAborted()
       if (failure !== undefined && !wasFailing) {
-        this.#deps.log(`could not read the TTL of a lease, and retries: ${messageOf(failure)}`)
+        this.#deps.log.warn('failed to read the TTL of a lease; retrying', {
+          error: messageOf(failure),
+        })
       }
       wasFailing = failure !== undefined
       if (wasFailing) await pause(this.#deps, retryMs, { signal })

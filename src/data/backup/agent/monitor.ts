@@ -5,8 +5,10 @@
 // - requests a new snapshot if the present state is not restorable from the newest one;
 // - verifies each new snapshot against the previous one and the changes in between;
 // - prunes the backup, if a retention period is set.
+
 import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
+import type { Log } from '../../../platform/log.js'
 import { type Chain, readChain, toChain, verifyFiles } from '../chain/chain.js'
 import type { Inventory } from '../chain/inventory.js'
 import { NewerFormatError, type SnapshotInfo } from '../format/segment-header.js'
@@ -27,7 +29,7 @@ export interface MonitorDeps {
   readonly signal: AbortSignal
   /** The retention period. If it is undefined, nothing is pruned. */
   readonly keepForMs?: number | undefined
-  log(text: string): void
+  readonly log: Log
 }
 
 type MonitoredJournal = Pick<
@@ -111,7 +113,7 @@ export class BackupMonitor {
         isFailing = false
       } catch (error) {
         if (signal.aborted || isFatal(error) || !(error instanceof Error)) throw error
-        if (!isFailing) log(`could not check the backup: ${error.message}`)
+        if (!isFailing) log.warn('failed to check the backup; retrying', { error: error.message })
         isFailing = true
         await pause(this.#deps, this.#intervals.listMs, { signal })
       }
@@ -174,7 +176,9 @@ export class BackupMonitor {
     this.#comparedSnapshot = snapshot.file
     if (comparison.kind === 'different') this.#mismatches.set(snapshot.file, comparison.problem)
     if (comparison.kind === 'same') {
-      this.#deps.log(`verified ${snapshot.file} against the previous snapshot and the changes`)
+      this.#deps.log.info('verified a snapshot against the previous one and the changes', {
+        file: snapshot.file,
+      })
     }
     return chain
   }
@@ -186,7 +190,9 @@ export class BackupMonitor {
     }
     const checked = { ...chain, problems: [...chain.problems, ...this.#mismatches.values()] }
     for (const problem of checked.problems) {
-      if (!this.#status?.chain.problems.includes(problem)) log(`found a damaged backup: ${problem}`)
+      if (!this.#status?.chain.problems.includes(problem)) {
+        log.error('the backup is damaged', { problem })
+      }
     }
     const verification = await readVerification(this.#store)
     this.#status = summarizeChain(checked, { now: clock.wall(), verification })
@@ -201,7 +207,10 @@ export class BackupMonitor {
     const plan = await planPrune(this.#store, chain, { keepForMs, now })
     if (plan.files.length === 0) return
     const { removed, refusal } = await removePrunedFiles(store, plan)
-    log(`pruned ${removed.length} files; ${refusal ?? plan.reasons.join('; ')}`)
+    const fields = { 'removed-files': removed.length }
+    if (refusal === undefined)
+      log.info('pruned the backup', { ...fields, detail: plan.reasons.join('; ') })
+    else log.warn('failed to remove some expired files', { ...fields, error: refusal })
   }
 }
 

@@ -6,6 +6,7 @@
 //     has compacted changes that the backup lacks    a new run and a snapshot, after a gap
 //     has another ID, position or keys               a new history and a snapshot
 //     cannot be compared with a damaged backup       a new history and a snapshot
+import type { Log } from '../../../platform/log.js'
 import { type Chain, readChain } from '../chain/chain.js'
 import { fetchCompactRevision, fetchRevision } from '../cluster/cluster-queries.js'
 import { fetchClusterPosition, findHistoryMismatch } from '../cluster/history-checks.js'
@@ -16,7 +17,7 @@ import type { BackupPosition, Journal } from './journal.js'
 export interface ResumeDeps extends VerifierDeps {
   readonly journal: Journal
   readonly verifier: HistoryVerifier
-  log(text: string): void
+  readonly log: Log
 }
 
 export interface Resumption {
@@ -67,11 +68,15 @@ async function continueHistory(
   // If the compaction came after `feedAfter` was chosen, the feed's changes would directly follow a
   // state that was not compared with the cluster.
   if (verdict.kind === 'disjoint' && feedAfter <= verdict.revision) {
-    throw new Error('changes were compacted meanwhile')
+    throw new Error('the cluster compacted changes that the backup lacks')
   }
-  const missing = `revisions ${lastRevision + 1} to ${compactRevision}`
-  if (hasAllRevisions) log(`continues after revision ${lastRevision}`)
-  else log(`${missing} were compacted: takes a snapshot`)
+  if (hasAllRevisions) log.info('backup resumed', { 'after-revision': lastRevision })
+  else {
+    log.error('the backup has a gap because the cluster compacted changes; taking a snapshot', {
+      'from-revision': lastRevision + 1,
+      'to-revision': compactRevision,
+    })
+  }
   const verifiedRevision = verdict.revision
   await journal.resume(cluster, { isSameHistory: true, hasAllRevisions, verifiedRevision })
   const isVerifiedRun = verdict.kind === 'same' && hasAllRevisions
@@ -90,7 +95,9 @@ async function startHistory(
   const cluster = await fetchClusterPosition(deps, { revision, recorded: undefined }, signal)
   const compactRevision = await fetchCompactRevision(connection, -1, signal)
   const feed = await openChangeFeed(deps, cluster.revision + 1)
-  log(reason ? `${reason}: begins a new history` : `begins at revision ${cluster.revision}`)
+  const fields = { revision: cluster.revision, reason }
+  if (reason === undefined) log.info('backup started at the current revision', fields)
+  else log.warn('starting a new history in the backup; earlier data is kept separately', fields)
   await journal.resume(cluster, { isSameHistory: false, isAfterDamage })
   return { feed, compactRevision, minSnapshotRevision: cluster.revision, chain: undefined }
 }

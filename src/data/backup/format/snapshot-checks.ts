@@ -11,7 +11,8 @@ import type { SnapshotInfo } from './segment-header.js'
 /** Throws SnapshotError if a snapshot is damaged or was replaced. */
 export async function checkSnapshot(store: Store, snapshot: SnapshotInfo): Promise<void> {
   const [damage] = await findSnapshotDamage(store, snapshot)
-  if (damage !== undefined) throw new SnapshotError(`${store.name}/${damage}`)
+  if (damage === undefined) return
+  throw new SnapshotError(`${store.name}/${damage}`, { file: `${store.name}/${snapshot.file}` })
 }
 
 /** Reads the whole snapshot, and returns the reason why it is unusable, or an empty array. */

@@ -86,7 +86,9 @@ export async function openMomentRecords(
   // an index were both overwritten with another pair, indexed reads would not notice.
   if (!hasRecordedRevisions(records, snapshot)) {
     await records.close()
-    throw new SnapshotError(`${store.name}/${replacedText(snapshot)}`)
+    throw new SnapshotError(`${store.name}/${replacedText(snapshot)}`, {
+      file: `${store.name}/${snapshot.file}`,
+    })
   }
   let digestCheck = isVerified ? Promise.resolve() : undefined
   const checkDigestOnce = (): Promise<void> => {

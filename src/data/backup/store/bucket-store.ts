@@ -64,7 +64,7 @@ export class BucketStore implements Store {
     if (fileKindOf(name) !== 'changes') {
       return new UploadedFile(name, this.#bucket.createUpload(`${this.#keyPrefix}${name}`))
     }
-    if (this.#uploadOptions === undefined) throw new Error('open for reading only')
+    if (this.#uploadOptions === undefined) throw new Error('the backup is open for reading only')
     const segmentName = await this.#writeEndMarker(name)
     const file = new SegmentUploader(
       this.#bucket,
@@ -98,7 +98,9 @@ export class BucketStore implements Store {
   async cleanUp(): Promise<void> {
     const logRefusal = (error: unknown): void => {
       if (!isRefusal(error)) throw error
-      this.#uploadOptions?.log(`${error.message}: continues without cleaning up`)
+      this.#uploadOptions?.log.warn('failed to clean up unfinished uploads; continuing', {
+        error: error.message,
+      })
     }
     const isOwn = (name: string): boolean => isBackupObject(name, this.#keyPrefix)
     await this.#bucket.abortUploads(isOwn).catch(logRefusal)

@@ -13,7 +13,7 @@ import path from 'node:path'
 import { pause } from '../../../connection/retry.js'
 import type { Files } from '../../../platform/files.js'
 import { acquireLock, currentProcessOwner, type LockOwner } from '../../../storage/dir-lock.js'
-import { DataDirError } from '../../../storage/errors.js'
+import { DirInUseError } from '../../../storage/errors.js'
 import type { Bucket } from '../../s3/bucket.js'
 import { ignoreDenial } from '../../s3/errors.js'
 import { isDirectoryBucket, parseS3Location } from '../../s3/location.js'
@@ -75,9 +75,10 @@ export async function lockFolder(
     },
   }
   const unlock = await acquireLock(path.join(folder, lockFileName), owner, files).catch((error) => {
-    if (!(error instanceof DataDirError)) throw error
-    const [holder = 'another process'] = /process \d+/.exec(error.message) ?? []
-    throw new FolderError(`${folder} is written by ${holder} already`, { cause: error })
+    if (!(error instanceof DirInUseError)) throw error
+    const holder = error.holderPid === undefined ? '' : ` (process ${error.holderPid})`
+    const problem = `another backup agent${holder} is writing to ${folder}; only one may run`
+    throw new FolderError(problem, { cause: error })
   })
   return { store, unlock }
 }
@@ -92,7 +93,9 @@ function checkIsBackupOrEmpty(location: string, names: readonly string[]): void 
   )
   const other = names.find((name) => !ignoredNames.test(name))
   if (isBackup || other === undefined) return
-  throw new FolderError(`${location} has other files, such as ${other}: use an empty folder`)
+  throw new FolderError(
+    `${location} contains unrelated files, such as ${other}: use an empty folder`,
+  )
 }
 
 /** Waits for `waitMs`, and throws FolderError if another agent writes to the store meanwhile. */
@@ -102,11 +105,13 @@ async function checkIsNotGrowing(store: Store, waitMs: number, deps: WaitDeps): 
     return `${last?.name} ${last?.size}`
   }
   const end = await readEnd()
-  const reason = 'the last follower did not say that it has stopped'
-  deps.log(`${reason}: looks for ${Math.ceil(waitMs / 1000)} s whether it still writes`)
+  const reason = 'the previous backup agent did not shut down cleanly'
+  deps.log.warn(`${reason}; waiting to confirm that it has stopped`, {
+    'wait-seconds': Math.ceil(waitMs / 1000),
+  })
   await pause(deps, waitMs, { signal: deps.signal })
   if ((await readEnd()) === end) return
-  throw new FolderError(`${store.name} is written by another follower already`)
+  throw new FolderError(`another backup agent is writing to ${store.name}; only one may run`)
 }
 
 /**
@@ -130,7 +135,10 @@ export async function lockBucket(
   if (prefix !== '' && (await bucket.stat(prefix).catch(ignoreDenial)) !== undefined) {
     const problem = `${store.name} is also the name of an object, such as a snapshot`
     if (names.length === 0) throw new FolderError(`${problem}: rename it, or use another prefix`)
-    uploadOptions.log(`${problem}: rename it, or read the backup as ${store.name}/`)
+    const advice = 'rename the object, or add a slash to the location to read the backup'
+    uploadOptions.log.warn(`an object has the same name as the backup; ${advice}`, {
+      backup: store.name,
+    })
   }
   const openSegment = await store.findOpenSegment()
   if (openSegment !== undefined) {

@@ -8,6 +8,7 @@
 
 import { pause } from '../../../connection/retry.js'
 import type { Clock, Timer } from '../../../platform/clock.js'
+import type { Log } from '../../../platform/log.js'
 import { isDiskFullError } from '../../../platform/system-error.js'
 import type { Bucket } from '../../s3/bucket.js'
 import { BucketError, isRefusal } from '../../s3/errors.js'
@@ -20,8 +21,7 @@ export interface UploadOptions {
   readonly intervalMs: number
   /** Once this is aborted, failed uploads are no longer retried. */
   readonly signal: AbortSignal
-  /** Logs a message for the operator. */
-  log(text: string): void
+  readonly log: Log
 }
 
 interface UploadedPart {
@@ -154,7 +154,10 @@ export class SegmentUploader implements AppendOnlyFile {
     } catch (error) {
       if (!isRefusal(error)) throw error
       // The parts are complete without the merge, and further merges would only add copies.
-      this.#options.log(`${error.message}: continues without merging the parts of ${this.name}`)
+      this.#options.log.warn('failed to merge the uploaded parts of a file; keeping the parts', {
+        file: this.name,
+        error: error.message,
+      })
       this.#canMerge = false
       this.#uploadedParts = []
       return
@@ -180,14 +183,16 @@ export class SegmentUploader implements AppendOnlyFile {
     for (let isLogged = false; ; isLogged = true) {
       try {
         await task()
-        if (isLogged) log(`${this.#bucket.name} takes changes again: continues`)
+        if (isLogged) log.info('uploads have resumed', { bucket: this.#bucket.name })
         return
       } catch (error) {
         if (!(error instanceof BucketError)) throw error
         if (error.code === 'EEXIST') throw new SecondWriterError(this.#bucket.name)
         const isTransient = error.isTransient || isDiskFullError(error)
         if (!isTransient || signal.aborted) throw error
-        if (!isLogged) log(`${error.message}: tries again, and keeps changes meanwhile`)
+        if (!isLogged) {
+          log.warn('upload failed; buffering changes and retrying', { error: error.message })
+        }
         await pause({ clock }, retryDelayMs)
       }
     }

@@ -51,8 +51,7 @@ export class SecondWriterError extends Error {
   override readonly name = 'SecondWriterError'
 
   constructor(store: string) {
-    const problem = `${store} has files that somebody else wrote just now`
-    super(`${problem}: only one follower may write to a backup`)
+    super(`another backup agent has just created files in ${store}; only one may run`)
   }
 }
 

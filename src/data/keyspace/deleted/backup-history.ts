@@ -1,10 +1,14 @@
 // This module presents the restorable ranges of one history of a backup as a `RecordedHistory`.
+
+import { basename } from 'node:path'
+import { CorruptionError } from '../../../storage/errors.js'
 import { type Chain, finishedFiles, verifyFiles } from '../../backup/chain/chain.js'
 import { type Coverage, type History, segmentsOf } from '../../backup/chain/ranges.js'
 import { readKeyHistory, selectExtending } from '../../backup/read/key-history.js'
 import { momentAt, momentFrom, openMomentRecords } from '../../backup/read/moment.js'
 import { revisionAtTime } from '../../backup/read/timeline.js'
-import type { Store } from '../../backup/store/store.js'
+import { isUnreadableError, type Store } from '../../backup/store/store.js'
+import { SnapshotError } from '../../snapshot/errors.js'
 import { describeEarlierHistory, explainMissingTime } from '../backup-moment.js'
 import { RecordsSource, toInterval } from '../snapshot-source.js'
 import {
@@ -59,28 +63,38 @@ export function readBackupHistory(
     firstTime: history.ranges[0]?.fromTime,
     revisionAt: (time) => findRevisionAt(backup, { time, now }),
     async withoutDamage(error) {
-      const verified = await verifyFailedFiles(backup, error)
+      const verified = await verifyFailedFile(backup, error)
       return verified && readBackupHistory(verified, { revision, now })
     },
   }
 }
 
 /**
- * Verifies the files that `error` names, because verifying all would read the whole backup. Returns
- * the backup with their damage accounted for, or undefined if they have no new damage.
+ * Verifies the file that caused `error`, because verifying all would read the whole backup. Returns
+ * the backup with its damage accounted for, or undefined if it has no new damage.
  */
-async function verifyFailedFiles(
+async function verifyFailedFile(
   backup: BackupHistoryRef,
   error: Error,
 ): Promise<BackupHistoryRef | undefined> {
+  const failedFile = findFailedFile(error)
+  if (failedFile === undefined) return undefined
   const { runs, problems } = backup.chain
   const names = finishedFiles(runs)
     .map(({ name }) => name)
-    .filter((name) => error.message.includes(name))
+    .filter((name) => name === basename(failedFile))
   const chain = await verifyFiles(backup.store, backup.chain, { names })
   const history = chain.histories.find(({ id }) => id === backup.history.id)
   const hasNewDamage = chain.problems.some((problem) => !problems.includes(problem))
   return history !== undefined && hasNewDamage ? { ...backup, chain, history } : undefined
+}
+
+/** Returns the path of the file that `error` or one of its causes reports as unusable. */
+function findFailedFile(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined
+  if (isUnreadableError(error) && 'path' in error) return String(error.path)
+  const isFileError = error instanceof CorruptionError || error instanceof SnapshotError
+  return (isFileError ? error.file : undefined) ?? findFailedFile(error.cause)
 }
 
 /** Opens a revision from the nearest snapshot, which may be later than that of `coverage`. */

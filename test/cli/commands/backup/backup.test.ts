@@ -1,4 +1,5 @@
 // Tests the `backup` commands through the command line, on a continuous backup of a running server.
+
 import { cp, mkdtemp, readdir, rm } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -16,6 +17,7 @@ import { fileKindOf, indexedFileName } from '../../../../src/data/backup/store/f
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
+import { silentLog } from '../../../../src/platform/log.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
 import { open } from '../../../data/keyspace/sample-history.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
@@ -63,9 +65,9 @@ beforeAll(async () => {
     snapshotEveryMs: 0,
     clock: fastPollClock,
   })
-  await backupAgent.waitForLog('took a snapshot at revision 1')
+  await backupAgent.waitForLog('took a snapshot revision=1 ')
   const first = await put('1')
-  await backupAgent.waitForLog(`took a snapshot at revision ${first}`)
+  await backupAgent.waitForLog(`took a snapshot revision=${first} `)
   await backupAgent.waitForRevision(await put('2'))
   // Within two polls the agent has observed the cluster's revision and recorded it.
   for (let poll = 0; poll < 2; poll++) await new Promise<void>((resolve) => (onPoll = resolve))
@@ -186,13 +188,16 @@ test('follow rejects a folder that is locked or contains other files', async () 
   const { unlock } = await lockFolder(folder, files, {
     clock: systemClock,
     signal: new AbortController().signal,
-    log: () => {},
+    log: silentLog,
   })
   const second = await cli('backup', 'follow', folder)
-  expect([second.code, second.stderr]).toEqual([1, expect.stringContaining('is written by')])
+  expect([second.code, second.stderr]).toEqual([
+    1,
+    expect.stringMatching(/another backup agent \(process \d+\) is writing/),
+  ])
   await unlock()
   const other = await cli('backup', 'follow', 'docs')
-  expect([other.code, other.stderr]).toEqual([1, expect.stringContaining('has other files')])
+  expect([other.code, other.stderr]).toEqual([1, expect.stringContaining('contains unrelated files')])
 })
 
 test.each([

@@ -102,7 +102,7 @@ describe('on a scripted server', () => {
         return isRefused ? s3Error(403, 'AccessDenied', 'retention') : undefined
       }
       const agent = startFollowing()
-      await agent.waitForOutput(/retention\): continues without merging/)
+      await agent.waitForOutput(/failed to merge .*retention\)/)
       await writeTwoSnapshots(agent)
       const pruned = await cli('backup', 'prune', url, '--keep-for=0s')
       expect([pruned.code, `${pruned.stdout}`]).toEqual([1, '0 files removed, 0 B\n'])
@@ -124,11 +124,11 @@ describe('on a scripted server', () => {
   test('follow outlasts a busy server at its start and while it runs', async () => {
     s3.script = () => s3Error(503, 'SlowDown')
     const agent = startFollowing()
-    await agent.waitForOutput(/SlowDown: tries again/)
+    await agent.waitForOutput(/retrying.*SlowDown/)
     s3.script = undefined
     await agent.waitForOutput(/took a snapshot/)
     s3.script = () => ({ status: 520 })
-    await agent.waitForOutput(/520: tries again/)
+    await agent.waitForOutput(/retrying.*520/)
     s3.script = undefined
     await agent.stopAfterPut('1')
   })
@@ -156,7 +156,7 @@ describe('on a scripted server', () => {
     const agent = startFollowing()
     await agent.waitForOutput(/took a snapshot/)
     validKey = 'second'
-    await agent.waitForOutput(/session of the access key first has expired.*tries again/)
+    await agent.waitForOutput(/retrying.*session of the access key first has expired/)
     issuedKey = 'second'
     await agent.stopAfterPut('1')
   })

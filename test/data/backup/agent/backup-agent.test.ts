@@ -107,7 +107,7 @@ test('revisions compacted while no agent was running form a gap between two runs
   await second.waitForLog('took a snapshot')
   await second.waitForRevision(await writeRandom(connection, random))
   await second.stop()
-  expect(second.logLines[0]).toContain(`revisions ${before + 1} to ${compacted} were compacted`)
+  expect(second.logLines[0]).toContain(`from-revision=${before + 1} to-revision=${compacted}`)
   const { runs, histories } = await readChain(store)
   expect(runs).toHaveLength(2)
   const history = runs[0]?.segments[0]?.header.history ?? ''
@@ -164,7 +164,7 @@ test('a recreated cluster starts a new history, even with the same IDs and revis
   })
   await withNewCluster([...values, 'other', '5'], async (connection) => {
     const agent = startTestAgent(store, connection)
-    await agent.waitForLog('begins a new history')
+    await agent.waitForLog('starting a new history')
     await agent.waitForLog('took a snapshot')
     await agent.stop()
     await expectSameHash(store, connection)
@@ -218,12 +218,14 @@ test('waits while the disk is full, and loses nothing', async () => {
   // This is too little space for either changes or the index of a finished file.
   files.spaceBytes = 100
   const random = seededRandom(5)
-  const full = Promise.all(['no room left', 'is missing, and'].map(agent.waitForLog))
+  const full = Promise.all(
+    ['no space left for', 'failed to write a key index'].map(agent.waitForLog),
+  )
   for (let count = 0; count < 100; count++) await writeRandom(connection, random)
   await full
   files.spaceBytes = Number.POSITIVE_INFINITY
-  await agent.waitForLog('there is room')
-  await agent.waitForLog('is there now')
+  await agent.waitForLog('space is available again')
+  await agent.waitForLog('wrote the key index')
   await agent.waitForRevision(await writeRandom(connection, random))
   await agent.stop()
   const { runs } = await readChain(store)
@@ -287,7 +289,7 @@ describeWithEtcd('a real etcd', () => {
     let revision = await writeRandom(connection, random)
     for (const isWrittenMeanwhile of [false, true, false]) {
       const agent = startTestAgent(store, connection, { clock: fastClock })
-      await agent.waitForLog((line) => /took a snapshot|continues after/.test(line))
+      await agent.waitForLog((line) => /took a snapshot|backup resumed/.test(line))
       for (let count = 0; count < 5; count++) revision = await writeRandom(connection, random)
       await agent.waitForRevision(revision)
       await agent.stop()

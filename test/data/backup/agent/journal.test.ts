@@ -1,11 +1,13 @@
 // Tests the journal of a backup: when changes arrive in fragments, only complete revisions count as
 // written.
+
 import { expect, test } from 'vitest'
 import { Journal } from '../../../../src/data/backup/agent/journal.js'
 import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import { BucketStore } from '../../../../src/data/backup/store/bucket-store.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemClock } from '../../../../src/platform/clock.js'
+import { silentLog } from '../../../../src/platform/log.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import type { Change } from '../../../../src/protocol/etcd/key-value-view.js'
 import { FakeBucket } from '../../../support/fake-bucket.js'
@@ -17,7 +19,7 @@ test('a fragmented revision counts once it is complete or the next one arrives, 
   await files.makeDir('/backup')
   const store = createFolderStore('/backup', files)
   const { signal } = new AbortController()
-  const deps = { store, signal, clock: systemClock, random: systemRandom, log: () => {} }
+  const deps = { store, signal, clock: systemClock, random: systemRandom, log: silentLog }
   const journal = await Journal.open(deps)
   await journal.resume(
     { clusterId: 'c', revision: 4, appliedIndexOffset: 0 },
@@ -37,7 +39,7 @@ test('a fragmented revision counts once it is complete or the next one arrives, 
   // No further fragment of revision 7 arrived, so revision 8 completes it.
   expect(await lastAfter(eight, true)).toEqual([8, 8])
   const [later] = changesFrom(10, 'f=10')
-  await expect(lastAfter(later, true)).rejects.toThrow('revision 9 did not come, but 10')
+  await expect(lastAfter(later, true)).rejects.toThrow('expected revision 9, received 10')
   await journal.close()
 })
 
@@ -52,7 +54,7 @@ test('the position of a backup in a bucket advances only after the upload', asyn
       return { cancel: () => {} }
     },
   }
-  const deps = { clock, signal: new AbortController().signal, log: () => {} }
+  const deps = { clock, signal: new AbortController().signal, log: silentLog }
   const bucket = new FakeBucket({ random: seededRandom(1) }).newClient()
   const store = new BucketStore(bucket, 'prod', { ...deps, intervalMs: 5000 })
   const journal = await Journal.open({ ...deps, store, random: systemRandom })
@@ -76,7 +78,7 @@ test('a snapshot that is discarded while a segment starts stays discarded', asyn
   await files.makeDir('/backup')
   const store = createFolderStore('/backup', files)
   const { signal } = new AbortController()
-  const deps = { store, signal, clock: systemClock, random: systemRandom, log: () => {} }
+  const deps = { store, signal, clock: systemClock, random: systemRandom, log: silentLog }
   const journal = await Journal.open(deps)
   const cluster = { clusterId: 'c', revision: 4, appliedIndexOffset: 0 }
   await journal.resume(cluster, { isSameHistory: false })

@@ -1,6 +1,7 @@
 // Tests that data which a reader has seen in a bucket stays there when the backup agent, its
 // connection or the S3 server is killed. `npx tsx scripts/prove-backup.ts --bucket` runs a longer
 // version.
+
 import { expect, test } from 'vitest'
 import { lastSegment, readChain } from '../../../../src/data/backup/chain/chain.js'
 import { momentAt, openMomentRecords } from '../../../../src/data/backup/read/moment.js'
@@ -10,6 +11,7 @@ import { openBucket } from '../../../../src/data/s3/bucket.js'
 import { loadBucketSettings } from '../../../../src/data/s3/settings.js'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
+import { silentLog } from '../../../../src/platform/log.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { seededRandom } from '../../../support/fake-files.js'
@@ -67,7 +69,7 @@ describeWithS3('a backup in a bucket', () => {
       const stopping = new AbortController()
       const { signal } = stopping
       proxy.fault = undefined
-      const uploadOptions = { clock, intervalMs: 1000, signal, log: () => {} }
+      const uploadOptions = { clock, intervalMs: 1000, signal, log: silentLog }
       const locked = await lockBucket(await bucketAt(proxy.endpoint, server), 'prod', uploadOptions)
       const agent = startTestAgent(locked.store, connection, { signal })
       if (seenRevision === 1) await agent.waitForLog('took a snapshot')

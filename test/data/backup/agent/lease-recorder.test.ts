@@ -1,8 +1,10 @@
 // Tests that the TTL of every lease that still exists reaches the backup, on simulated time.
+
 import { expect, test, vi } from 'vitest'
 import { LeaseRecorder } from '../../../../src/data/backup/agent/lease-recorder.js'
 import type { BackupConnection } from '../../../../src/data/backup/cluster/cluster-queries.js'
 import { systemClock } from '../../../../src/platform/clock.js'
+import { silentLog } from '../../../../src/platform/log.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { toChange } from '../../../simulation/backup/model-connection.js'
 import { createFolder } from '../../../simulation/backup/storage.js'
@@ -113,7 +115,7 @@ test('a failed request is repeated without ending the session', async () => {
   await putLeasedKeys(simulation)
   await idle(10)
   expect((await restore())?.leasesWithoutTtl).toEqual([])
-  expect(logLines).not.toContainEqual(expect.stringContaining('continues after'))
+  expect(logLines).not.toContainEqual(expect.stringContaining('backup resumed'))
 })
 
 test('the leases that do not fit into the queue are saved by a snapshot', async () => {
@@ -143,7 +145,7 @@ test('a full queue is drained without a pause, except while a revision is incomp
     connection: { lease } as unknown as BackupConnection,
     journal: { writeLeases: writeLeases.mockResolvedValueOnce(false) },
     clock: { ...systemClock, after },
-    log() {},
+    log: silentLog,
   })
   const write = (at: number) => ({ revision: at + 2, key: `k${at}`, value: '', lease: at + 1 })
   recorder.add(Array.from({ length: count }, (_, at) => toChange(write(at))))

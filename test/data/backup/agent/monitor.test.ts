@@ -17,7 +17,7 @@ test.each([
   await run(seconds)
   expect((await readNewest())?.revision).toBe(cluster.position.revision)
   expect(logLines.filter((line) => line.startsWith('took a snapshot'))).toHaveLength(2)
-  expect(logLines).toContainEqual(expect.stringContaining('found a damaged backup'))
+  expect(logLines).toContainEqual(expect.stringContaining('the backup is damaged'))
 })
 
 test('the agent verifies each new snapshot, and prunes with a retention period', async () => {
@@ -37,7 +37,7 @@ test('the agent reports a snapshot that the recorded changes do not lead to', as
   await run(3)
   cluster.corruptLastWrite()
   await run(6)
-  expect(logLines).toContainEqual(expect.stringMatching(/damaged backup: .* do not lead to /))
+  expect(logLines).toContainEqual(expect.stringMatching(/backup is damaged .* do not lead to /))
 })
 
 test.each([
@@ -50,7 +50,7 @@ test.each([
   start({ intervalMs: 100 })
   await run(25)
   const endings = logLines.filter((line) => line.startsWith('ends'))
-  expect(endings).toEqual([expect.stringContaining('is written by another follower already')])
+  expect(endings).toEqual([expect.stringContaining('another backup agent is writing to')])
 })
 
 test('merges and checks in a bucket add at most one request to 16 uploads', async () => {

@@ -56,12 +56,12 @@ describeWithEtcd('a backup of etcd with users, TLS and leases', () => {
       const revision = Number((await connection.kv.put(short)).header?.revision)
       // On a busy machine the lease may have expired by then, which creates another revision.
       await agent.waitForLog((line) => {
-        return Number(/^took a snapshot at revision (\d+)/.exec(line)?.[1]) >= revision
+        return Number(/^took a snapshot revision=(\d+)/.exec(line)?.[1]) >= revision
       })
       const last = await connection.kv.put({ key: Buffer.from('last'), value: Buffer.from('v') })
       await agent.waitForRevision(Number(last.header?.revision))
       await agent.stop()
-      expect(agent.logLines.filter((line) => /could not|tries again/.test(line))).toEqual([])
+      expect(agent.logLines.filter((line) => /failed to|retrying/.test(line))).toEqual([])
       const { pairs, users, roles } = await readWholeState(connection)
 
       for (const host of ['etcd', 'ours']) {

@@ -52,7 +52,7 @@ test.each(laterEvents)('a restart needs no snapshot if %s', async (_, event) => 
   event(cluster)
   start()
   await idle(8)
-  expect([count('continues after revision 6'), count('took a snapshot')]).toEqual([1, 1])
+  expect([count('backup resumed after-revision=6'), count('took a snapshot')]).toEqual([1, 1])
   expect((await restore())?.matches).toEqual([cluster.position])
 })
 
@@ -105,7 +105,7 @@ test('a restore is detected that only a snapshot ahead of the changes shows', as
   cluster.restore(6, { isVisible: false, refill: 'none' })
   start()
   await idle(8)
-  expect(count('the cluster is at revision 6, not 7: begins a new history')).toBe(1)
+  expect(count('the cluster is at revision 6, not 7')).toBe(1)
   expect((await restore())?.matches).toEqual([cluster.position])
 })
 
@@ -120,7 +120,7 @@ test('a reconnect costs one hash, also with changes that are not uploaded yet', 
   // For the agent, a restore of the current state is a lost connection.
   cluster.restore(7, { isVisible: false, refill: 'none' })
   await idle(5)
-  expect([count('continues after revision 7'), count('took a snapshot')]).toEqual([1, 1])
+  expect([count('backup resumed after-revision=7'), count('took a snapshot')]).toEqual([1, 1])
   expect([hashes.mock.calls.length, await countHistories()]).toEqual([1, 1])
 })
 
@@ -131,7 +131,7 @@ test('a backup that is too damaged for the comparison starts a new history', asy
   await storage.write(await lastFile('.db'), undefined)
   start()
   await idle(8)
-  expect(count('to compare it with the cluster: begins a new history')).toBe(1)
+  expect(count('to compare it with the cluster')).toBe(1)
   expect(formatRangesTable(await readBackup(), 0)).toContain('was too damaged to continue')
   expect((await restore())?.matches).toEqual([cluster.position])
 })
@@ -147,7 +147,7 @@ test('a time is refused if its revision reached the backup only after a reconnec
   cluster.restore(6, { isVisible: false, refill: 'different' })
   start()
   await idle(8)
-  expect(count('continues after revision 6')).toBe(1)
+  expect(count('backup resumed after-revision=6')).toBe(1)
   expect(await restore({ time })).toBeUndefined()
   expect((await restore())?.matches).toEqual([cluster.position])
 })
@@ -172,7 +172,7 @@ test('a snapshot is taken if the users cannot be compared', async () => {
   kill()
   start({ alter: ({ auth }) => vi.spyOn(auth, 'userList').mockRejectedValue(new Error('busy')) })
   await idle(10)
-  expect(count('because users and roles could not be compared (busy)')).toBe(1)
+  expect(count('reason=users and roles could not be compared (busy)')).toBe(1)
 })
 
 test('enabling authentication causes a snapshot on etcd 3.4, which has no AuthStatus', async () => {
@@ -202,7 +202,7 @@ test('a series of changes to users causes one snapshot a minute', async () => {
     cluster.changeUsers()
     await idle(10)
   }
-  expect(count('because users or roles have changed')).toBe(1)
+  expect(count('reason=users or roles have changed')).toBe(1)
   await idle(20)
   expect((await restore())?.users).toBe(cluster.users)
 })

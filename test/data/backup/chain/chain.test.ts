@@ -1,6 +1,7 @@
 // Tests that what is written to a backup chain (its snapshots and segments of changes) can be read
 // back, including after crashes, gaps and corruption. A moment is the state of the backup at one
 // revision, and a run is a sequence of segments without a gap.
+
 import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -22,6 +23,7 @@ import {
 import { openBackupSource } from '../../../../src/data/keyspace/backup-source.js'
 import { KeyReader } from '../../../../src/data/snapshot/key-reader.js'
 import { systemClock } from '../../../../src/platform/clock.js'
+import { silentLog } from '../../../../src/platform/log.js'
 import { FakeBucket } from '../../../support/fake-bucket.js'
 import { FakeFiles, PowerFailure, seededRandom } from '../../../support/fake-files.js'
 import { addSnapshot, change, changesFrom, formatRecords } from '../changes.js'
@@ -211,7 +213,7 @@ test('a second writer is detected before it writes to the same file', async () =
 test('reports the objects that a lifecycle rule has deleted', async () => {
   const bucket = new FakeBucket({ random: seededRandom(1) })
   const { signal } = new AbortController()
-  const uploadOptions = { clock: systemClock, intervalMs: 60_000, signal, log: () => {} }
+  const uploadOptions = { clock: systemClock, intervalMs: 60_000, signal, log: silentLog }
   const openStore = () => new BucketStore(bucket.newClient(), 'prod', uploadOptions)
   const writer = await writerOf(openStore())
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
@@ -285,7 +287,7 @@ test('reports a truncated file and a file in a newer format', async () => {
 const createBucket = async (seed: number) => {
   const files = new FakeBucket({ random: seededRandom(seed) })
   const signal = new AbortController().signal
-  const uploadOptions = { clock: systemClock, intervalMs: 1, signal, log: () => {} }
+  const uploadOptions = { clock: systemClock, intervalMs: 1, signal, log: silentLog }
   const store = (): Store => {
     files.kill()
     return new BucketStore(files.newClient(), 'backup', uploadOptions)

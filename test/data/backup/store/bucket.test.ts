@@ -1,6 +1,7 @@
 // Tests the guarantees that are specific to a backup in an S3 bucket: only one backup agent writes,
 // however many are started, and readers never miss data. The chain tests cover what buckets and
 // folders have in common.
+
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
@@ -10,6 +11,8 @@ import { BucketStore } from '../../../../src/data/backup/store/bucket-store.js'
 import { lockBucket } from '../../../../src/data/backup/store/lock.js'
 import { SecondWriterError, type Store } from '../../../../src/data/backup/store/store.js'
 import { systemClock } from '../../../../src/platform/clock.js'
+import { silentLog } from '../../../../src/platform/log.js'
+import { captureLog } from '../../../support/capture-log.js'
 import { FakeBucket } from '../../../support/fake-bucket.js'
 import { seededRandom } from '../../../support/fake-files.js'
 import { changesFrom } from '../changes.js'
@@ -21,7 +24,7 @@ const clock = {
   ...systemClock,
   after: (ms: number, callback: () => void) => systemClock.after(ms / 100, callback),
 }
-const uploadOptions = { clock, intervalMs: 5000, signal, log: () => {} }
+const uploadOptions = { clock, intervalMs: 5000, signal, log: silentLog }
 const createBucket = () => new FakeBucket({ random: seededRandom(1) })
 const storeIn = (bucket: FakeBucket): BucketStore =>
   new BucketStore(bucket.newClient(), 'prod', uploadOptions)
@@ -65,7 +68,7 @@ test.each(['sync', 'begin'] as const)(
       next === 'sync'
         ? suspended.sync()
         : suspended.startSegment({ history, clusterId: cluster, after: 2 })
-    await expect(resumed).rejects.toThrow('only one follower may write')
+    await expect(resumed).rejects.toThrow('only one may run')
     await other.append(changesFrom(3, 'k=other'), { isComplete: true })
     await other.close()
     expect(await readChain(storeIn(bucket))).toMatchObject({ problems: [], runs: [{}] })
@@ -78,7 +81,7 @@ test('a second backup agent is rejected while the first is writing, and accepted
   const first = await lock()
   const writer = await writerOf(first.store)
   await writer.startSegment({ history, clusterId: cluster, after: 1 })
-  const second = expect(lock()).rejects.toThrow('is written by another follower already')
+  const second = expect(lock()).rejects.toThrow('another backup agent is writing to')
   for (let revision = 2; revision < 12; revision++) {
     await writer.append(changesFrom(revision, 'k=1'), { isComplete: true })
     await writer.sync()
@@ -88,8 +91,8 @@ test('a second backup agent is rejected while the first is writing, and accepted
   await writer.close()
   await first.unlock()
   const logLines: string[] = []
-  const tell = (text: string): void => void logLines.push(text)
-  const third = await lockBucket(bucket.newClient(), 'prod', { ...uploadOptions, log: tell })
+  const log = captureLog((line) => void logLines.push(line))
+  const third = await lockBucket(bucket.newClient(), 'prod', { ...uploadOptions, log })
   expect(logLines).toEqual([])
   await (await writerOf(third.store)).startSegment({ history, clusterId: cluster, after: 11 })
   expect(await readChain(storeIn(bucket))).toMatchObject({ problems: [], runs: [{}] })

@@ -1,11 +1,21 @@
-// This module turns the server's log flags into a log level, a format and a set of outputs. Log
-// rotation takes the same settings as etcd's rotation library (lumberjack), and the error messages
-// are etcd's.
+// This module turns the log flags of the server or an agent into a log level, a format and a set of
+// outputs. Log rotation takes the same settings as etcd's rotation library (lumberjack), and the
+// error messages are etcd's.
 
 import type { LogFormat, LogLevel } from '../../../platform/log.js'
 import type { LogRotation } from '../../../platform/log-file.js'
-import { UsageError } from '../../framework/command.js'
-import type { LogSettings } from './setting.js'
+import { UsageError } from '../command.js'
+import { ValueError } from '../flag-values.js'
+
+/** The values of the log flags. */
+export interface LogSettings {
+  level: LogLevel
+  format: LogFormat
+  outputs: readonly string[]
+  isRotated: boolean
+  /** The JSON of --log-rotation-config-json. */
+  rotation: string
+}
 
 export interface LogConfig {
   level: LogLevel
@@ -15,6 +25,11 @@ export interface LogConfig {
   files: readonly string[]
   /** The rotation settings, or undefined if log files grow without limit. */
   rotation: LogRotation | undefined
+  /**
+   * Whether the user chose a format or an output explicitly. If so, the log is not converted to the
+   * short form on a terminal.
+   */
+  isExplicit: boolean
 }
 
 /** The output names that mean standard error. Under systemd, standard error goes to the journal. */
@@ -24,13 +39,10 @@ const stderrNames: readonly string[] = ['default', 'stderr', 'systemd/journal']
  * Validates the log settings and resolves the outputs.
  * @throws UsageError
  */
-export function resolveLogConfig({
-  level,
-  format,
-  outputs,
-  isRotated,
-  rotation,
-}: LogSettings): LogConfig {
+export function resolveLogConfig(
+  { level, format, outputs, isRotated, rotation }: LogSettings,
+  { isExplicit = false } = {},
+): LogConfig {
   if (outputs.length > 1 && outputs.includes('default')) {
     throw new UsageError('multi logoutput for "default" is not supported yet', 1)
   }
@@ -44,6 +56,7 @@ export function resolveLogConfig({
   return {
     level,
     format,
+    isExplicit,
     isToStdout: !isSilent && outputs.includes('stdout'),
     isToStderr: !isSilent && outputs.some((output) => stderrNames.includes(output)),
     files: isSilent ? [] : files,
@@ -95,3 +108,23 @@ function parseJsonObject(text: string): object {
 
 const invalidRotationError = (problem: string): UsageError =>
   new UsageError(`invalid log rotation config: ${problem}`, 1)
+
+const levels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const
+
+/**
+ * Parses a log level. `warning` is accepted for `warn`, and etcd's `panic` and `dpanic` map to
+ * `error`.
+ */
+export function parseLogLevel(text: string): LogLevel {
+  const level = oneOf(text.replace(/^dpanic$/i, 'panic').replace(/^warning$/i, 'warn'), levels)
+  return level === 'panic' ? 'error' : level
+}
+
+export const parseLogFormat = (text: string): LogFormat => oneOf(text, ['json', 'console'])
+
+/** Returns the allowed value that equals `text`, ignoring case. */
+export function oneOf<T extends string>(text: string, allowed: readonly T[]): T {
+  const match = allowed.find((item) => item.toLowerCase() === text.toLowerCase())
+  if (match === undefined) throw new ValueError(`${text} is not one of ${allowed.join(', ')}`)
+  return match
+}

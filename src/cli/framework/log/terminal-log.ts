@@ -1,4 +1,4 @@
-// This module formats the server's log for a terminal. It is loaded lazily because it needs the
+// This module formats a log for a terminal. It is loaded lazily because it needs the
 // code that measures text width.
 import { escapeControlCharacters } from '../../output/display-text.js'
 import { truncateText } from '../../output/text-width.js'

@@ -1,7 +1,7 @@
 // Tests the short log format that a server uses on a terminal, and that a pipe still gets JSON.
 import { expect, test } from 'vitest'
-import { formatTerminalLogLine } from '../../../../src/cli/commands/server/terminal-log.js'
 import { formatReadyMessage } from '../../../../src/cli/commands/server.js'
+import { formatTerminalLogLine } from '../../../../src/cli/framework/log/terminal-log.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { liveRun } from '../../framework/live-run.js'
 
