@@ -86,6 +86,7 @@ export const authCommand = defineGroup({
         createNoArgsParser('export')(undefined, args)
         return from
       },
+      formats: 'rows',
       run: async (ctx, from) => (await import('./auth/export.js')).exportAccess(ctx, from),
     }),
   },
@@ -108,6 +109,7 @@ export const authCommand = defineGroup({
         if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
         return { ...flags, file }
       },
+      formats: 'rows',
       run: async (ctx, options) => (await import('./auth/import.js')).importAccess(ctx, options),
     }),
   },

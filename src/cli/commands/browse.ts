@@ -34,6 +34,7 @@ export const browseCommand = defineCommand({
     if (rest.length > 0) throw new UsageError('browse takes one key or prefix')
     return { ...flags, path }
   },
+  formats: 'any',
   async run(ctx, options) {
     if (!ctx.isInteractive) {
       const message = 'browse needs a terminal; in scripts use ls, get and find'

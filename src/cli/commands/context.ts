@@ -263,6 +263,7 @@ export const contextCommand = defineGroup({
       const fields: ContextFields = { ...fieldsFromFlags(line), ...toStoredFields(flags) }
       return { name: parseNewContextName(args), fields }
     },
+    formats: 'any',
     async run(ctx, { name, fields }) {
       const isNew = !(await loadContexts(ctx)).names.includes(name)
       const hasEndpoints = fields.endpoints !== undefined || fields.discoverySrv !== undefined
@@ -282,6 +283,7 @@ export const contextCommand = defineGroup({
       if (args.length > 0) throw new UsageError('--none takes no name')
       return { name: undefined }
     },
+    formats: 'any',
     async run(ctx, { name }) {
       const contexts = await loadContexts(ctx)
       if (name !== undefined) contexts.getContext(name, true)
@@ -300,6 +302,7 @@ export const contextCommand = defineGroup({
   }),
   list: subcommand('Prints the names of all contexts', {
     options: parseNoOptions,
+    formats: 'rows',
     run: (ctx) => runList(ctx),
   }),
   show: subcommand('Prints the settings of a context, or where each setting comes from', {
@@ -317,11 +320,13 @@ export const contextCommand = defineGroup({
       }
       return { name, isEffective: effective }
     },
+    formats: 'rows',
     run: runShow,
   }),
   remove: subcommand('Removes a context', {
     declareArgs: (command) => command.argument('<name>'),
     options: (_flags: unknown, args) => ({ name: requireContextName(args) }),
+    formats: 'any',
     async run(ctx, { name }) {
       const { names, currentName, file } = await loadContexts(ctx)
       if (!names.includes(name)) throw new UsageError(`no context ${name} in ${file}`, 1)
@@ -348,6 +353,7 @@ export const contextCommand = defineGroup({
       const fields = { protect: ['/registry/'], ...toStoredFields(flags) }
       return { name: parseNewContextName([name]), folder, fields }
     },
+    formats: 'any',
     async run(ctx, { name, folder, fields }) {
       await saveContext(ctx, name, { ...(await readKubeadmFields(folder, ctx.files)), ...fields })
     },

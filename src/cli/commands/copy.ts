@@ -15,6 +15,7 @@ import {
   executePlan,
   type PlanFlags,
   pinRevision,
+  planFormats,
   requireNonEmptySource,
 } from '../framework/execute-plan.js'
 import {
@@ -80,6 +81,7 @@ export const copyCommand = defineCommand({
     }
     return { ...plan, source, destination, from, to, onlyNew, prune }
   },
+  formats: planFormats,
   async run(ctx, options) {
     const { from, onlyNew, prune, leases } = options
     const to = await resolveSourceSpec(ctx, options.to)

@@ -35,6 +35,7 @@ const declareArgs = (command: ArgsDeclaration) =>
 export const delCommand = defineCommand({
   declareArgs,
   options: parseDelOptions,
+  formats: ({ isDryRun }) => (isDryRun ? 'rows' : 'etcdctl'),
   async run(ctx, options) {
     const { range, prevKv, isDryRun, isConfirmed } = options
     if (isDryRun) return (await import('./del/many-keys.js')).printKeys(ctx, range)

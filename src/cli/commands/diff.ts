@@ -106,6 +106,7 @@ export const diffCommand = defineCommand({
       ? options
       : { ...options, ...pairPrefixes(directory, argToBytes(otherPrefix)) }
   },
+  formats: 'rows',
   async run(ctx, options) {
     const { keysOnly, failsOnDifference } = options
     const { decode, decodeForDisplay } = (await loadValueDecoder(ctx, options)) ?? {}

@@ -60,6 +60,7 @@ export const doctorCommand = defineCommand({
     const checks = { timeoutMs, durationMs, metricsEndpoints: metricsEndpoints ?? [] }
     return { strict, printsAll, checks, from }
   },
+  formats: 'rows',
   async run(ctx, options) {
     const { strict, printsAll, from, checks } = options
     const findings: readonly FindingRow[] = await (from === undefined

@@ -31,6 +31,7 @@ export const duCommand = defineCommand({
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
     return { directory, depthMax, from }
   },
+  formats: 'rows',
   async run(ctx, options) {
     const { directory, depthMax } = options
     await withSource(ctx, options.from, async (source) => {

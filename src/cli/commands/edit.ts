@@ -31,6 +31,7 @@ export const editCommand = defineCommand({
     if (key === undefined || rest.length > 0) throw new UsageError('edit needs one key')
     return { key, isDecoded: decode }
   },
+  formats: 'any',
   async run(ctx, options) {
     const { key: name, isDecoded } = options
     const key = argToBytes(name)

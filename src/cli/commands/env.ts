@@ -28,6 +28,7 @@ export const envCommand = defineCommand({
     const only = flags.only === undefined ? undefined : parseNames(flags.only)
     return { directory, from: flags.from, only, command }
   },
+  formats: 'any',
   async run(ctx, options) {
     const { directory, from, only, command } = options
     const variables = await withSource(ctx, from, async (source) => {

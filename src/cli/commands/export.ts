@@ -13,7 +13,13 @@ import {
 import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-directory.js'
 import { fetchTtls, type LeaseTtls } from '../../data/keyspace/lease-ttls.js'
 import type { Source } from '../../data/keyspace/source.js'
-import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import {
+  argToBytes,
+  defineCommand,
+  explicitFormat,
+  type SupportedFormats,
+  UsageError,
+} from '../framework/command.js'
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/deleted-flags.js'
 import { parseLocalPath, ValueError } from '../framework/flag-values.js'
 import { fromFlagHelp, parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
@@ -61,7 +67,7 @@ export const exportCommand = defineCommand({
         "with --manifest: the API server's encryption configuration file",
       )
       .option('--separator <string>', 'separator between key path segments', '/'),
-  options(flags, args) {
+  options(flags, args, line) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('export takes one key or prefix')
     const { from, format, toDir: folder, separator, n, namespace = n } = flags
@@ -89,13 +95,25 @@ export const exportCommand = defineCommand({
       flags.fieldManagers && '--field-managers',
     ].find(Boolean)
     if (manifestFlag) throw new UsageError(`${manifestFlag} needs --manifest`)
-    if (flags.nested) return { directory, from, to: { nested: true } }
-    if (folder === undefined) return { directory, from, to: { format: format ?? 'jsonl' } }
+    // --format takes precedence over -w, which a wrapper script may pass to every command.
+    const hasFormatFlag = format !== undefined
+    if (flags.nested) return { directory, from, to: { nested: true, hasFormatFlag } }
+    if (folder === undefined) {
+      const writeOutFormat = explicitFormat(line) === 'yaml' ? 'yaml' : 'jsonl'
+      return { directory, from, to: { format: format ?? writeOutFormat, hasFormatFlag } }
+    }
     if (format !== undefined)
       throw new UsageError(
         '--format cannot be used with --to-dir, which writes a file for each key',
       )
     return { directory, from, to: { folder } }
+  },
+  formats: ({ to }): SupportedFormats => {
+    if ('folder' in to) return 'any'
+    if ('format' in to) return to.hasFormatFlag ? 'any' : ['simple', 'json', 'jsonl', 'yaml']
+    if ('nested' in to) return to.hasFormatFlag ? 'any' : ['simple', 'yaml']
+    if (to.manifest.folder !== undefined) return 'any'
+    return to.manifest.output === 'manifests' ? ['simple', 'yaml'] : ['simple']
   },
   async run(ctx, options) {
     const { from, to } = options

@@ -109,6 +109,7 @@ export const findCommand = defineCommand({
     const output = { endsWithNul, isLong, order, ...parseDecodeOptions(flags) }
     return { directory, search, from, deleted, ...output }
   },
+  formats: 'rows',
   async run(ctx, options) {
     const { directory, endsWithNul, isLong, order } = options
     const decoding = await loadValueDecoder(ctx, options)

@@ -62,6 +62,7 @@ export const historyCommand = defineCommand({
     const { diff: withDiff, who: withAuthors, from } = flags
     return { name, separator, range, withDiff, ...parseDecodeOptions(flags), from, withAuthors }
   },
+  formats: 'rows',
   async run(ctx, options) {
     const { name, separator, range, withDiff } = options
     const isPrefix = range.range_end.length > 0

@@ -13,7 +13,12 @@ import {
   relocateInput,
 } from '../../data/keyspace/import/plan-import.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import { declarePlanFlags, executePlan, type PlanFlags } from '../framework/execute-plan.js'
+import {
+  declarePlanFlags,
+  executePlan,
+  type PlanFlags,
+  planFormats,
+} from '../framework/execute-plan.js'
 import { inputFormatFlag, listsFlag } from '../framework/input-flags.js'
 import { parseSeparator, printNotices, withSource } from '../framework/sources.js'
 import { displayText } from '../output/display-text.js'
@@ -60,6 +65,7 @@ export const importCommand = defineCommand({
     const toPrefix = flags.toPrefix === undefined ? undefined : argToBytes(flags.toPrefix)
     return { ...otherFlags, file, toPrefix, onlyNew, acceptsPlainFolder }
   },
+  formats: planFormats,
   async run(ctx, options) {
     const separator = parseSeparator(options.separator)
     const input = await openInput(ctx, { ...options, separator, isWholeState: options.prune })

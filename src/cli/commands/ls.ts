@@ -35,6 +35,7 @@ export const lsCommand = defineCommand({
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
     return { directory, depthMax: depth, withCounts: flags.long, from }
   },
+  formats: 'rows',
   async run(ctx, options) {
     const { directory, depthMax, withCounts } = options
     await withSource(ctx, options.from, async (source) => {

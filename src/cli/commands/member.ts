@@ -152,6 +152,7 @@ export const memberCommand = defineGroup({
         const peerUrlList = flags.peerUrls === '' ? [] : parsePeerUrls(flags.peerUrls)
         return { ...parseMemberRemoveOptions(flags, args, line), peerUrlList }
       },
+      formats: 'etcdctl',
       async run(ctx, options) {
         const { repeatNextSteps, replaceMember } = await import('./member/replace.js')
         const { name } = options

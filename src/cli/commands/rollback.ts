@@ -23,6 +23,7 @@ import {
   declarePlanFlags,
   executePlan,
   pinRevision,
+  planFormats,
   requireNonEmptySource,
 } from '../framework/execute-plan.js'
 import {
@@ -76,6 +77,7 @@ export const rollbackCommand = defineCommand({
     if (args.length === 0) throw new UsageError(needsPrefixMessage('--from'))
     return { ...planFlags, directory, to: { from, prune } }
   },
+  formats: planFormats,
   async run(ctx, options) {
     const { directory, to, leases } = options
     const connection = await ctx.connect()

@@ -27,6 +27,7 @@ export const statusCommand = defineCommand({
           .argParser(parseShortDurationMs),
       ),
   options: ({ watch: isWatch, timeout: timeoutMs }) => ({ isWatch, timeoutMs }),
+  formats: 'rows',
   async run(ctx, { isWatch, timeoutMs }) {
     if (isWatch) return watchStatus(ctx, timeoutMs)
     const reports = await surveyMembers(ctx, { timeoutMs })

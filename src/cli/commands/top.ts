@@ -48,6 +48,7 @@ export const topCommand = defineCommand({
       past: isPast ? { from, since, until } : undefined,
     }
   },
+  formats: 'rows',
   async run(ctx, { past, durationMs, ...options }) {
     await checkReportFormat(ctx)
     if (past !== undefined) {

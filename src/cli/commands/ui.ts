@@ -35,6 +35,7 @@ export const uiCommand = defineCommand({
     }
     return { ...flags, path }
   },
+  formats: 'any',
   async run(ctx, options) {
     ctx.catchInterrupts()
     const sessions = await openSessions(withoutRepeatedWarnings(ctx), {

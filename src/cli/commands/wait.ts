@@ -46,6 +46,7 @@ export const waitCommand = defineCommand({
     const until = deleted ? 'deleted' : value === undefined ? 'there' : { value }
     return { key, until, timeoutMs }
   },
+  formats: 'any',
   async run(ctx, options) {
     const { key, until, timeoutMs } = options
     const timeoutController = new AbortController()

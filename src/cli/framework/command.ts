@@ -11,7 +11,7 @@ import type { Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
 import type { Paint } from '../output/colors.js'
 import type { Column } from '../output/column.js'
-import type { RangeOptions, Result } from '../output/result.js'
+import type { FormatName, RangeOptions, Result } from '../output/result.js'
 import type { Batches, SimpleRowWriter } from '../output/row-list.js'
 import { goQuote } from './argument.js'
 import type { GlobalOptions, Settings } from './global-flags.js'
@@ -228,6 +228,23 @@ export class CommandError extends Error {
 }
 
 /**
+ * The --write-out formats that a command prints:
+ *
+ * - 'etcdctl': those of `ctx.print()`. As in etcdctl, a format fails only when it prints.
+ * - 'rows': those of `ctx.printRows()`.
+ * - 'any': the command prints no data, or only a summary, so it accepts and ignores every format.
+ * - a list: exactly these.
+ */
+export type SupportedFormats = 'etcdctl' | 'rows' | 'any' | readonly FormatName[]
+
+/**
+ * Returns the value of --write-out if it is on the command line. ETCDCTL_WRITE_OUT and contexts do
+ * not count, because they may be meant for other commands.
+ */
+export const explicitFormat = ({ values }: Pick<CommandLine, 'values'>): string | undefined =>
+  typeof values.writeOut === 'string' ? values.writeOut : undefined
+
+/**
  * The definition of a command, as passed to `defineCommand`. `Flags` holds the values of the
  * declared flags by camel-case name, and `Options` is the input of `run()`.
  */
@@ -246,6 +263,11 @@ export interface CommandSpec<Flags, Options> {
    * I/O.
    */
   options(flags: Flags, args: readonly string[], line: CommandLine): Options
+  /**
+   * The formats that the command prints, which may depend on its options. Any other format on the
+   * command line is refused before `run()`. Only etcdctl's commands may omit this.
+   */
+  readonly formats?: SupportedFormats | ((options: Options) => SupportedFormats)
   run(ctx: CommandContext, options: Options): Promise<void>
 }
 
@@ -295,7 +317,15 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
       // The cast is safe: the parser sets exactly the flags that `declareArgs()` declares, with
       // their declared types.
       const options = spec.options(flags as Flags, args, line)
-      return (ctx) => spec.run(ctx, options)
+      return async (ctx) => {
+        const { formats } = spec
+        const format = explicitFormat(line)
+        if (formats !== undefined && format !== undefined) {
+          const { requireFormat } = await import('./supported-formats.js')
+          requireFormat(format, typeof formats === 'function' ? formats(options) : formats)
+        }
+        return spec.run(ctx, options)
+      }
     },
   }
 }

@@ -25,7 +25,7 @@ import { belongsToKubernetes } from '../../data/kubernetes/recognize.js'
 import { changeColumns, createChangeWriter } from '../output/change-rows.js'
 import { displayText } from '../output/display-text.js'
 import type { ValueChange } from '../output/value-diff.js'
-import { type CommandContext, CommandError, UsageError } from './command.js'
+import { type CommandContext, CommandError, type SupportedFormats, UsageError } from './command.js'
 import { ValueError } from './flag-values.js'
 import { formatKubernetesWarning, type KubernetesKeys } from './kubernetes-warning.js'
 import type { ArgsDeclaration } from './parse.js'
@@ -55,6 +55,10 @@ export const declarePlanFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
       parseLeaseRule,
       'skip',
     )
+
+/** A dry run prints the plan as rows. Otherwise the command prints only a summary. */
+export const planFormats = ({ dryRun }: Pick<PlanFlags, 'dryRun'>): SupportedFormats =>
+  dryRun ? 'rows' : 'any'
 
 function parseLeaseRule(text: string): LeaseRule {
   const rule = leaseRules.find((candidate) => candidate === text)

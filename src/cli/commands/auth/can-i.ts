@@ -76,6 +76,7 @@ async function hasPermission(ctx: CommandContext, { operation, range }: Permissi
 export const canICommand = defineCommand({
   declareArgs: declarePermissionArgs,
   options: createPermissionQueryParser('can-i'),
+  formats: 'rows',
   async run(ctx, options) {
     const isAllowed = await hasPermission(ctx, options)
     await ctx.printRows(columns, [[{ ...options, isAllowed }]], (out) =>

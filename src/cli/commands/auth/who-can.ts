@@ -137,6 +137,7 @@ function formatPermission(permission: Permission): string {
 export const whoCanCommand = defineCommand({
   declareArgs: declarePermissionArgs,
   options: createPermissionQueryParser('who-can'),
+  formats: 'rows',
   async run(ctx, options) {
     const rows = await findAccessRows(ctx, options)
     await ctx.printRows(columns, [rows], (out, { user, role, grants }) => {

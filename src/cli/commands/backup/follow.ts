@@ -71,6 +71,7 @@ export const followCommand = defineCommand({
         .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics'),
     ),
   options: parseFollowOptions,
+  formats: 'any',
   async run(ctx, options) {
     // A signal is the normal way to stop the agent. Catch it, so that the changes received so far
     // are synced before the process exits.

@@ -12,9 +12,11 @@ import {
   type CommandContext,
   CommandError,
   defineCommand,
+  explicitFormat,
   UsageError,
 } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
+import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
 import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
 
@@ -24,14 +26,16 @@ export const pruneCommand = defineCommand({
       .argument('[folder]')
       .option('--keep-for <duration>', 'retention period (e.g. 14d, 12h)', parseLongDurationMs)
       .option('--dry-run', 'list the files without removing them', false),
-  options(flags, args) {
+  options(flags, args, line) {
     const folder = optionalFolderArg(args, 'prune')
     const { keepFor: keepForMs, dryRun: isDryRun } = flags
     if (keepForMs === undefined)
       throw new UsageError('a retention period is required: --keep-for 14d')
     if (keepForMs < 0) throw new UsageError('--keep-for cannot be negative')
-    return { folder, keepForMs, isDryRun }
+    const printsRows = isDryRun && (explicitFormat(line) ?? 'simple') !== 'simple'
+    return { folder, keepForMs, isDryRun, printsRows }
   },
+  formats: ({ isDryRun }) => (isDryRun ? 'rows' : 'any'),
   async run(ctx, options) {
     const { keepForMs, isDryRun } = options
     const folder = await folderOrDefault(ctx, options.folder, {
@@ -47,14 +51,23 @@ export const pruneCommand = defineCommand({
     const { removed, refusal }: PruneResult = isDryRun
       ? { removed: plan.files }
       : await removePrunedFiles(store, plan)
-    for (const { name, size } of removed) await ctx.write(`${name} ${humanSize(size)}\n`)
-    const size = humanSize(removed.reduce((sum, file) => sum + file.size, 0))
-    const outcome = isDryRun ? 'would be removed' : 'removed'
-    await ctx.write(`${removed.length} files ${outcome}, ${size}\n`)
+    if (options.printsRows) await ctx.printRows(fileColumns, [removed], () => undefined)
+    else {
+      for (const { name, size } of removed) await ctx.write(`${name} ${humanSize(size)}\n`)
+      const size = humanSize(removed.reduce((sum, file) => sum + file.size, 0))
+      const outcome = isDryRun ? 'would be removed' : 'removed'
+      await ctx.write(`${removed.length} files ${outcome}, ${size}\n`)
+    }
     if (versionsNote !== undefined && removed.length > 0) ctx.warn(`${versionsNote}\n`)
     if (refusal !== undefined) throw new CommandError(refusal, { exitCode: 1 })
   },
 })
+
+/** Public format: the fields of `backup prune --dry-run`. */
+const fileColumns: readonly Column<{ name: string; size: number }>[] = [
+  { name: 'name', isLeftAligned: true, value: ({ name }) => name },
+  { name: 'size', value: ({ size }) => size, cell: ({ size }) => humanSize(size) },
+]
 
 /** Returns a warning if the backup is in a bucket that keeps the content of deleted objects. */
 async function describeVersions(

@@ -30,6 +30,7 @@ export const backupStatusCommand = defineCommand({
   options: ({ maxLag, ranges }: { maxLag: number | undefined; ranges: boolean }, args) => {
     return { folder: optionalFolderArg(args, 'status'), maxLagMs: maxLag, listsRanges: ranges }
   },
+  formats: 'rows',
   async run(ctx, options) {
     const { maxLagMs, listsRanges } = options
     const folder = await folderOrDefault(ctx, options.folder, {

@@ -5,8 +5,14 @@ import { findUnnamedSnapshots } from '../../../data/backup/chain/unnamed-snapsho
 import { writeVerification } from '../../../data/backup/format/verification-record.js'
 import { compareWithCluster, verifyBackup } from '../../../data/backup/maintenance/verify.js'
 import type { Store } from '../../../data/backup/store/store.js'
-import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
+import {
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  explicitFormat,
+} from '../../framework/command.js'
 import { startProgressLine } from '../../framework/progress-line.js'
+import type { Column } from '../../output/column.js'
 import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
 import { formatRangesTable } from './ranges.js'
 
@@ -15,9 +21,16 @@ export const verifyCommand = defineCommand({
     command
       .argument('[folder]')
       .option('--live', 'also compare the backup with the running cluster by hash', false),
-  options: ({ live }, args) => ({ folder: optionalFolderArg(args, 'verify'), isLive: live }),
+  options: ({ live }, args, line) => ({
+    folder: optionalFolderArg(args, 'verify'),
+    isLive: live,
+    printsRow: (explicitFormat(line) ?? 'simple') !== 'simple',
+  }),
+  formats: 'rows',
   async run(ctx, options) {
-    const { isLive } = options
+    const { isLive, printsRow } = options
+    const writeText = async (text: string): Promise<void> =>
+      printsRow ? undefined : ctx.write(text)
     const folder = await folderOrDefault(ctx, options.folder, { failsOn: undefined })
     const store = await openBackupStore(ctx, folder)
     const { clock } = ctx
@@ -30,7 +43,7 @@ export const verifyCommand = defineCommand({
     const { chain, snapshotCount, comparedCount, problems } = await verifying.finally(() =>
       progress.stop(),
     )
-    for (const problem of problems) await ctx.write(`${problem}\n`)
+    for (const problem of problems) await writeText(`${problem}\n`)
     for (const { file, wasNamed } of findUnnamedSnapshots(chain.inventory)) {
       const causes = 'the agent has not recorded it, or the file of changes after it is lost'
       if (!wasNamed) ctx.warn(`${file} is not used: ${causes}\n`)
@@ -39,24 +52,50 @@ export const verifyCommand = defineCommand({
     const rebuiltText = `${comparedCount} made again from the changes`
     // Scripts read the released wording, so only a terminal gets the clearer one.
     const isIntactOnTerminal = problems.length === 0 && ctx.isTerminal
-    await ctx.write(
+    await writeText(
       isIntactOnTerminal
         ? `The backup is intact: ${snapshots} checked, ${comparedCount} compared with the changes\n`
         : `${snapshots}, ${rebuiltText}, ${problems.length} problems\n`,
     )
     // `status --ranges` reads too little to know this damage, so show what it has cost.
     if (problems.length > 0) ctx.warn(formatRangesTable(chain, clock.wall()))
-    if (isLive) await compareWithLiveCluster(ctx, store)
+    const row: VerifyRow = { snapshotCount, comparedCount, problems }
+    try {
+      if (isLive) row.liveRevision = await compareWithLiveCluster(ctx, store, writeText)
+    } finally {
+      if (printsRow) await ctx.printRows(columns, [[row]], () => undefined)
+    }
     if (problems.length === 0) return
     throw new CommandError(`${problems.length} problems found in ${folder}`, { exitCode: 1 })
   },
 })
 
+interface VerifyRow {
+  readonly snapshotCount: number
+  readonly comparedCount: number
+  readonly problems: readonly string[]
+  /** The revision at which the cluster has the same hash, if --live has confirmed that. */
+  liveRevision?: number
+}
+
+/** Public format: the fields of `backup verify`. */
+const columns: readonly Column<VerifyRow>[] = [
+  { name: 'intact', isLeftAligned: true, value: ({ problems }) => problems.length === 0 },
+  { name: 'snapshots', value: ({ snapshotCount }) => snapshotCount },
+  { name: 'rebuiltSnapshots', value: ({ comparedCount }) => comparedCount },
+  { name: 'problems', isLeftAligned: true, value: ({ problems }) => problems },
+  { name: 'liveRevision', value: ({ liveRevision }) => liveRevision },
+]
+
 /** The interval at which --live checks whether the backup has caught up with the cluster. */
 const pollIntervalMs = 200
 
-/** Throws unless the backup can restore the cluster's revision with the same hash. */
-async function compareWithLiveCluster(ctx: CommandContext, store: Store): Promise<void> {
+/** Returns the cluster's revision. Throws unless the backup can restore it with the same hash. */
+async function compareWithLiveCluster(
+  ctx: CommandContext,
+  store: Store,
+  writeText: (text: string) => Promise<void>,
+): Promise<number> {
   const comparison = await compareWithCluster({
     store,
     connection: await ctx.connect(),
@@ -73,9 +112,10 @@ async function compareWithLiveCluster(ctx: CommandContext, store: Store): Promis
     const problem = `the backup cannot restore the cluster's revision ${revision}`
     throw new CommandError(`${problem}: \`backup status --ranges\` shows why`, { exitCode: 1 })
   }
-  await ctx.write(`the cluster has the same hash at revision ${revision}\n`)
+  await writeText(`the cluster has the same hash at revision ${revision}\n`)
   // A monitor may be allowed only to read the backup, and the comparison holds without a record.
   await writeVerification(store, comparison.verification).catch((error) => {
     ctx.warn(`the result is not recorded for \`backup status\`: ${error.message}\n`)
   })
+  return revision
 }

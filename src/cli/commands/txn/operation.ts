@@ -43,8 +43,12 @@ export async function parseOperation(ctx: OperationContext, line: string): Promi
   if (operationKind === undefined) throw invalidInputError(`invalid txn request: ${line}`)
   const allFlags = collectFlags(operationKind.command.declareArgs)
   try {
-    const flags = allFlags.filter(({ name }) => !standaloneOnlyFlags.has(name))
-    const { values, positionals } = parseCommandLine(rest, flags)
+    const { honored, ignored = [] } = operationKind.flags
+    const flags = allFlags.filter(({ name }) => honored.includes(name) || ignored.includes(name))
+    const { values, positionals, explicitFlags } = parseCommandLine(rest, flags)
+    for (const name of ignored) {
+      if (explicitFlags.has(name)) ctx.onWarning?.(`--${name} has no effect in a transaction`)
+    }
     const warning = findOperationWarning(line, positionals)
     if (warning !== undefined) ctx.onWarning?.(warning)
     return await operationKind.operation(
@@ -59,22 +63,6 @@ export async function parseOperation(ctx: OperationContext, line: string): Promi
   }
 }
 
-/**
- * The flags of `get`, `put` and `del` that are rejected as unknown inside a transaction. etcdctl
- * has none of them.
- */
-const standaloneOnlyFlags: ReadonlySet<string> = new Set([
-  'snapshot',
-  'decode',
-  'if-absent',
-  'if-rev',
-  'if-value',
-  'ttl',
-  'while',
-  'dry-run',
-  'yes',
-])
-
 function tokenizeLine(line: string): string[] {
   try {
     return tokenize(line)
@@ -87,8 +75,27 @@ function tokenizeLine(line: string): string[] {
 const invalidInputError = (message: string): CommandError =>
   new CommandError(message, { exitCode: 3 })
 
+/** The flags of a command that its operation accepts. All others are rejected as unknown. */
+interface OperationFlags {
+  readonly honored: readonly string[]
+  /** The flags that have no effect, but that etcdctl accepts. */
+  readonly ignored?: readonly string[]
+}
+
+const getFlags: OperationFlags = {
+  honored: [
+    ...['prefix', 'from-key', 'rev', 'limit', 'order', 'sort-by', 'consistency'],
+    ...['keys-only', 'count-only'],
+    ...['min-create-rev', 'max-create-rev', 'min-mod-rev', 'max-mod-rev'],
+  ],
+  ignored: ['print-value-only', 'stream'],
+}
+const putFlags: OperationFlags = { honored: ['lease', 'prev-kv', 'ignore-value', 'ignore-lease'] }
+const delFlags: OperationFlags = { honored: ['prefix', 'from-key', 'prev-kv', 'range'] }
+
 interface OperationKind {
   command: DefinedCommand
+  flags: OperationFlags
   operation(
     flags: Readonly<Record<string, unknown>>,
     args: readonly string[],
@@ -98,6 +105,7 @@ interface OperationKind {
 
 function defineOperationKind<Flags>(
   command: DefinedCommand,
+  flags: OperationFlags,
   operation: (
     flags: Flags,
     args: readonly string[],
@@ -106,14 +114,14 @@ function defineOperationKind<Flags>(
 ): OperationKind {
   // The cast is safe: the parser sets exactly the flags that the command declares, with their
   // declared types.
-  return { command, operation: (flags, args, ctx) => operation(flags as Flags, args, ctx) }
+  return { command, flags, operation: (values, args, ctx) => operation(values as Flags, args, ctx) }
 }
 
 const operationKinds: Readonly<Record<string, OperationKind>> = {
-  get: defineOperationKind(getCommand, (flags: GetFlags, args) => {
+  get: defineOperationKind(getCommand, getFlags, (flags: GetFlags, args) => {
     return { request_range: parseGetOptions(flags, args).request }
   }),
-  put: defineOperationKind(putCommand, (flags: PutFlags, args) => {
+  put: defineOperationKind(putCommand, putFlags, (flags: PutFlags, args) => {
     const options = parsePutOptions(flags, args)
     // The value cannot come from standard input, because standard input may contain the transaction
     // itself.
@@ -121,7 +129,7 @@ const operationKinds: Readonly<Record<string, OperationKind>> = {
       throw new UsageError(missingValueMessage)
     return { request_put: buildPutRequest(options, argToBytes(options.value ?? '')) }
   }),
-  del: defineOperationKind(delCommand, async (flags: DelFlags, args, ctx) => {
+  del: defineOperationKind(delCommand, delFlags, async (flags: DelFlags, args, ctx) => {
     const options = parseDelOptions(flags, args)
     await warnAndDelay(ctx, options)
     return { request_delete_range: { ...options.range, prev_kv: options.prevKv } }

@@ -1,0 +1,186 @@
+// These tests run every command that etcdctl lacks with every --write-out format. Each format must
+// be printed or refused, unless the command is listed as an exception. A new command fails the
+// first test until it is added to one of the lists.
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { parse as parseYaml } from 'yaml'
+import { table } from '../../../src/cli/commands/table.js'
+import { type FormatName, formatNames } from '../../../src/cli/output/result.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { startSyntheticBackup } from '../../support/synthetic-backup.js'
+import { run } from '../framework/run.js'
+
+const rows = formatNames.filter((name) => name !== 'fields' && name !== 'protobuf')
+
+/** The command lines that print data, with their formats. DIR is a temporary folder. */
+const printingLines: readonly (readonly [line: string, formats: readonly FormatName[]])[] = [
+  ['ls /app', rows],
+  ['find /app', rows],
+  ['du /app', rows],
+  ['history /app/a', rows],
+  ['diff /app --from 2', rows],
+  ['status --timeout 60s', rows],
+  ['top --from DIR/backup', rows],
+  ['doctor --from DIR/backup', rows],
+  ['backup status DIR/backup', rows],
+  ['backup status DIR/backup --ranges', rows],
+  ['backup verify DIR/backup', rows],
+  ['context list', rows],
+  ['context show dev', rows],
+  ['auth export', rows],
+  ['auth import DIR/access.yaml --dry-run', rows],
+  ['auth can-i read /app/a', rows],
+  ['auth who-can read /app/a', rows],
+  ['del /app --prefix --dry-run', rows],
+  ['copy /app /new --dry-run', rows],
+  ['import DIR/keys.json --dry-run', rows],
+  ['rollback /app --from 2 --dry-run', rows],
+  ['export /app', ['simple', 'json', 'jsonl', 'yaml']],
+  ['export /app --nested', ['simple', 'yaml']],
+]
+
+/** The command lines that print nothing or a summary, which is the same in every format. */
+const summaryLines = [
+  'wait /app/a',
+  'copy /app/a /same',
+  'import DIR/same.json',
+  'rollback /app/a --from 3',
+  'backup prune DIR/backup --keep-for 14d',
+  'context set dev --user bob',
+  'context use --none',
+  'export /app --format env',
+]
+
+/** The commands without data that need a terminal or a child, or cannot be repeated. */
+const commandsWithoutData = [
+  ...['edit', 'env', 'browse', 'ui', 'backup follow', 'context remove', 'context import'],
+  ...['server', 'run'], // These reject all global flags.
+]
+
+/** The commands that behave as in etcdctl, which test/conformance and test/cli/output check. */
+const etcdctlCommands = `
+  get, put, del, txn, compaction, watch, defrag, move-leader, make-mirror, lock, elect, version,
+  completion, options, help, alarm list, alarm disarm, endpoint health, endpoint status,
+  endpoint hashkv, lease grant, lease keep-alive, lease list, lease revoke, lease timetolive,
+  member add, member list, member promote, member remove, member replace, member update,
+  snapshot save, snapshot status, snapshot restore, snapshot hashkv, snapshot verify, auth disable,
+  auth enable, auth status, user add, user delete, user get, user grant-role, user list,
+  user passwd, user revoke-role, role add, role delete, role get, role grant-permission, role list,
+  role revoke-permission, check datascale, check perf, downgrade cancel, downgrade enable,
+  downgrade validate`
+  .split(',')
+  .map((name) => name.trim())
+
+let server: EmbeddedServer
+const folder = mkdtempSync(path.join(tmpdir(), 'tsctl-write-out-'))
+
+async function tsctl(line: string, env: Record<string, string> = {}) {
+  const args = line.split(' ').map((arg) => arg.replace('DIR', folder))
+  const { code, stdout, stderr, dialled } = await run(args, {
+    connection: 'real',
+    env: { ETCDCTL_ENDPOINTS: server.endpoint, XDG_CONFIG_HOME: folder, ...env },
+  })
+  return { code, stdout: `${stdout}`, stderr, dialled }
+}
+
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  mkdirSync(path.join(folder, 'backup'))
+  await tsctl('put /app/a 1')
+  const backup = await startSyntheticBackup(path.join(folder, 'backup'), server.endpoint)
+  await tsctl('put /app/a 2')
+  await tsctl('put /same 2')
+  await backup.follow((revision) => Date.now() - 60_000 + revision * 2000)
+  await tsctl('role add app')
+  await tsctl('role grant-permission app read /app/a')
+  await tsctl('context set dev --endpoints 127.0.0.1:1')
+  writeFileSync(path.join(folder, 'keys.json'), '{"/app/b":"1"}')
+  writeFileSync(path.join(folder, 'same.json'), '{"/app/a":"2"}')
+  writeFileSync(path.join(folder, 'access.yaml'), 'roles:\n  reader: []\n')
+})
+afterAll(async () => {
+  await server[Symbol.asyncDispose]()
+  rmSync(folder, { recursive: true })
+})
+
+test('every command is tested below or listed as an exception', async () => {
+  const names: string[] = []
+  for (const { name, load } of table) {
+    const node = await load()
+    if (node.kind === 'command') names.push(name)
+    else names.push(...Object.keys(node.commands).map((subcommand) => `${name} ${subcommand}`))
+  }
+  const lines = [...printingLines.map(([line]) => line), ...summaryLines]
+  const exceptions = [...commandsWithoutData, ...etcdctlCommands]
+  const isTested = (name: string): boolean =>
+    lines.some((line) => `${line} `.startsWith(`${name} `))
+  expect(names.filter((name) => !isTested(name) && !exceptions.includes(name))).toEqual([])
+  expect(names).toEqual(expect.arrayContaining(exceptions))
+})
+
+const isStructure = (value: unknown): boolean => typeof value === 'object' && value !== null
+
+/** Recognizes the output of each format. `simple` is whatever the command prints without -w. */
+const recognizers: Partial<Record<FormatName, (text: string) => boolean>> = {
+  simple: (text) => text !== '',
+  json: (text) => isStructure(JSON.parse(text)),
+  jsonl: (text) => text.split(/\n(?=.)/).every((line) => line[0] === '{' && JSON.parse(line)),
+  yaml: (text) => /^(#|(- )?"?\w+"?:)/.test(text) && isStructure(parseYaml(text)),
+  csv: (text) => /^\w+(,\w+)*\n[",\dtf]/.test(text),
+  table: (text) => /^\+-[-+]+\n\| /m.test(text),
+  markdown: (text) => /^\| .* \|\n\| :?---/m.test(text),
+}
+
+test.each(printingLines)('`%s` prints or refuses each format', async (line, formats) => {
+  for (const format of formatNames) {
+    const { code, stdout, stderr, dialled } = await tsctl(`${line} -w ${format}`)
+    if (!formats.includes(format)) {
+      expect({ format, code, stdout, dialled }).toEqual({
+        format,
+        code: 4,
+        stdout: '',
+        dialled: [],
+      })
+      expect(stderr).toContain(`supports -w ${formats.toSorted().join(', ')}\n`)
+      continue
+    }
+    // An export is streamed, so its JSON has one document on each line.
+    const expected = line.startsWith('export') && format === 'json' ? 'jsonl' : format
+    expect([format, code], stderr).toEqual([format, 0])
+    expect(recognizers[expected]?.(stdout), `-w ${format} printed:\n${stdout}`).toBe(true)
+  }
+})
+
+test.each(summaryLines)('`%s` accepts and ignores each format', async (line) => {
+  const { stdout } = await tsctl(line)
+  for (const format of formatNames)
+    expect(await tsctl(`${line} -w ${format}`), format).toMatchObject({ code: 0, stdout })
+})
+
+test.each(['export /app', 'backup verify DIR/backup'])(
+  'ETCDCTL_WRITE_OUT does not change `%s`',
+  async (line) => {
+    const { stdout } = await tsctl(line)
+    for (const format of ['yaml', 'table', 'protobuf'])
+      expect(await tsctl(line, { ETCDCTL_WRITE_OUT: format })).toMatchObject({ code: 0, stdout })
+  },
+)
+
+test.each([
+  'export --manifest -w json',
+  'export --manifest --list-left-out -w yaml',
+  'export -w xml',
+  'backup prune DIR/backup --keep-for 14d --dry-run -w fields',
+])('`%s` is refused before it reads anything', async (line) => {
+  expect(await tsctl(line)).toMatchObject({ code: 4, stdout: '', dialled: [] })
+})
+
+test('`backup verify` and `backup prune --dry-run` print their results as data', async () => {
+  expect(JSON.parse((await tsctl('backup verify DIR/backup -w json')).stdout)).toEqual([
+    { intact: true, snapshots: 1, rebuiltSnapshots: 0, problems: [] },
+  ])
+  const { stdout } = await tsctl('backup prune DIR/backup --keep-for 14d --dry-run -w json')
+  expect(JSON.parse(stdout)).toEqual([])
+})
