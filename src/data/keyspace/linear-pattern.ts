@@ -12,19 +12,7 @@
 // A set of NFA nodes is a DFA state; its transitions are computed on first use and cached. Single
 // characters are still matched by the JavaScript engine, so character sets, classes and case
 // folding behave as usual. Lookaround (`(?=…)`) and backreferences (`\1`) are not supported.
-
-/** Tests one character against an atom of the expression, such as `a`, `\d`, `[^/]` or `.`. */
-type CharMatcher = (character: string) => boolean
-
-type AstNode =
-  | { kind: 'single'; single: CharMatcher }
-  | { kind: 'edge'; edge: Assertion }
-  | { kind: 'sequence'; parts: readonly AstNode[] }
-  | { kind: 'choice'; parts: readonly AstNode[] }
-  | { kind: 'repeat'; part: AstNode; min: number; max: number }
-
-/** A zero-width assertion: `^`, `$`, `\b` or `\B`. */
-type Assertion = '^' | '$' | 'b' | 'B'
+import { type Assertion, type AstNode, type CharMatcher, parseRegex } from './regex-syntax.js'
 
 /**
  * The kinds of character that can be next to an assertion. `nothing` is the start or the end of the
@@ -75,9 +63,9 @@ const statesMax = 2000
  */
 export function compileLinearPattern(
   expression: RegExp,
+  node: AstNode = parseRegex(expression),
 ): { test(text: string): boolean } | undefined {
   try {
-    const node = new RegexParser(expression).parseChoice()
     return new LazyDfa(node, expression)
   } catch (error) {
     if (error instanceof UnsupportedPatternError) return undefined
@@ -86,123 +74,6 @@ export function compileLinearPattern(
 }
 
 class UnsupportedPatternError extends Error {}
-
-class RegexParser {
-  readonly #characters: readonly string[]
-  readonly #flags: string
-  #position = 0
-
-  constructor({ source, flags, unicode }: RegExp) {
-    this.#characters = unicode ? [...source] : source.split('')
-    this.#flags = flags.replace('m', '')
-  }
-
-  parseChoice(): AstNode {
-    const parts = [this.#parseSequence()]
-    while (this.#consume('|')) parts.push(this.#parseSequence())
-    return { kind: 'choice', parts }
-  }
-
-  #parseSequence(): AstNode {
-    const parts: AstNode[] = []
-    while (this.#position < this.#characters.length && !'|)'.includes(this.#next)) {
-      parts.push(this.#parseQuantifier(this.#parseAtom()))
-    }
-    return { kind: 'sequence', parts }
-  }
-
-  get #next(): string {
-    return this.#characters[this.#position] ?? ''
-  }
-
-  #consume(text: string): boolean {
-    const isMatch =
-      this.#characters.slice(this.#position, this.#position + text.length).join('') === text
-    if (isMatch) this.#position += text.length
-    return isMatch
-  }
-
-  #parseAtom(): AstNode {
-    if (this.#consume('(')) return this.#parseGroup()
-    if (this.#consume('^')) return { kind: 'edge', edge: '^' }
-    if (this.#consume('$')) return { kind: 'edge', edge: '$' }
-    if (this.#consume('\\b')) return { kind: 'edge', edge: 'b' }
-    if (this.#consume('\\B')) return { kind: 'edge', edge: 'B' }
-    const from = this.#position
-    if (this.#next === '[') this.#skipCharacterClass()
-    else if (this.#next === '\\') this.#skipEscape()
-    else this.#position++
-    return {
-      kind: 'single',
-      single: this.#charMatcher(this.#characters.slice(from, this.#position).join('')),
-    }
-  }
-
-  #parseGroup(): AstNode {
-    if (this.#consume('?') && !this.#consume(':')) {
-      const isNamed = this.#consume('<') && this.#next !== '=' && this.#next !== '!'
-      if (!isNamed) throw new UnsupportedPatternError()
-      while (!this.#consume('>')) this.#position++
-    }
-    const inner = this.parseChoice()
-    this.#position++
-    return inner
-  }
-
-  #skipCharacterClass(): void {
-    for (this.#position++; this.#next !== ']'; this.#position++)
-      if (this.#next === '\\') this.#position++
-    this.#position++
-  }
-
-  #skipEscape(): void {
-    const rest = this.#characters.slice(this.#position, this.#position + lookaheadMax).join('')
-    if (/^\\([1-9]|0\d|k)/.test(rest)) throw new UnsupportedPatternError()
-    const isUnicode = this.#flags.includes('u')
-    const [matchedText = ''] = (isUnicode ? unicodeEscapePattern : escapePattern).exec(rest) ?? []
-    this.#position += isUnicode ? [...matchedText].length : matchedText.length
-  }
-
-  #charMatcher(source: string): CharMatcher {
-    const expression = new RegExp(`^(?:${source})$`, this.#flags)
-    const cache = new Map<string, boolean>()
-    return (character) => {
-      const cached = cache.get(character)
-      if (cached !== undefined) return cached
-      if (cache.size > statesMax) cache.clear()
-      const isMatch = expression.test(character)
-      cache.set(character, isMatch)
-      return isMatch
-    }
-  }
-
-  #parseQuantifier(part: AstNode): AstNode {
-    const rest = this.#characters.slice(this.#position, this.#position + lookaheadMax).join('')
-    const [matchedText, operator, from, comma, to] =
-      /^(?:([*+?])|\{(\d+)(,(\d*))?\})\??/.exec(rest) ?? []
-    if (matchedText === undefined) return part
-    this.#position += matchedText.length
-    if (operator !== undefined) {
-      return {
-        kind: 'repeat',
-        part,
-        min: operator === '+' ? 1 : 0,
-        max: operator === '?' ? 1 : Infinity,
-      }
-    }
-    const min = Number(from)
-    return { kind: 'repeat', part, min, max: comma === undefined ? min : Number(to || Infinity) }
-  }
-}
-
-/** The parser's lookahead, longer than any supported escape sequence or repetition count. */
-const lookaheadMax = 64
-
-const escapePattern = /^\\(?:u[\da-f]{4}|x[\da-f]{2}|c[a-z]|.)/is
-
-/** In Unicode mode, one character may be written as an escaped surrogate pair. */
-const unicodeEscapePattern =
-  /^\\(?:u\{[^}]*\}|ud[89ab]\w{2}\\ud[c-f]\w{2}|u\w{4}|x\w{2}|c[a-z]|p\{[^}]*\}|.)/isu
 
 class LazyDfa {
   readonly #start: NfaNode
@@ -246,6 +117,8 @@ class LazyDfa {
   /** Compiles `node` to NFA nodes that continue at `next`, and returns the entry node. */
   #compile(node: AstNode, next: NfaNode): NfaNode {
     if (++this.#nodeCount > nfaNodesMax) throw new UnsupportedPatternError()
+    if (node.kind === 'look' || node.kind === 'reference') throw new UnsupportedPatternError()
+    if (node.kind === 'group') return this.#compile(node.part, next)
     if (node.kind === 'single') return { kind: 'single', single: node.single, next }
     if (node.kind === 'edge') {
       this.#assertions.add(node.edge)

@@ -1,17 +1,15 @@
 // This module compiles the glob patterns and regular expressions that users type. `compileGlob` and
 // `compileRegex` throw SyntaxError for an invalid pattern.
 //
-// Patterns with repetitions are matched by `compileLinearPattern`, which does not backtrack, so
-// that a search finishes in reasonable time. Those that it cannot handle (with lookaround or
-// backreferences, or very large ones) need the JavaScript engine, so the length of the text is
-// limited for them.
+// Patterns with repetitions are matched by `compileLinearPattern`, which does not backtrack. Those
+// that it cannot handle (with lookaround or backreferences, or very large ones) are matched by
+// `compileBacktrackingPattern`, which limits its steps.
+import { compileBacktrackingPattern } from './backtracking-pattern.js'
 import { compileLinearPattern } from './linear-pattern.js'
-import { SourceError } from './source.js'
+import { type AstNode, parseRegex } from './regex-syntax.js'
 
 export interface Pattern {
-  /**
-   * Returns whether `text` matches. Throws SourceError if the text is too long for this pattern.
-   */
+  /** Returns whether `text` matches. Throws SourceError if that takes too many steps. */
   test(text: string): boolean
 }
 
@@ -61,46 +59,29 @@ export function compileRegex(text: string): Pattern {
  * choices is left to the JavaScript engine, which is the fastest.
  */
 function withBoundedTime(expression: RegExp): Pattern {
-  const { source } = expression
-  if (!/[*+{]/.test(source) && countPaths(source) <= simplePathsMax) return expression
-  return compileLinearPattern(expression) ?? withLengthLimit(expression)
+  const node = parseRegex(expression)
+  if (countPaths(node) <= simplePathsMax) return expression
+  return compileLinearPattern(expression, node) ?? compileBacktrackingPattern(expression, node)
 }
 
 const simplePathsMax = 256
 
-/**
- * Estimates the number of paths through an expression without its repetitions. Each `?` doubles
- * them, and each run of alternatives multiplies them by its length.
- */
-function countPaths(source: string): number {
-  const syntax = source.replace(/\\./gs, '').replaceAll('(?', '(')
-  const optionalCount = syntax.split('?').length - 1
-  return syntax
-    .split(/[()]/)
-    .reduce((paths, run) => paths * run.split('|').length, 2 ** optionalCount)
-}
-
-/**
- * The limit on the estimated number of backtracking steps. This many take a few seconds in the
- * worst case.
- */
-const stepsMax = 1e10
-
-/** Wraps a backtracking expression so that it rejects texts on which it could take too long. */
-function withLengthLimit(expression: RegExp): Pattern {
-  const { source } = expression
-  const repetitions = source.match(/[*+]|,\}/g)?.length ?? 0
-  const isNested = /[*+}].*\)[*+{]/s.test(source)
-  const paths = countPaths(source)
-  return {
-    test(text) {
-      const { length } = text
-      // Each repetition may end at any position, and nested repetitions double the number of paths
-      // with each character.
-      const steps = isNested ? 2 ** length : paths * length ** (repetitions + 1)
-      if (steps <= stepsMax) return expression.test(text)
-      const problem = `a search with (?…) or \\1 takes too long on a text of ${length} characters`
-      throw new SourceError(`${problem}: remove these, or use fewer *, + and ?`)
-    },
+/** Returns an upper bound of the paths that backtracking can try from one position of the text. */
+function countPaths(node: AstNode): number {
+  switch (node.kind) {
+    case 'single':
+    case 'edge':
+      return 1
+    case 'sequence':
+      return node.parts.reduce((product, part) => product * countPaths(part), 1)
+    case 'choice':
+      return node.parts.reduce((sum, part) => sum + countPaths(part), 0)
+    case 'group':
+    case 'look':
+      return countPaths(node.part)
+    case 'repeat':
+      return node.max <= 1 ? countPaths(node.part) + 1 : Infinity
+    case 'reference':
+      return Infinity
   }
 }

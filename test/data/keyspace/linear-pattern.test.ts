@@ -4,7 +4,6 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { compileLinearPattern } from '../../../src/data/keyspace/linear-pattern.js'
 import { compileGlob, compileRegex } from '../../../src/data/keyspace/pattern.js'
-import { SourceError } from '../../../src/data/keyspace/source.js'
 
 const atoms = [
   'a',
@@ -55,15 +54,8 @@ test.each([
   ['a repetition of repetitions', compileRegex('([0-9]+)+x'), 100_000],
   ['an unanchored expression', compileRegex('1.*1.*x'), 100_000],
   ['an expression with many distinct states', compileRegex('(1|2).{12}x'), 100_000],
-  ['an expression with a lookahead', compileRegex('([0-9]+)+(?=x)'), 16],
+  ['an expression with a lookahead', compileRegex('([0-9]+)+(?=x)'), 10_000],
 ])('%s finishes on a long string of digits', (_name, pattern, length) => {
   expect(pattern.test('12'.repeat(length / 2))).toBe(false)
   expect(pattern.test(`${'1'.repeat(length)}x`)).toBe(true)
-})
-
-test('an expression that needs backtracking reports a text that is too long for it', () => {
-  const pattern = compileRegex('([0-9]+)+(?=x)')
-  expect(() => pattern.test('1'.repeat(45))).toThrow(SourceError)
-  expect(() => pattern.test('1'.repeat(45))).toThrow('on a text of 45 characters')
-  expect(compileRegex('^(?!/app/).*/a$').test(`/b/${'x'.repeat(1000)}/a`)).toBe(true)
 })

@@ -37,8 +37,8 @@ test('rejects an invalid pattern', () => {
   expect(() => compileGlob('[z-a]')).toThrow(SyntaxError)
 })
 
-test.each(['a?', '(a|a)'])('many copies of %s do not backtrack', (part) => {
+test.each(['a?', '(a|a)', '(\\w?)'])('many copies of %s do not backtrack', (part) => {
   const source = `${part.repeat(60)}${'a'.repeat(60)}b`
   expect(compileRegex(source).test('a'.repeat(120))).toBe(false)
-  expect(() => compileRegex(`(?=a)${source}`).test('a'.repeat(120))).toThrow('takes too long')
+  expect(compileRegex(`(?=a)${source}`).test('a'.repeat(120))).toBe(false)
 })
