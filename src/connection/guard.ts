@@ -24,6 +24,8 @@ interface ProtectedKeys {
   /** The prefix as the user wrote it, such as `/registry/`. */
   readonly prefix: string
   readonly ranges: readonly KeyRange[]
+  /** Tells the user how to lift this protection and keep the others. */
+  readonly hint: string
 }
 
 /** Thrown when a request is blocked by the rules of the context, before it is sent. */
@@ -65,10 +67,7 @@ export function createGuard({
         protectedKeys.find(({ ranges }) => ranges.some((range) => rangesOverlap(range, deleted)))
       if (match === undefined) return undefined
       const problem = `the context ${context} protects ${match.prefix} from deletion`
-      return new GuardError(
-        `${problem}: nothing was deleted`,
-        `\`${change} --protect=\` lifts the protection`,
-      )
+      return new GuardError(`${problem}: nothing was deleted`, match.hint)
     },
   }
 }

@@ -2,7 +2,13 @@
 // saved under a name.
 import path from 'node:path'
 import { parseS3Location } from '../../data/s3/location.js'
-import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/command.js'
+import {
+  type CommandContext,
+  defineGroup,
+  type Environment,
+  subcommand,
+  UsageError,
+} from '../framework/command.js'
 import { type ContextFields, updateContextsFile } from '../framework/contexts/edit.js'
 import { type Contexts, readContexts } from '../framework/contexts/file.js'
 import { locateContextsFile } from '../framework/contexts/location.js'
@@ -147,11 +153,28 @@ async function runList(ctx: CommandContext): Promise<void> {
     const wideLine = `${row.name.padEnd(nameWidth)}  ${row.endpoints.join(',')}`.trimEnd()
     out.text(`${ctx.terminalWidth === undefined ? row.name : wideLine}\n`)
   })
+  const override = describeOverride(ctx.env, contexts.currentName)
+  if (override !== undefined) return ctx.warn(override)
   if (!ctx.stderr.isTTY) return
   if (rows.length === 0) {
     const createCommand = formatSuggestedCommand(['context', 'set', 'NAME', '--endpoints', 'URL'])
     ctx.warn(`no contexts yet: ${createCommand}\n`)
   } else if (contexts.currentName !== undefined) ctx.warn(`in use: ${contexts.currentName}\n`)
+}
+
+/** Returns a warning if a variable sends commands elsewhere than to the default context. */
+function describeOverride(env: Environment, defaultName: string | undefined): string | undefined {
+  // The order is that of `loadCurrentContext`.
+  const variable = ['TSCTL_CONTEXT', 'ETCDCTL_ENDPOINTS', 'ETCDCTL_DISCOVERY_SRV'].find(
+    (name) => env[name],
+  )
+  if (variable === undefined) return undefined
+  const setting = `${variable}=${env[variable]}`
+  const isContext = variable === 'TSCTL_CONTEXT'
+  if (defaultName === undefined) return isContext ? `${setting} selects the context\n` : undefined
+  if (isContext && env[variable] === defaultName) return undefined
+  const problem = `${setting} overrides the default context ${defaultName} in this shell`
+  return `${problem}; to use ${defaultName}, unset ${variable}\n`
 }
 
 interface ShowOptions {
@@ -290,14 +313,8 @@ export const contextCommand = defineGroup({
       else if (contexts.currentName === undefined) return ctx.write('no context is in use\n')
       await updateContextsFile(locateContextsFile(ctx.env), { kind: 'use', name })
       await ctx.write(name === undefined ? 'no context is in use\n' : `context ${name} is in use\n`)
-      const overridingVariable = ['TSCTL_CONTEXT', 'ETCDCTL_ENDPOINTS'].find(
-        (variable) => ctx.env[variable],
-      )
-      if (overridingVariable !== undefined && ctx.stderr.isTTY) {
-        const value = ctx.env[overridingVariable]
-        const advice = `unset ${overridingVariable}`
-        ctx.warn(`but ${overridingVariable}=${value} overrides it in this shell: ${advice}\n`)
-      }
+      const override = describeOverride(ctx.env, name)
+      if (override !== undefined) ctx.warn(override)
     },
   }),
   list: subcommand('Prints the names of all contexts', {

@@ -62,7 +62,8 @@ test('context use warns on a terminal if an environment variable overrides the c
   const environment = { terminal: { columns: 80 }, env: { ETCDCTL_ENDPOINTS: 'b:1' } }
   const { stderr } = await contexts.run(splitArgs('context use a'), environment)
   expect(stderr).toBe(
-    'but ETCDCTL_ENDPOINTS=b:1 overrides it in this shell: unset ETCDCTL_ENDPOINTS\n',
+    'ETCDCTL_ENDPOINTS=b:1 overrides the default context a in this shell; ' +
+      'to use a, unset ETCDCTL_ENDPOINTS\n',
   )
 })
 
@@ -245,4 +246,37 @@ spec:
     expect(result.stderr).toContain('is this a kubeadm control plane node?')
     expect(result.code).toBe(1)
   })
+})
+
+const twoContexts =
+  'current: a\ncontexts:\n  a:\n    endpoints: [a:1]\n  b:\n    endpoints: [b:1]\n'
+
+test.each([
+  [{}, 'in use: a\n'],
+  [{ TSCTL_CONTEXT: 'a', ETCDCTL_ENDPOINTS: 'c:1' }, 'in use: a\n'],
+  [{ TSCTL_CONTEXT: 'b', ETCDCTL_ENDPOINTS: 'c:1' }, 'TSCTL_CONTEXT=b overrides'],
+  [{ ETCDCTL_ENDPOINTS: 'c:1' }, 'ETCDCTL_ENDPOINTS=c:1 overrides the default context a'],
+  [{ ETCDCTL_DISCOVERY_SRV: 'c' }, 'ETCDCTL_DISCOVERY_SRV=c overrides'],
+])('list with the variables %o says: %s', async (env, note) => {
+  using contexts = await withContexts(twoContexts)
+  const { stderr } = await contexts.run(['context', 'list'], { env, terminal: { columns: 80 } })
+  expect(stderr.slice(0, note.length)).toBe(note)
+  expect(stderr.trimEnd()).not.toContain('\n')
+})
+
+test.each([
+  ['[/a/]', '`tsctl context set p --protect=` lifts the protection of /a/'],
+  [
+    '[/b/, /a/, "/c d/"]',
+    "`tsctl context set p --protect=/b/ '--protect=/c d/'` lifts the protection of /a/, and keeps",
+  ],
+  ['[/a/, "/b,c/"]', 'remove /a/ from the context in the configuration file'],
+])('a refused deletion under one of %s suggests lifting only that one', async (list, hint) => {
+  using contexts = await withContexts(
+    `contexts:\n  p:\n    endpoints: [127.0.0.1:1]\n    protect: ${list}\n`,
+  )
+  const { code, stderr } = await contexts.run(['del', '/a/1', '--context=p'], {
+    connection: 'real',
+  })
+  expect([code, stderr]).toEqual([7, expect.stringContaining(hint)])
 })

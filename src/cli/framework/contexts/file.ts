@@ -214,7 +214,9 @@ class ContextParser {
               context: this.#name,
               change: formatSuggestedCommand(['context', 'set', this.#name]),
               isReadOnly,
-              protected: prefixes.map(protectedPrefix),
+              protected: prefixes.map((prefix) =>
+                protectedPrefix(prefix, { context: this.#name, prefixes }),
+              ),
             }
           : undefined,
     }
@@ -280,7 +282,28 @@ function withSplitUser(values: Readonly<Record<string, unknown>>): Record<string
   return { ...values, user: user.slice(0, colon), password: user.slice(colon + 1) }
 }
 
-const protectedPrefix = (prefix: string) => ({
+interface ProtectedList {
+  readonly context: string
+  readonly prefixes: readonly string[]
+}
+
+const protectedPrefix = (prefix: string, list: ProtectedList) => ({
   prefix,
   ranges: directoryRanges({ prefix: argToBytes(prefix), separator: argToBytes('/') }),
+  get hint() {
+    return describeUnprotecting(prefix, list)
+  },
 })
+
+/** --protect replaces the whole list, so the suggested command repeats the other prefixes. */
+function describeUnprotecting(prefix: string, { context, prefixes }: ProtectedList): string {
+  const others = prefixes.filter((other) => other !== prefix)
+  // --protect would split such a prefix in two.
+  if (others.some((other) => other.includes(','))) {
+    return `to lift the protection, remove ${prefix} from the context in the configuration file`
+  }
+  const flags = (others.length === 0 ? [''] : others).map((other) => `--protect=${other}`)
+  const command = formatSuggestedCommand(['context', 'set', context, ...flags])
+  const rest = others.length === 0 ? '' : ', and keeps the others'
+  return `\`${command}\` lifts the protection of ${prefix}${rest}`
+}
