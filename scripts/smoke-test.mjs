@@ -96,7 +96,7 @@ const steps = {
   async 'defrag, kill, defrag --data-dir and restart'() {
     await expectOutput(/Finished defragmenting/, 'defrag')
     await expectOutput(/OK/, 'put', 'last', 'kept')
-    assert.doesNotMatch(server.output(), /open to others|error/)
+    assert.doesNotMatch(server.output(), /accessible to other users|error/)
     await server.kill()
     // After a reboot, another process can have the ID in the lock file.
     const lockFile = path.join(directory, 'data/member/tsctl.lock')

@@ -87,7 +87,7 @@ export const systemFiles: Files = {
     // that device for the whole system.
     const targetStats = await fs.lstat(to).catch(() => undefined)
     if (targetStats?.isCharacterDevice() || targetStats?.isBlockDevice())
-      throw new Error(`${to} is a device`)
+      throw new Error(`${to} is a device, and cannot be replaced`)
     await renameWithRetry(from, to)
   },
   remove: (file) => fs.rm(file, { recursive: true, force: true }),

@@ -71,7 +71,7 @@ async function queryPeerHash(
   { id, peerUrls }: MemberRecord,
   revision: number,
 ): Promise<PeerHashResult> {
-  let lastError = new Error('no URL is known')
+  let lastError = new Error('the member has no peer URL')
   for (const url of peerUrls) {
     try {
       return { id, hash: await fetchPeerHash(url, revision) }
@@ -235,7 +235,7 @@ export class CompactionCheck {
     let checkedCount = 0
     for (const { id, hash } of results) {
       if (hash === undefined || hash.compactRevision !== localHash.compactRevision) {
-        const reason = hash === undefined ? 'no response' : 'another compact revision'
+        const reason = hash === undefined ? 'no response' : 'different compact revision'
         log.warn("Skipped peer's hash", { 'peer-id': formatMemberHex(id), reason })
         continue
       }

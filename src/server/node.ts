@@ -456,7 +456,8 @@ export class Node {
       try {
         await save()
         this.#isDiskFull = false
-        if (this.#fullDiskLogThrottle.shouldLogRecovery()) logger.info('the log has room again')
+        if (this.#fullDiskLogThrottle.shouldLogRecovery())
+          logger.info('space is available for the WAL again')
         return
       } catch (error) {
         if (!isDiskFullError(error) || this.#isStopping) throw error
@@ -467,7 +468,7 @@ export class Node {
         }
         if (this.#fullDiskLogThrottle.shouldLogFailure()) {
           const { message } = error as Error
-          logger.error('no space left for the log; waiting for room', { error: message })
+          logger.error('no space left for the WAL; waiting for free space', { error: message })
         }
         await new Promise<void>((resolve) => clock.after(fullDiskRetryMs, resolve))
       }

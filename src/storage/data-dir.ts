@@ -99,12 +99,14 @@ async function checkDirEntries(paths: Paths, { files, log }: DataDirOptions): Pr
   const { dir, walDir } = paths
   const names = await listIfExists(dir, 'data-dir', files)
   if (names.includes('proxy')) {
-    throw new DataDirError(`data-dir "${dir}" was used by an etcd proxy: it holds "proxy"`)
+    throw new DataDirError(
+      `data-dir "${dir}" was used by an etcd proxy: it contains a "proxy" folder`,
+    )
   }
   const knownNames = new Set([...ignoredNames, 'member', 'fixtures'])
   const unknownNames = names.filter((name) => !knownNames.has(name) && `${dir}/${name}` !== walDir)
   if (unknownNames.length > 0)
-    log.warn('found names that are not of etcd', { dir, names: unknownNames })
+    log.warn('found unexpected files in the data directory', { dir, names: unknownNames })
   await listIfExists(walDir, 'wal-dir', files)
 }
 
@@ -138,7 +140,10 @@ async function ensureWritableDirs(paths: Paths, { files, log }: DataDirOptions):
       existingDirs.push(directory)
       if (stat.mode !== undefined && (stat.mode & 0o077) !== 0) {
         const mode = stat.mode.toString(8)
-        log.warn('directory is open to others, 0700 is wanted', { dir: directory, mode })
+        log.warn('directory is accessible to other users; mode 0700 is recommended', {
+          dir: directory,
+          mode,
+        })
       }
     } catch (error) {
       throw toDataDirError('create', directory, error)
@@ -180,7 +185,8 @@ async function checkNotUsedByEtcd(
   )
   if (lockedFile === undefined) return
   // A supervisor restarts the server with no user to ask, so refusing would keep it down for good.
-  if (lockedFile === 'unknown') return log.warn('cannot tell whether etcd uses data-dir', { dir })
+  if (lockedFile === 'unknown')
+    return log.warn('cannot check whether etcd is using the data directory', { dir })
   const holder = describeHolder(lockedFile)
   throw new DataDirError(`data-dir "${dir}" is in use by ${holder}, which locks ${lockedFile.file}`)
 }
@@ -207,7 +213,7 @@ async function checkComplete(
       walDir !== defaultWalDir && (await segmentNames(defaultWalDir, files)).length > 0
     if (hasSnap || isInDefaultDir) {
       const hint = isInDefaultDir ? `; one is in ${defaultWalDir}` : ''
-      throw new DataDirError(`data-dir "${dir}" holds data but no log in ${walDir}${hint}`)
+      throw new DataDirError(`data-dir "${dir}" has data, but there is no WAL in ${walDir}${hint}`)
     }
     return {
       isFresh: !hasDb,
@@ -220,9 +226,9 @@ async function checkComplete(
   if (hasDb || snapDirNames.some((name) => name.endsWith('.snap.db'))) return contents
   const first = parseSegmentName(segments[0] ?? '')
   if (hasSnap || first?.sequence !== 0) {
-    throw new DataDirError(`data-dir "${dir}" holds a log but no ${dbFile}, which it builds on`)
+    throw new DataDirError(`data-dir "${dir}" has a WAL, but its database ${dbFile} is missing`)
   }
-  log.warn('no db beside the log; the log will be replayed from its start', { dir })
+  log.warn('no database file found; replaying the WAL from its start', { dir })
   return contents
 }
 

@@ -61,6 +61,6 @@ export async function checkStorageVersion(file: string, files: Files): Promise<v
   const { major, minor } = version
   throw new DataDirError(
     `${file} was written by a newer etcd: ${reason}; ` +
-      `start etcd ${major}.${minor} on it, or downgrade the cluster there first`,
+      `use etcd ${major}.${minor}, or downgrade the cluster with that version first`,
   )
 }

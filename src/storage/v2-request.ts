@@ -62,7 +62,7 @@ export function parseAttributesPath(path: string): bigint | undefined {
 function toV3Fields(path: string, value: string): Partial<InternalRaftRequest> {
   if (path === clusterVersionPath) return { cluster_version_set: { ver: value } }
   const id = parseAttributesPath(path)
-  if (id === undefined) throw new Error(`a v2 request for ${path} has no v3 form`)
+  if (id === undefined) throw new Error(`a v2 request for ${path} has no v3 equivalent`)
   // The caller has just encoded this JSON, so it needs no validation.
   const { name, clientURLs } = JSON.parse(value) as { name: string; clientURLs: string[] }
   const member_attributes = { name, client_urls: clientURLs }

@@ -142,7 +142,7 @@ const putWithShortDeadline = (member: Member, key: string, value: string) =>
   )
 
 const hasLoggedFullDisk = ({ log }: Member): boolean =>
-  log.some((line) => line.includes('no space left for the log; waiting for room'))
+  log.some((line) => line.includes('no space left for the WAL; waiting for free space'))
 
 describe.each(setups)('a full disk, $what', ({ start, isPossible = canMount() }) => {
   const title = isPossible ? '' : ' (skipped: only root may mount a small file system)'

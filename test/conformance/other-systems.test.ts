@@ -38,7 +38,7 @@ test('on Windows, no command replaces an open file or warns about directory mode
   await chmod(server.dataDir, 0o777)
   await server.restart()
   expect(`${(await started.tsctl(['get', 'k'])).stdout}`).toBe('k\nv\n')
-  expect(server.log.join('')).not.toContain('open to others')
+  expect(server.log.join('')).not.toContain('accessible to other users')
 })
 
 describe.each([

@@ -502,7 +502,7 @@ test('TLS to a plaintext server yields a deadline error that explains the mismat
   // This is the error that a program using the client library receives.
   const callInfo = { label: 'get "k"', endpoints: [server.endpoint], timeoutMs: 5_000 }
   expect(toClientError(error, callInfo)).toMatchObject({
-    message: expect.stringMatching(/^get "k": no answer from .* within 5 s: .*does it use TLS\?/),
+    message: expect.stringMatching(/^get "k": no response from .* within 5 s: .*does not use TLS/),
   })
 })
 

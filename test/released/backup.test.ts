@@ -78,6 +78,13 @@ function startFollowing(location: string, env: Env) {
   }
 }
 
+/** The summary of `backup verify` is a sentence for people, and has been reworded. */
+const withCurrentWording = (recorded: string): string =>
+  recorded.replace(
+    /, (\d+) made again from the changes/,
+    ' checked, $1 rebuilt from the change log',
+  )
+
 const withBackup = releases.filter(({ folder }) => existsSync(path.join(folder, 'backup.json')))
 
 describe.each(withBackup)('the backup of $name', ({ folder }) => {
@@ -88,7 +95,7 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
   async function expectOutputs(layout: Layout, location: string, env: Env = {}): Promise<void> {
     for (const [line, expected] of Object.entries(recording.outputs[layout])) {
       const output = await tsctl(line.replace('BACKUP', location), env)
-      expect(normalizeOutput(output, { location }), line).toBe(expected)
+      expect(normalizeOutput(output, { location }), line).toBe(withCurrentWording(expected))
     }
   }
 

@@ -435,8 +435,8 @@ describe('with a full disk', () => {
     harness.propose('taken')
     expect(await harness.forwarded()).toEqual(['taken'])
     expect(harness.logMessages).toEqual([
-      'no space left for the log; waiting for room',
-      'the log has room again',
+      'no space left for the WAL; waiting for free space',
+      'space is available for the WAL again',
     ])
   })
 

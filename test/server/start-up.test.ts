@@ -136,13 +136,13 @@ describe('the server does not start', () => {
   test('if the WAL exists but the database is missing', async () => {
     const dataDir = await createFilledDataDir()
     await rm(`${dataDir}/member/snap/db`)
-    expectOneLine(await serve(), /^data-dir .* holds a log but no .*snap\/db, which it builds on$/)
+    expectOneLine(await serve(), /^data-dir .* has a WAL, but .*snap\/db is missing$/)
   })
 
   test('if the database exists but the WAL is missing', async () => {
     const dataDir = await createFilledDataDir()
     await rm(`${dataDir}/member/wal`, { recursive: true })
-    expectOneLine(await serve(), /^data-dir .* holds data but no log in .*wal$/)
+    expectOneLine(await serve(), /^data-dir .* has data, but there is no WAL in .*wal$/)
   })
 
   test.each([

@@ -321,8 +321,8 @@ function refuseToDial(): never {
 /** Events that can be counted only through the member's log messages. */
 const countedLines: Readonly<Record<string, 'rolls' | 'waitsForRoom' | 'repairs'>> = {
   'created a new WAL segment': 'rolls',
-  'no space left for the log; waiting for room': 'waitsForRoom',
-  'repairing WAL: the last write was cut short': 'repairs',
+  'no space left for the WAL; waiting for free space': 'waitsForRoom',
+  'repairing WAL: the last write is incomplete': 'repairs',
 }
 
 const asText = (fields: unknown): string =>

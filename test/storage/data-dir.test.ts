@@ -63,19 +63,27 @@ test('close() removes the lock file and leaves no other files behind', async () 
 })
 
 const rejectedCases: [name: string, present: string[], message: RegExp][] = [
-  ['of a proxy', ['/data/member/wal/', '/data/proxy/'], /etcd proxy: it holds "proxy"$/],
+  [
+    'of a proxy',
+    ['/data/member/wal/', '/data/proxy/'],
+    /etcd proxy: it contains a "proxy" folder$/,
+  ],
   ['that is a file', ['/data'], /^data-dir "\/data" is a file, not a directory$/],
   ['whose log directory is a file', ['/data/member/wal'], /^wal-dir "[^"]*" is a file, not a dir/],
-  ['with a snapshot but no log', [`/data/member/snap/${snapName}`], /holds data but no log in/],
+  [
+    'with a snapshot but no log',
+    [`/data/member/snap/${snapName}`],
+    /has data, but there is no WAL in/,
+  ],
   [
     'with a snapshot and a log but no db',
     [`/data/member/snap/${snapName}`, `/data/member/wal/${walName}`],
-    /holds a log but no \/data\/member\/snap\/db/,
+    /has a WAL, but its database \/data\/member\/snap\/db/,
   ],
   [
     'with the end of a log but no db',
     [`/data/member/wal/${laterWalName}`],
-    /holds a log but no \/data\/member\/snap\/db/,
+    /has a WAL, but its database \/data\/member\/snap\/db/,
   ],
 ]
 

@@ -111,7 +111,7 @@ function parseServerOptions(flagLookup: FlagLookup, unknownKeys: readonly string
     // memory. Warn in case a variable was left empty by mistake.
     ...(config.dataDir === undefined ? ['data-dir was empty; nothing is kept on disk'] : []),
     ...ignored.map((name) => etcdWarningFor(name) ?? `--${name} has no effect in this server`),
-    ...unknownKeys.map((key) => `${key} in the configuration file is not a setting of a server`),
+    ...unknownKeys.map((key) => `${key} in the configuration file is not a server setting`),
   ]
   const isExplicit = ['log-format', 'log-outputs'].some((name) => flagLookup(name) !== undefined)
   return { config, log: resolveLogConfig(log, { isExplicit }), warnings }
@@ -172,7 +172,7 @@ function describeServerError(error: Error): string {
     : [`unix ${address}`, 'ss -lxp']
   const text =
     `listen ${listenAddress}: bind: address already in use; ` +
-    `${lookupCommand} shows who listens there`
+    `${lookupCommand} shows which process is using it`
   return error.message.replace(/listen EADDRINUSE.*/, () => text)
 }
 

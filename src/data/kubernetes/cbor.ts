@@ -49,7 +49,8 @@ class CborReader {
    * 21 true, 22 null, 23 undefined, and 25 to 27 a float of 2, 4 or 8 bytes.
    */
   readItem(depth: number): Json {
-    if (depth > depthMax) throw new RangeError(`an object nested deeper than ${depthMax} levels`)
+    if (depth > depthMax)
+      throw new RangeError(`the object is nested deeper than ${depthMax} levels`)
     const initialByte = this.#view.getUint8(this.#offset++)
     const [majorType, additionalInfo] = [initialByte >> 5, initialByte & 0x1f]
     if (majorType === 7) return this.#readSimple(additionalInfo)
@@ -85,7 +86,7 @@ class CborReader {
     if (additionalInfo === 25) return requireFinite(decodeFloat16(this.#view.getUint16(offset)))
     if (additionalInfo === 26) return requireFinite(this.#view.getFloat32(offset))
     if (additionalInfo === 27) return requireFinite(this.#view.getFloat64(offset))
-    throw new RangeError(`CBOR has no simple value ${additionalInfo}`)
+    throw new RangeError(`unknown CBOR simple value ${additionalInfo}`)
   }
 
   #readArgument(additionalInfo: number): bigint {
@@ -96,13 +97,13 @@ class CborReader {
     if (additionalInfo === 25) return BigInt(this.#view.getUint16(offset))
     if (additionalInfo === 26) return BigInt(this.#view.getUint32(offset))
     if (additionalInfo === 27) return this.#view.getBigUint64(offset)
-    throw new RangeError('a length is missing')
+    throw new RangeError('items of indefinite length are not supported')
   }
 
   #readBytes(size: bigint): Uint8Array {
     const from = this.#offset
     this.#offset += Number(size)
-    if (this.#offset > this.#bytes.length) throw new RangeError('the object was cut')
+    if (this.#offset > this.#bytes.length) throw new RangeError('the object is truncated')
     return this.#bytes.subarray(from, this.#offset)
   }
 }

@@ -42,7 +42,7 @@ export function parseEncryptionKeys(config: unknown): EncryptionKeys {
           return { provider: provider as Provider, name, secret }
         }
         const sizesText = validSizes.join(', ')
-        throw new RangeError(`the secret of ${name} is not base64 of ${sizesText} bytes`)
+        throw new RangeError(`the secret of ${name} must be ${sizesText} bytes in base64`)
       })
     }),
   )
@@ -85,9 +85,9 @@ export function decryptValue(
   }
   const problem = `it is encrypted by ${provider} with the key ${keyName}`
   if (encryptionKeys.length === 0) {
-    throw new RangeError(`${problem}; --encryption-provider-config names the file that has it`)
+    throw new RangeError(`${problem}; pass the file with that key as --encryption-provider-config`)
   }
-  if (!isNameKnown) throw new RangeError(`${problem}, which the configuration does not have`)
+  if (!isNameKnown) throw new RangeError(`${problem}, which is not in the configuration`)
   throw new RangeError(`${problem}, and the configuration has a different secret for that name`)
 }
 

@@ -137,7 +137,7 @@ type JsonObject = Record<string, Json>
 
 function decodeMessage(message: string, bytes: Uint8Array, state: DecodeState): JsonObject {
   if (state.depth > depthMax) {
-    throw new RangeError(`an object nested deeper than ${depthMax} levels`)
+    throw new RangeError(`the object is nested deeper than ${depthMax} levels`)
   }
   state.depth++
   const rawFields = splitFields(bytes)

@@ -114,7 +114,7 @@ export function planKeys(fields: Env | undefined, incomplete: string): Outcome |
 function planWithoutRole(profile: string, profiles: CliProfiles, env: Env): Outcome | undefined {
   const fields = fieldsOf(profile, profiles) ?? {}
   // Keys are the only fields that botocore does not merge from both files.
-  const incomplete = `the profile ${quote(profile)} has an access key without its secret beside it`
+  const incomplete = `the profile ${quote(profile)} has an access key ID but no secret access key`
   return (
     planWebIdentity(fields, env) ??
     planSso(profile, fields) ??

@@ -83,7 +83,7 @@ function plannedSource(firstPlan: CredentialPlan, deps: SourceDeps): CredentialS
       if (plan.type === 'invalid') throw noCredentials(plan.problem)
       // A file that is half written must not make the machine's role take over.
       if (isMachine(plan) && !isMachine(firstPlan))
-        throw noCredentials(`the profile "${profile.name}" no longer has any`)
+        throw noCredentials(`the profile "${profile.name}" no longer has credentials`)
       return fetchOrExplain(plan, profile, deps)
     },
   }
@@ -96,7 +96,7 @@ function fallbackSource(plan: CredentialPlan, problem: string, deps: SourceDeps)
     async fetch() {
       const profile = await readProfile(deps)
       const credentials = await fetchOrExplain(plan, profile, deps).catch((error: BucketError) => {
-        const message = `${error.message}; the AWS CLI has none either, because ${problem}`
+        const message = `${error.message}; the AWS CLI would find none either, because ${problem}`
         const { code, isTransient } = error
         throw new BucketError(message, { code, isTransient, cause: error })
       })
@@ -108,7 +108,7 @@ function fallbackSource(plan: CredentialPlan, problem: string, deps: SourceDeps)
 }
 
 const fallbackWarning = (source: string, problem: string): string =>
-  `using the credentials of ${source}, although the AWS CLI has none, because ${problem}`
+  `using the credentials of ${source}, although the AWS CLI would find none, because ${problem}`
 
 /**
  * Stays with the first source that has worked, so that the identity never changes in one run. An

@@ -12,7 +12,7 @@ export async function planLegacyKeys({ env, files }: ProfileDeps) {
       aws_access_key_id: fieldValue(names.id),
       aws_secret_access_key: fieldValue(names.secret),
     }
-    return planKeys(fields, `${file} has an access key without its secret`)
+    return planKeys(fields, `${file} has an access key ID but no secret access key`)
   }
   const ec2File = env.AWS_CREDENTIAL_FILE
   if (ec2File) {

@@ -65,7 +65,7 @@ export async function readProfile(deps: ProfileDeps): Promise<Profile> {
   const services = fields?.services ? sections[`services.${fields.services}`] : undefined
   if (fields?.services && services === undefined) {
     const problem = `${configFilepath} has no section [services ${fields.services}]`
-    throw new BucketError(`${problem}, which the profile "${name}" names`, { code: 'EINVAL' })
+    throw new BucketError(`${problem}, which the profile "${name}" refers to`, { code: 'EINVAL' })
   }
   const sdkFiles = { filepath: credentials.cliFile, configFilepath: config.cliFile }
   const cliProfiles = { ...(await loadSharedConfigFiles(sdkFiles)), sdkFiles }

@@ -32,8 +32,8 @@ export async function diagnoseTruncation(
     header.readUInt32LE(pageSizeOffset) * Number(header.readBigUInt64LE(pageCountOffset))
   const size = await handle.size()
   if (size >= expectedBytes) return undefined
-  const sizeText = `${size} of at least ${expectedBytes} bytes are there`
-  return `${file} is cut off: ${sizeText}, and the rest cannot be made up; take another backup`
+  const sizeText = `it has ${size} of at least ${expectedBytes} bytes`
+  return `${file} is truncated: ${sizeText}; it cannot be repaired, so use another snapshot`
 }
 
 /**
@@ -46,9 +46,9 @@ export async function diagnoseFile(file: string, handle: FileHandle): Promise<st
   if (header.subarray(0, zstdMagic.length).equals(zstdMagic)) {
     return `${file} is compressed; unpack it first, with unzstd`
   }
-  if (header.readUInt32LE(magicOffset) !== databaseMagic) return `${file} is not a snapshot of etcd`
+  if (header.readUInt32LE(magicOffset) !== databaseMagic) return `${file} is not an etcd snapshot`
   const truncation = await diagnoseTruncation(file, handle)
   if (truncation !== undefined || hasDigest(await handle.size())) return truncation
-  const problem = `has no digest, as a copy of a member's database`
-  return `${file} ${problem}; --skip-hash-check takes it as it is`
+  const problem = `has no SHA-256 digest, like a file copied from a data directory`
+  return `${file} ${problem}; use --skip-hash-check to accept it`
 }

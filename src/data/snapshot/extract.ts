@@ -45,7 +45,7 @@ export async function extractToTempFile(
       sizeBytes += chunk.length
     }
     if (await hasDatabaseMagic(content)) return content
-    const problem = `${archive.file} is compressed, and its content is not a snapshot of etcd`
+    const problem = `${archive.file} is compressed, and its content is not an etcd snapshot`
     throw new SnapshotError(`${problem}: unpack it first`)
   } catch (error) {
     await content.close()
@@ -65,7 +65,7 @@ async function* decompress(archive: Archive): AsyncGenerator<Buffer> {
     const { code = 'Z_', message } = cause as NodeJS.ErrnoException
     if (cause instanceof SnapshotError || !code.startsWith('Z_')) throw cause
     const problem = `${file} is a truncated or damaged ${format} file`
-    throw new SnapshotError(`${problem} (${message}): take another copy`, { cause })
+    throw new SnapshotError(`${problem} (${message}): use another copy`, { cause })
   }
 }
 
@@ -82,11 +82,11 @@ async function* readOnlyZipEntry({ file, handle }: Archive): AsyncGenerator<Buff
   }
   const [entry] = entries
   if (entry === undefined || entries.length > 1) {
-    const problem = `${file} is a zip archive of ${entries.length} files, not of one snapshot`
+    const problem = `${file} is a zip archive of ${entries.length} files instead of one snapshot`
     throw new SnapshotError(`${problem}: unpack it first`)
   }
   if (entry.isEncrypted() || !Object.values(zipMethods).includes(entry.compressionMethod)) {
-    const problem = `${file} is encrypted, or compressed with another method than deflate`
+    const problem = `${file} is encrypted, or compressed with a method other than deflate`
     throw new SnapshotError(`${problem}: unpack it first`)
   }
   const { fileDataStart: from } = await zip.readLocalFileHeaderPromise(entry, { minimal: true })

@@ -47,7 +47,7 @@ export async function openMemberRecords(
  */
 export async function findStoppedDatabase(dataDir: string, files: Files): Promise<string> {
   if (!(await files.exists(`${dataDir}/member`))) {
-    throw new SnapshotError(`${dataDir} is not a data directory of etcd: it has no "member"`)
+    throw new SnapshotError(`${dataDir} is not an etcd data directory: it has no "member" folder`)
   }
   const file = await findNewestDatabase(`${dataDir}/member/snap`, files)
   await checkStopped(dataDir, file, files)
@@ -107,8 +107,8 @@ export async function readUnappliedRequests(
   files: Files,
 ): Promise<LoggedRequest[]> {
   if (!(await files.exists(walDir))) {
-    const hint = `read ${database.file} to do without them`
-    throw new SnapshotError(`the newest changes are in a log that is not at ${walDir}; ${hint}`)
+    const hint = `to read the data without them, specify ${database.file}`
+    throw new SnapshotError(`the newest changes are in the WAL, which is not at ${walDir}; ${hint}`)
   }
   const options = { files, log: noopLog }
   const index = await readConsistentIndex(database)

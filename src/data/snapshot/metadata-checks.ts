@@ -48,7 +48,7 @@ export function findMetadataProblem(
   const isValid = ownValue(checksByBucket, bucket)
   if (isValid === undefined || isValid(key, value)) return undefined
   const keyText = /^[ -~]+$/.test(key.toString('latin1')) ? key.toString() : key.toString('hex')
-  return `${bucket} has an item that does not decode: ${keyText}`
+  return `${bucket} has a malformed item: ${keyText}`
 }
 
 function isVersion(value: Buffer): boolean {

@@ -131,7 +131,9 @@ class DatabaseCopier {
   #bumpedRevisionKey(): Buffer {
     const main = this.#lastRevision + this.#options.bumpRevision
     if (Number.isSafeInteger(main)) return schema.encodeRevision(main, 0)
-    throw new SnapshotError(`--bump-revision leads to revision ${main}, above the largest one`)
+    throw new SnapshotError(
+      `--bump-revision would result in revision ${main}, which exceeds the maximum`,
+    )
   }
 }
 

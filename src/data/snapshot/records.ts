@@ -59,11 +59,11 @@ export function checkRecord(
   sorted: SortedRecords | undefined,
 ): void {
   if (sorted === undefined || crc === 0 || crc32c(record) === crc) return
-  const expected = 'a record with its checksum'
+  const expected = 'a record with a valid checksum'
   throw new CorruptionError('backup', {
     ...sorted.locate(recordOffset),
     expected,
-    found: 'other bytes',
+    found: 'invalid data',
   })
 }
 
@@ -164,7 +164,7 @@ export async function openRecords(
   try {
     // Other programs also use bbolt, and their databases would look like an empty store.
     if (!database.bucketNames.some((name) => name === 'key' || name === 'meta')) {
-      throw new SnapshotError(`${file} is a database of another program, not of etcd`, { file })
+      throw new SnapshotError(`${file} is a bbolt database, but not one of etcd`, { file })
     }
     const compactRevision = await readCompactRevision(database)
     const last = await database.lastLeaf('key')

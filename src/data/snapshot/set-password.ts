@@ -52,8 +52,8 @@ export async function setPassword(
     })
     if (hasPendingChange) {
       throw new SnapshotError(
-        `the log of ${dataDir} changes user ${user} once more when the member starts; ` +
-          'start it, stop it cleanly, and try again',
+        `the WAL of ${dataDir} has a pending change to user ${user}; ` +
+          'start the member, stop it cleanly, and try again',
       )
     }
     const stored = await database.get('authUsers', key)
@@ -78,7 +78,7 @@ async function checkWalExists(walDir: string, files: Files): Promise<void> {
   const names = (await files.exists(walDir)) ? await files.list(walDir) : []
   if (names.some((name) => name.endsWith('.wal'))) return
   throw new SnapshotError(
-    `there is no log in ${walDir}; specify the WAL directory of the member with --wal-dir=DIR`,
+    `there is no WAL in ${walDir}; specify the WAL directory of the member with --wal-dir=DIR`,
   )
 }
 

@@ -180,7 +180,7 @@ class ContentChecker {
 
   #recordProblem(key: Buffer, value: Buffer): string | undefined {
     const revision = decodeRevision(key)
-    if (revision === undefined) return `key ${key.toString('hex')} is no revision`
+    if (revision === undefined) return `key ${key.toString('hex')} is not a revision`
     const last = this.#lastRevision
     this.#lastRevision = revision
     const { main, sub, tombstone } = revision
@@ -191,10 +191,10 @@ class ContentChecker {
     // `snapshot restore --bump-revision` writes an empty record, which is valid.
     if (value.length === 0) return undefined
     const record = decodeRecord(value)
-    if (record === undefined) return `${label} does not decode`
+    if (record === undefined) return `${label} is malformed`
     if (record.key.length === 0) return `${label} has no key`
     if (!tombstone && record.mod_revision !== `${main}`) {
-      return `${label} says that it was modified at ${record.mod_revision}`
+      return `${label} has the mismatched mod_revision ${record.mod_revision}`
     }
     return undefined
   }

@@ -173,7 +173,8 @@ export function timeoutError(
     ? 'the connection is open, but the server does not respond'
     : describeConnectError(cause)
   const endpointList = endpoints.join(', ')
-  const message = `${label}: no answer from ${endpointList} within ${timeoutMs / 1000} s: ${reason}`
+  const problem = `no response from ${endpointList} within ${timeoutMs / 1000} s`
+  const message = `${label}: ${problem}: ${reason}`
   return new TimeoutError(message, { cause })
 }
 
@@ -183,5 +184,5 @@ export function timeoutError(
  */
 const describeConnectError = (cause: Error): string =>
   cause instanceof DialError && cause.usesTls && cause.fault === 'hungUp'
-    ? `${cause.message} (does it use TLS? If not, it is an http:// endpoint)`
+    ? `${cause.message} (if the server does not use TLS, use an http:// endpoint)`
     : cause.message

@@ -60,7 +60,7 @@ export async function putKey(
   const seconds = ttl === undefined ? undefined : parseTtlSeconds(ttl)
   const compare = buildConditions(key, settings)
   if (retry && compare.length > 0) {
-    const problem = 'a retry could not tell whether a condition held'
+    const problem = '`retry` cannot be combined with a condition'
     throw new TypeError(`${label()}: ${problem}; use update() or transact()`)
   }
   const request = {

@@ -240,7 +240,8 @@ class Member implements ClusterMember {
     const startAbort = new AbortController()
     this.#startAbort = startAbort
     return this.#enqueue(async () => {
-      if (this.#server !== undefined) throw new Error(`start() of ${this.name}, which is running`)
+      if (this.#server !== undefined)
+        throw new Error(`cannot start ${this.name}: it is already running`)
       const serverOptions = { stopGraceMs: 0, isBackground: true, signal: startAbort.signal }
       this.#server = await startServer(this.#config, this.#platform, serverOptions)
       this.#id = this.#server.memberId
@@ -336,7 +337,8 @@ class Cluster implements RunningCluster {
   }
 
   async #moveLeader(to: ClusterMember): Promise<void> {
-    if (to.id === undefined) throw new Error(`moveLeader() to ${to.name}, which never started`)
+    if (to.id === undefined)
+      throw new Error(`cannot move the leadership to ${to.name}: it was never started`)
     const deadlineMs = systemClock.now() + leaderTimeoutMs
     for (;;) {
       const leader = (await this.leader()) as Member

@@ -82,7 +82,7 @@ export class FaultInjector implements Faults {
 
   fail(method: string, { code = 'Unavailable', message, times = 1 }: Failure = {}): void {
     const status = parseStatusCode(code)
-    const text = message ?? `the test wants ${method} to fail`
+    const text = message ?? `the test injected a failure into ${method}`
     this.#failures.push({ method, error: new RpcError(status, text), remaining: times })
   }
 

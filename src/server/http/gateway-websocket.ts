@@ -86,7 +86,7 @@ async function serveCall(
       await connection.send(toGatewayFailure(thrown, { isStream }).text)
     }
   }
-  if (stopping.aborted) connection.close(closeCode.goingAway, 'server stops')
+  if (stopping.aborted) connection.close(closeCode.goingAway, 'server is stopping')
   else connection.close(closeCode.normal)
 }
 

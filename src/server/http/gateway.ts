@@ -137,7 +137,7 @@ async function runUnary(context: CallContext): Promise<void> {
 async function runStream(context: CallContext): Promise<void> {
   const { call, method, respond } = context
   const { path, schema, handler } = method
-  if (handler.kind !== 'stream') throw new Error(`${path} is no stream`)
+  if (handler.kind !== 'stream') throw new Error(`${path} is not a streaming method`)
   const stream: ServerStream = {
     path: call.path,
     metadata: call.metadata,

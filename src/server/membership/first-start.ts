@@ -157,7 +157,7 @@ export class FirstStartCheck {
     // single member, which has no peer to query.
     const isConfirmed = this.#seemsNew || membership.size === 1
     if (priorRun === undefined || (priorRun === 'none' && !isConfirmed)) {
-      log.debug('waiting for another member to say that this one is new')
+      log.debug('waiting for a peer to confirm that this member is new')
       this.#seemsNew = priorRun === 'none'
       const { retryMs, confirmDelayMs } = this.#deps
       this.#timer = clock.after(

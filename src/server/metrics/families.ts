@@ -27,32 +27,29 @@ export const families = {
     etcd_network_snapshot_send_failures: 'Total number of send failures of snapshots.',
     etcd_network_snapshot_send_success: 'Total number of successful snapshot sends.',
     etcd_server_client_requests_total: 'The total number of client requests per client version.',
-    etcd_server_health_failures: 'The number of failed healths.',
-    etcd_server_health_success: 'The number of successful healths.',
+    etcd_server_health_failures: 'The number of failed health checks.',
+    etcd_server_health_success: 'The number of successful health checks.',
     etcd_server_healthchecks_total: 'The total number of each kind of healthcheck.',
     etcd_server_heartbeat_send_failures_total:
-      'The total number of leader heartbeats that left late (likely overloaded from slow disk).',
+      'The total number of leader heartbeats sent late (likely overloaded from slow disk).',
     etcd_server_leader_changes_seen_total: 'The number of leader changes seen.',
     etcd_server_learner_promote_successes: 'The number of promoted learners.',
     etcd_server_proposals_failed_total: 'The number of failed proposals seen.',
     etcd_server_read_indexes_failed_total: 'The total number of failed read indexes seen.',
     etcd_server_slow_apply_total:
       'The total number of slow apply requests (likely overloaded from slow disk).',
-    etcd_server_slow_read_indexes_total:
-      'The total number of read indexes that were not answered in time.',
+    etcd_server_slow_read_indexes_total: 'The total number of read indexes that timed out.',
     grpc_server_handled_total:
       'Total number of RPCs completed on the server, regardless of success or failure.',
     grpc_server_msg_received_total: 'Total number of RPC stream messages received on the server.',
     grpc_server_msg_sent_total: 'Total number of gRPC stream messages sent by the server.',
     grpc_server_started_total: 'Total number of RPCs started on the server.',
     process_cpu_seconds_total: 'Total user and system CPU time spent in seconds.',
-    process_network_receive_bytes_total:
-      'Bytes received over the network, by all that shares it with this process.',
-    process_network_transmit_bytes_total:
-      'Bytes sent over the network, by all that shares it with this process.',
+    process_network_receive_bytes_total: 'Bytes received in the network namespace of this process.',
+    process_network_transmit_bytes_total: 'Bytes sent in the network namespace of this process.',
   },
   gauge: {
-    etcd_cluster_version: 'Which cluster version is agreed on. 1 for this version.',
+    etcd_cluster_version: 'The cluster version, as a label. The value is 1.',
     etcd_debugging_auth_revision: 'The current revision of auth store.',
     etcd_debugging_mvcc_compact_revision: 'The revision of the last compaction.',
     etcd_debugging_mvcc_current_revision: 'The current revision of the store.',
@@ -61,10 +58,11 @@ export const families = {
     etcd_debugging_mvcc_keys_total: 'Total number of keys.',
     etcd_debugging_mvcc_pending_events_total: 'Total number of pending events to be sent.',
     etcd_debugging_mvcc_slow_watcher_total: 'Total number of unsynced slow watchers.',
-    etcd_debugging_mvcc_total_put_size_in_bytes: 'Size of what was put and is kept.',
+    etcd_debugging_mvcc_total_put_size_in_bytes:
+      'Total size of the stored keys and values in bytes.',
     etcd_debugging_mvcc_watch_stream_total: 'Total number of watch streams.',
     etcd_debugging_mvcc_watcher_total: 'Total number of watchers.',
-    etcd_debugging_server_alarms: 'Alarms for every member. 1 for this alarm.',
+    etcd_debugging_server_alarms: 'The alarms of each member. 1 if the alarm is active.',
     etcd_disk_wal_write_bytes_total: 'Total number of bytes written in WAL.',
     etcd_mvcc_db_total_size_in_bytes: 'Size of the database, allocated, in bytes.',
     etcd_mvcc_db_total_size_in_use_in_bytes: 'Size of the database, in use, in bytes.',
@@ -72,12 +70,12 @@ export const families = {
     etcd_network_known_peers: 'The current number of known peers.',
     etcd_network_snapshot_receive_inflights_total: 'Total number of inflight snapshot receives.',
     etcd_network_snapshot_send_inflights_total: 'Total number of inflight snapshot sends.',
-    etcd_server_feature_enabled: 'Whether or not a feature is enabled. 1 if is.',
-    etcd_server_has_leader: 'Whether or not a leader exists. 1 is existence, 0 is not.',
+    etcd_server_feature_enabled: 'Whether or not a feature is enabled. 1 if so, 0 otherwise.',
+    etcd_server_has_leader: 'Whether or not a leader exists. 1 if so, 0 otherwise.',
     etcd_server_healthcheck: 'The result of each kind of healthcheck.',
     etcd_server_id: 'Server or member ID in hexadecimal format. 1 for current ID.',
-    etcd_server_is_leader: 'Whether or not this member is a leader. 1 if is.',
-    etcd_server_is_learner: 'Whether or not this member is a learner. 1 if is.',
+    etcd_server_is_leader: 'Whether or not this member is a leader. 1 if so, 0 otherwise.',
+    etcd_server_is_learner: 'Whether or not this member is a learner. 1 if so, 0 otherwise.',
     etcd_server_proposals_applied_total: 'The number of consensus proposals applied.',
     etcd_server_proposals_committed_total: 'The number of consensus proposals committed.',
     etcd_server_proposals_pending: 'The number of pending proposals to commit.',
@@ -97,7 +95,7 @@ export const families = {
   histogram: {
     etcd_debugging_lease_ttl_total: 'Bucketed histogram of lease TTLs.',
     etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds:
-      'Bucketed histogram of how long compactions hold up everything else.',
+      'Bucketed histogram of how long compactions block other requests.',
     etcd_debugging_mvcc_db_compaction_total_duration_milliseconds:
       'Bucketed histogram of the total duration of compactions.',
     etcd_debugging_snap_save_total_duration_seconds:
@@ -117,7 +115,7 @@ export const families = {
     etcd_server_apply_duration_seconds: 'The latency distributions of applies.',
     etcd_server_request_duration_seconds: 'Response latency distribution in seconds for each type.',
     etcd_snap_db_save_total_duration_seconds:
-      'The total latency distributions of receiving and saving a database of a leader.',
+      'The total latency distributions of receiving and saving a database from the leader.',
     grpc_server_handling_seconds:
       'Histogram of response latency (seconds) of gRPC handled by the server.',
   },

@@ -225,7 +225,7 @@ export class HttpTransport implements PeerTransport {
       await this.#route(request, response)
     } catch (error) {
       const { message } = error as Error
-      this.#deps.log.warn('failed to answer a peer', { url: request.url, error: message })
+      this.#deps.log.warn('failed to respond to a peer', { url: request.url, error: message })
       if (response.headersSent) response.destroy()
       else sendJsonError(response, 500, 'Internal Server Error')
     }
@@ -271,7 +271,7 @@ export class HttpTransport implements PeerTransport {
   #onRemoved(): void {
     if (this.#isRemoved || this.#isClosed) return
     this.#isRemoved = true
-    this.#deps.log.warn('this member was removed from the cluster, as a peer says')
+    this.#deps.log.warn('a peer reports that this member was removed from the cluster')
     this.#deps.handlers.onRemoved()
   }
 

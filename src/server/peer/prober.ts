@@ -64,7 +64,7 @@ export class Prober {
   /** Checks the body of a probe response. Throws if the peer does not report that it is healthy. */
   #onResponse(text: string): void {
     const { OK: isOk, Now: now } = JSON.parse(text) as { OK?: boolean; Now?: string }
-    if (isOk !== true) throw new Error('the peer is not well')
+    if (isOk !== true) throw new Error('the peer reports that it is unhealthy')
     this.#recordHealth(undefined)
     const driftMs = Date.parse(now ?? '') - this.#context.clock.wall()
     const isInSync = !(Math.abs(driftMs) > clockDriftMaxMs)

@@ -85,7 +85,8 @@ export class SnapshotSender {
     const abort = this.#abort
     if (!this.#mayBeStalled) return
     this.#context.clock.after(resumeGraceMs, () => {
-      if (this.#mayBeStalled) abort?.abort(new Error('the connection did not outlast a cut'))
+      if (this.#mayBeStalled)
+        abort?.abort(new Error('the transfer did not resume after a network interruption'))
     })
   }
 

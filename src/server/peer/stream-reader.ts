@@ -148,7 +148,7 @@ export class StreamReader {
       response.destroy()
     }
     const idleTimeout = new IdleTimeout(clock, operationTimeoutMs, () =>
-      abandon('nothing was heard'),
+      abandon('timed out waiting for data from the peer'),
     )
     response.on('data', (bytes: Buffer) => {
       idleTimeout.touch()
@@ -179,7 +179,7 @@ export class StreamReader {
       url,
       error: reason,
     }
-    const msg = 'peer stream is down, dialling again'
+    const msg = 'peer stream is down; reconnecting'
     if (this.#hasResponded) log.warn(msg, fields)
     else log.info(msg, fields)
   }

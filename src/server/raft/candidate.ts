@@ -30,13 +30,13 @@ export type CampaignType = 'preElection' | 'election' | 'transfer'
 export function campaignIfEligible(raft: Raft, campaignType: CampaignType): void {
   if (raft.role === 'leader') return
   if (!raft.canCampaign()) {
-    raft.trace?.('is no voter, does not campaign')
+    raft.trace?.('is not a voter, so it does not campaign')
     return
   }
   // Do not campaign while a committed membership change is unapplied, because it might remove this
   // member from the voters.
   if (raft.log.hasUnappliedConfChange(raft.config.messageBytesMax)) {
-    raft.trace?.('has a membership change to apply, does not campaign')
+    raft.trace?.('has a membership change to apply, so it does not campaign')
     return
   }
   startCampaign(raft, campaignType)
@@ -74,7 +74,7 @@ export function stepCandidate(raft: Raft, message: Message): boolean {
 export function countVote(raft: Raft, from: bigint, granted: boolean): void {
   const result = raft.tracker.recordVote(from, granted)
   raft.trace?.(
-    `gets a ${granted ? 'yes' : 'no'} from ${describeId(from)} as ${raft.role}: ${result}`,
+    `gets a ${granted ? 'vote' : 'rejection'} from ${describeId(from)} as ${raft.role}: ${result}`,
   )
   if (result === 'lost') raft.becomeFollower(raft.term, noMember)
   if (result !== 'won') return

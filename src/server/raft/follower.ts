@@ -68,7 +68,9 @@ function handleAppend(raft: Raft, message: Message): void {
   // Up to `index`, the leader's log has no term above `logTerm`. Local entries with higher terms
   // cannot match, so the hint skips all of them at once.
   const hint = log.lastIndexWithTermAtMost(Math.min(index, log.lastIndex()), logTerm)
-  raft.trace?.(`has no ${logTerm}/${index}, may agree up to ${hint.term}/${hint.index}`)
+  raft.trace?.(
+    `lacks entry ${logTerm}/${index}; its log may match up to ${hint.term}/${hint.index}`,
+  )
   raft.send({ type, to, index, reject: true, rejectHint: hint.index, logTerm: hint.term })
 }
 
@@ -95,13 +97,13 @@ function restoreSnapshot(raft: Raft, { snapshot }: Message): void {
   if (index <= log.committed) return
   const membership = membershipFromConfState(conf_state ?? emptyConfState())
   if (![...membership.voters, ...membership.learners].includes(raft.id)) {
-    raft.trace?.(`is not in ${describeSnapshot(snapshot)}, ignored`)
+    raft.trace?.(`ignores ${describeSnapshot(snapshot)}, which does not list it`)
     return
   }
   if (log.matches({ index, term })) {
     // The log already has every entry of the snapshot, so only the commit index needs to advance.
     log.commitTo(index)
-    raft.trace?.(`has all of ${describeSnapshot(snapshot)}`)
+    raft.trace?.(`already has the entries of ${describeSnapshot(snapshot)}`)
     return
   }
   assert(raft.role === 'follower', `a ${raft.role} must not restore a snapshot`)

@@ -49,7 +49,7 @@ export function tickLeader(raft: Raft): void {
   if (raft.electionElapsed >= electionTicks) {
     raft.electionElapsed = 0
     if (checkQuorum && !checkQuorumActive(raft)) {
-      raft.trace?.('hears of no majority')
+      raft.trace?.('has lost contact with the quorum')
       raft.becomeFollower(raft.term, noMember)
       return
     }
@@ -141,7 +141,7 @@ export function handleSnapshotStatus(raft: Raft, id: bigint, ok: boolean): void 
   // Pause sending. After a success, the member's append response resumes it; after a failure, the
   // next heartbeat response does.
   progress.isFlowPaused = true
-  raft.trace?.(`hears that ${describeId(id)} ${ok ? 'has' : 'did not get'} its snapshot`)
+  raft.trace?.(`learns that ${describeId(id)} ${ok ? 'received' : 'did not receive'} its snapshot`)
 }
 
 function appendEntries(raft: Raft, proposals: readonly Proposal[]): void {
@@ -169,7 +169,7 @@ function tryAcceptConfChange(raft: Raft, type: EntryType, index: number): boolea
   // encounter one.
   const isJoint = type === EntryType.EntryConfChangeV2
   if (isJoint || raft.pendingConfIndex > raft.log.applied) {
-    raft.trace?.(`empties the change at ${index}: not applied up to ${raft.pendingConfIndex} yet`)
+    raft.trace?.(`drops the membership change at ${index}: ${raft.pendingConfIndex} is unapplied`)
     return false
   }
   raft.pendingConfIndex = index
@@ -315,7 +315,7 @@ function handleAppendRejection(raft: Raft, progress: Progress, message: Message)
     logTerm > 0 ? raft.log.lastIndexWithTermAtMost(rejectHint, logTerm).index : rejectHint
   if (!progress.maybeDecreaseNext(index, hint)) return
   if (progress.state === 'replicate') progress.becomeProbe()
-  raft.trace?.(`probes ${describeId(from)} at ${progress.next}, as it refused ${index + 1}`)
+  raft.trace?.(`probes ${describeId(from)} at ${progress.next}, because it rejected ${index + 1}`)
   sendAppend(raft, from, progress, 'even empty')
 }
 
@@ -343,7 +343,7 @@ function maybeCommit(raft: Raft): void {
 function handleReadIndex(raft: Raft, message: Message): void {
   const { log, tracker, readOnly, id } = raft
   if (raft.pendingReadIndexMessages.length + readOnly.waitingCount >= waitingReadsMax) {
-    raft.trace?.(`drops a read, ${waitingReadsMax} are waiting`)
+    raft.trace?.(`drops a read because ${waitingReadsMax} are waiting`)
     return
   }
   // Postpone the read until an entry of this term is committed, because until then a leader does
@@ -374,7 +374,7 @@ function respondToRead(raft: Raft, { from, entries }: Message, index: number): v
 
 function startTransfer(raft: Raft, progress: Progress, to: bigint): void {
   if (progress.isLearner || to === raft.id || to === raft.leadTransferee) return
-  raft.trace?.(`hands over to ${describeId(to)}`)
+  raft.trace?.(`transfers leadership to ${describeId(to)}`)
   raft.leadTransferee = to
   // The transfer has one election timeout from now to complete.
   raft.electionElapsed = 0

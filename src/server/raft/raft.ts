@@ -233,7 +233,7 @@ export class Raft {
   /** Activates the membership from a snapshot or a configuration change. */
   setMembership(membership: Membership): void {
     this.tracker.setMembership(membership, this.log.lastIndex())
-    this.trace?.(`has ${describeConfState(this.tracker.confState())}`)
+    this.trace?.(`has the configuration ${describeConfState(this.tracker.confState())}`)
   }
 
   /**

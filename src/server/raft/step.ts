@@ -59,7 +59,7 @@ function handleHigherTerm(raft: Raft, message: Message): boolean {
   const { type } = message
   const isVote = type === MessageType.MsgVote || type === MessageType.MsgPreVote
   if (isVote && isInLease(raft) && !campaignTransfer.equals(message.context ?? Buffer.alloc(0))) {
-    raft.trace?.(`hears its leader, ignores ${describeMessage(message)}`)
+    raft.trace?.(`has an active leader, so it ignores ${describeMessage(message)}`)
     return false
   }
   // A pre-vote request and its grant carry a future term that no member has entered yet.
@@ -95,7 +95,7 @@ function handleLowerTerm(raft: Raft, message: Message): void {
     // pre-vote.
     raft.send({ type: MessageType.MsgPreVoteResp, to, reject: true })
   } else {
-    raft.trace?.(`ignores, at term ${raft.term}: ${describeMessage(message)}`)
+    raft.trace?.(`is at term ${raft.term}, so it ignores ${describeMessage(message)}`)
   }
 }
 

@@ -155,7 +155,9 @@ export class Checkpointer {
       const error = originalError(thrown)
       if (!isDiskFullError(error) && !(error instanceof TooLongError)) throw error
       // The WAL contains everything, and the next start replays it.
-      logger.info('left the last checkpoint out', { reason: (error as Error).message })
+      logger.info('skipped writing the database at shutdown; the next start replays the WAL', {
+        reason: (error as Error).message,
+      })
     }
   }
 
@@ -215,13 +217,14 @@ export class Checkpointer {
     }
     this.#running = this.#save({ mayRewrite, isSnapshot }).then(
       () => {
-        if (this.#failureLogThrottle.shouldLogRecovery()) logger.info('checkpoints succeed again')
+        if (this.#failureLogThrottle.shouldLogRecovery())
+          logger.info('writing the database to disk succeeds again')
         finish(true)
       },
       (error: Error) => {
         // The WAL still contains everything, and the next checkpoint may succeed.
         if (!(error instanceof TooLongError) && this.#failureLogThrottle.shouldLogFailure()) {
-          logger.warn('failed to write a checkpoint', { error: error.message })
+          logger.warn('failed to write the database to disk', { error: error.message })
         }
         finish(false)
       },

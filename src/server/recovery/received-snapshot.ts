@@ -36,7 +36,7 @@ export function createDatabaseReceiver(snapDir: string, files: Files): ReceiveDa
   return async ({ snapshot }, body) => {
     const file = `${snapDir}/${receivedDbName(snapshotIndexOf(snapshot))}`
     if (filesInProgress.has(file))
-      throw new Error('another copy of this snapshot is being received already')
+      throw new Error('another copy of this snapshot is already being received')
     filesInProgress.add(file)
     try {
       await writeReceivedFile(file, body, files)

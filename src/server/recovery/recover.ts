@@ -297,8 +297,8 @@ async function rejectLostWal({ dir, dbFile, walDir, hasUnfinishedWal }: DataDir,
   const index = await database.get('meta', metaKey.consistentIndex)
   if (index === undefined || (hasUnfinishedWal && decodeUint64(index) === 0)) return
   throw new DataDirError(
-    `data-dir "${dir}" was in use before, but its log in ${walDir} is missing; ` +
-      'put the log back, or restore a snapshot into a new directory',
+    `data-dir "${dir}" was in use before, but its WAL in ${walDir} is missing; ` +
+      'put the WAL back, or restore a snapshot into a new directory',
   )
 }
 
@@ -316,7 +316,7 @@ function checkPosition(
   }
   if (consistent.index > Math.max(last, snap?.index ?? 0)) {
     throw new DataDirError(
-      `${dbFile} is at index ${consistent.index}, but the log in ${walDir} ends at ${last}`,
+      `${dbFile} is at index ${consistent.index}, but the WAL in ${walDir} ends at ${last}`,
     )
   }
 }

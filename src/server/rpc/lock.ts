@@ -211,7 +211,7 @@ export function createLocalClient(methods: HandlerMap, call: ServerCall) {
     async (fields: rpc.DeepPartial<Request>): Promise<Response> => {
       const path = `/etcdserverpb.${name}`
       const handler = methods.get(path)
-      if (handler?.kind !== 'unary') throw new Error(`${path} is no unary method`)
+      if (handler?.kind !== 'unary') throw new Error(`${path} is not a unary method`)
       const bytes = Buffer.from(request.encode(request.fromPartial(fields)).finish())
       const responseBytes = await handler.handle(bytes, { ...copyCallFields(call), path })
       return response.decode(Buffer.from(responseBytes))

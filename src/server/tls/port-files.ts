@@ -93,11 +93,13 @@ export class PortFiles {
       this.#material = parseMaterial(this.#names, contents)
       this.#contents = contents
       this.#lastError = ''
-      this.#deps.log.info('took new certificate files', { 'cert-file': this.#names.certFile })
+      this.#deps.log.info('reloaded the certificate files', { 'cert-file': this.#names.certFile })
     } catch (error) {
       const { message } = error as Error
       if (message !== this.#lastError) {
-        this.#deps.log.warn('cannot take new certificate files yet', { error: message })
+        this.#deps.log.warn('failed to reload the certificate files; keeping the previous ones', {
+          error: message,
+        })
       }
       this.#lastError = message
     }
@@ -182,14 +184,14 @@ function checkPair(
   try {
     keyMatches = certificate.checkPrivateKey(createPrivateKey(key))
   } catch (error) {
-    throw new ConfigError(`${keyFile}: not a private key in PEM form`, { cause: error })
+    throw new ConfigError(`${keyFile}: not a private key in PEM format`, { cause: error })
   }
   if (!keyMatches) throw new ConfigError(`${keyFile} is not the private key of ${certFile}`)
 }
 
 /** Returns the first certificate in `pem`, and throws unless all of them are well-formed. */
 function firstCertificate(pem: string, file: string): X509Certificate {
-  const message = `${file}: not a certificate in PEM form`
+  const message = `${file}: not a certificate in PEM format`
   let first: X509Certificate | undefined
   try {
     first = parseCertificates(pem)[0]

@@ -60,7 +60,7 @@ async function loadPortTls(
   })
   if (hasFiles(names)) {
     if (autoTlsUrls !== undefined)
-      platform.log.warn('the certificate files that were given are used')
+      platform.log.warn('ignoring auto TLS because certificate files are configured')
     return tlsFromFiles(await PortFiles.open(names, platform), toServerTls, admission)
   }
   if (autoTlsUrls === undefined) return undefined

@@ -156,7 +156,10 @@ export async function loadOrCreateSelfSigned(
     if (Date.parse(validTo) > clock.wall()) {
       return { cert, key: (await files.readFile(keyFile)).toString() }
     }
-    log.warn('the certificate made earlier has expired', { 'cert-file': certFile, validTo })
+    log.warn('the self-signed certificate has expired; generating a new one', {
+      'cert-file': certFile,
+      validTo,
+    })
   }
   const pair = generate()
   await files.makeDir(dir)

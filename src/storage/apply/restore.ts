@@ -58,7 +58,7 @@ export async function decodeBucket<T>(
           file: database.file,
           offset: leaf.offset(index),
           expected: `an item of bucket ${bucket}`,
-          found: 'something else',
+          found: 'invalid data',
         })
       }
       items.push(item)

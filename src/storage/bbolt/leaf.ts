@@ -130,7 +130,7 @@ export class Leaf implements Iterable<{ key: Buffer; value: Buffer }> {
       if (previousSize > 0 && !isAscending(data, previousStart, previousSize, start, keySize)) {
         throw corruptionError(
           this.#offset + start,
-          'a key above the one before',
+          'a key greater than the previous one',
           'a lower or equal key',
         )
       }

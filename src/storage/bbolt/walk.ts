@@ -206,7 +206,7 @@ async function fetchNextBatch(pages: PageFile, level: WalkLevel): Promise<void> 
 function markVisited(pages: PageFile, { header, offset }: PageBlock, visitedPages: PageSet): void {
   for (let id = header.id; id <= header.id + header.overflow; id++) {
     if (visitedPages.has(id))
-      throw pages.corruptionError(offset, `page ${id} in one place`, 'a second use of it')
+      throw pages.corruptionError(offset, `one reference to page ${id}`, 'a second reference to it')
     visitedPages.add(id)
   }
 }
@@ -287,7 +287,7 @@ function parseBranch(
     if (previous !== undefined && compareKeySlices(previous.key, key) >= 0) {
       throw pages.corruptionError(
         offset + start,
-        'a key above the one before',
+        'a key greater than the previous one',
         'a lower or equal key',
       )
     }
@@ -324,9 +324,13 @@ function checkLowerBound(
   if (lowerBound === undefined) return
   const difference = compareKeySlices(key, lowerBound)
   if (difference < 0)
-    throw pages.corruptionError(offset, "a key not below the parent's", 'a lower key')
+    throw pages.corruptionError(offset, 'a key at or above that of the parent page', 'a lower key')
   if (difference > 0 && isStrict)
-    throw pages.corruptionError(offset, 'the key that the parent names', 'another')
+    throw pages.corruptionError(
+      offset,
+      'the key that the parent page has for it',
+      'a different key',
+    )
 }
 
 function checkUpperBound(
@@ -336,7 +340,11 @@ function checkUpperBound(
   { upperBound }: PendingPage,
 ): void {
   if (upperBound === undefined || compareKeySlices(key, upperBound) < 0) return
-  throw pages.corruptionError(offset, "a key below the parent's next", 'a higher or equal key')
+  throw pages.corruptionError(
+    offset,
+    'a key below the next key of the parent page',
+    'a higher or equal key',
+  )
 }
 
 /**

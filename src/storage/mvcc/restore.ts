@@ -68,9 +68,9 @@ export class Restorer {
     const revision = decodeRevision(record.bytes, record.keyStart, record.valueStart)
     if (revision === undefined) throw this.#corruptionError(record, '17 or 18 bytes of a revision')
     if (compareRevisions(this.#lastRevision, revision) >= 0)
-      throw this.#corruptionError(record, 'rising revisions')
+      throw this.#corruptionError(record, 'increasing revisions')
     if (!addRecord(this.#state, revision, record)) {
-      throw this.#corruptionError(record, 'a KeyValue that fits its revision')
+      throw this.#corruptionError(record, 'a KeyValue that matches its revision')
     }
     this.#lastRevision = revision
     this.#recordCount++

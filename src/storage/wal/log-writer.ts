@@ -304,7 +304,7 @@ export class LogWriter implements Wal {
       this.#zeroFilledEnd = this.#endOffset
       this.#hasUnsyncedWrites = false
     } catch (undoError) {
-      return this.#markBroken('undo of a write', undoError, batch)
+      return this.#markBroken('rollback of a write', undoError, batch)
     }
     const file = `${this.#dir}/${this.#segments.at(-1)?.name}`
     const failure = new NoSpaceError(`wal ${file} at ${this.#endOffset}: no space left on device`, {
@@ -317,7 +317,7 @@ export class LogWriter implements Wal {
   #markBroken(action: string, cause: unknown, batch: readonly PendingSave[] = []): void {
     const reason = cause instanceof Error ? cause.message : String(cause)
     this.#brokenError = new WalBrokenError(
-      `wal ${this.#dir} takes no more writes, its last ${action} failed: ${reason}`,
+      `wal ${this.#dir} accepts no more writes, because its last ${action} failed: ${reason}`,
       { cause },
     )
     this.#options.log.error('WAL failed', { dir: this.#dir, action, error: reason })
@@ -345,7 +345,7 @@ export class LogWriter implements Wal {
       handle = await this.#createSegment(tempFile)
     } catch (error) {
       this.#frames.clear(crcBefore)
-      if (!isDiskFullError(error)) return this.#markBroken('new segment', error)
+      if (!isDiskFullError(error)) return this.#markBroken('segment creation', error)
       log.warn('no space for a new WAL segment', { dir: this.#dir, name: next.name })
       return
     }
@@ -356,7 +356,7 @@ export class LogWriter implements Wal {
       await files.syncDir(this.#dir)
     } catch (error) {
       await handle.close()
-      return this.#markBroken('change of segments', error)
+      return this.#markBroken('segment switch', error)
     }
     const previousHandle = this.#handle
     this.#handle = handle

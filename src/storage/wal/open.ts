@@ -138,7 +138,7 @@ async function readAndRepair(dir: string, from: SnapshotPosition, options: WalOp
   const { end, lastSegment } = content
   if (end.torn === undefined) return content
   const file = `${dir}/${lastSegment.name}`
-  options.log.warn('repairing WAL: the last write was cut short', {
+  options.log.warn('repairing WAL: the last write is incomplete', {
     file,
     offset: end.offset,
     found: end.torn,

@@ -273,7 +273,7 @@ function decodeOrThrow<T>(decode: () => T, description: string, location: Record
   } catch (cause) {
     throw new CorruptionError(
       'wal',
-      { ...location, expected: description, found: 'other bytes' },
+      { ...location, expected: description, found: 'invalid data' },
       cause,
     )
   }

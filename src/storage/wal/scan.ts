@@ -101,7 +101,7 @@ class SegmentScanner {
   }
 
   endAtTruncation(found: string): SegmentEnd {
-    if (!this.#target.isLast) throw this.#corruptionError(found, 'a whole record')
+    if (!this.#target.isLast) throw this.#corruptionError(found, 'a complete record')
     return this.end(found)
   }
 
@@ -192,7 +192,7 @@ class ReadBuffer {
     this.#buffer.copy(newBuffer, 0, this.position)
     const bytesRead = await this.#handle.read(newBuffer.subarray(bufferedBytes), this.#end)
     if (bytesRead < newSize - bufferedBytes)
-      throw new Error(`the file shrank while it was read, at ${this.#end}`)
+      throw new Error(`the file shrank while it was being read, at offset ${this.#end}`)
     this.#end += bytesRead
     this.#buffer = newBuffer
     this.position = 0

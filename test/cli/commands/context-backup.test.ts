@@ -97,7 +97,7 @@ describe('the health of the backup', () => {
       expect(result.code).toBe(0)
       expect(result).toEqual(await cli(`backup ${command} ${cluster.folder}`, clockAt(end)))
       const { stderr } = await run(['backup', ...command.split(' ')])
-      expect(stderr).toContain('name the folder of the backup')
+      expect(stderr).toContain('specify the backup folder')
     },
   )
 })

@@ -383,7 +383,7 @@ test('restore shows progress on a terminal, and Ctrl-C removes what it created',
   expect(await completed.code).toBe(0)
   expect(completed.stdout()).toBe('')
   expect(completed.stderr()).toMatch(
-    /snap.db is restored: member default in (.*data)\nstart it: tsctl server --data-dir \1\n$/,
+    /Restored \S*snap.db as member default in (.*data)\nstart it: tsctl server --data-dir \1\n$/,
   )
 })
 

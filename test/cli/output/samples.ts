@@ -516,7 +516,7 @@ export const samples: Samples = {
         digest: 'wrong',
         findings: [
           { file: 'backup.db', offset: 8192, what: 'page 99, expected page 2' },
-          { file: 'backup.db', offset: 20490, what: 'key "a" is no revision' },
+          { file: 'backup.db', offset: 20490, what: 'key "a" is not a revision' },
         ],
         findingCount: 102,
       },

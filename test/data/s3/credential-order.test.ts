@@ -75,7 +75,7 @@ test.each(Object.entries(credentialCases))('%s', async (_, credentialCase) => {
     .then(async ({ credentials }) => (await credentials.get()).accessKeyId)
     .catch((error) => void expect(error).toMatchObject({ code: 'EACCES' }))
   expect(accessKeyId).toBe(botocore ?? fallback)
-  const hasWarned = warnings.some((text) => text.includes('although the AWS CLI has none'))
+  const hasWarned = warnings.some((text) => text.includes('although the AWS CLI would find none'))
   expect(hasWarned).toBe(fallback !== undefined)
 })
 

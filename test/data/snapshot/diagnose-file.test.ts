@@ -38,7 +38,7 @@ test('a copy of a database can be restored with the suggested flag', async () =>
   const file = path.join(dir, 'copy.db')
   await writeFile(file, snapshotBytes.subarray(0, -32))
   const { code, stderr } = await restore(file)
-  expect([code, stderr]).toEqual([1, expect.stringContaining('has no digest')])
+  expect([code, stderr]).toEqual([1, expect.stringContaining('has no SHA-256 digest')])
   const [flag = ''] = /--skip\S+/.exec(stderr) ?? []
   expect((await restore(file, flag)).code).toBe(0)
 })
@@ -49,8 +49,8 @@ test('the error for a truncated or unrelated file does not suggest --skip-hash-c
   const other = path.join(dir, 'package.json')
   await copyFile('package.json', other)
   for (const [file, reason] of [
-    [cut, 'is cut off: .* take another backup'],
-    [other, 'is not a snapshot of etcd'],
+    [cut, 'is truncated: .* use another snapshot'],
+    [other, 'is not an etcd snapshot'],
   ] as const) {
     const { code, stderr } = await restore(file)
     expect([code, stderr]).toEqual([1, expect.stringMatching(reason)])
@@ -65,8 +65,8 @@ test('commands that read keys reject a truncated file and a database of another 
   const buckets = [{ name: 'v1', items: [{ key: Buffer.from('a'), value: Buffer.from('b') }] }]
   await createDatabase(foreign, buckets, { files: systemFiles })
   for (const [file, reason] of [
-    [cut, 'is cut off: .* take another backup'],
-    [foreign, 'is a database of another program, not of etcd'],
+    [cut, 'is truncated: .* use another snapshot'],
+    [foreign, 'is a bbolt database, but not one of etcd'],
   ] as const) {
     for (const args of [
       ['export', '--manifest', '--from'],

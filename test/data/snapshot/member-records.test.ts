@@ -152,7 +152,7 @@ test('rejects a directory that is in use, and one that is not a data directory',
   const reading = openSnapshotSource({ files }, { path: server.dataDir })
   await expect(reading).rejects.toThrow(/is in use by process \d+: stop it, or read from its end/)
   const none = openSnapshotSource({ files }, { path: 'src' })
-  await expect(none).rejects.toThrow('src is not a data directory of etcd: it has no ' + '"member"')
+  await expect(none).rejects.toThrow('src is not an etcd data directory')
 })
 
 test('the directory of a member that was never restarted includes its last write', async () => {

@@ -219,7 +219,7 @@ const rejectedCases: [what: string, change: Partial<RestoreOptions>, message: st
   [
     'a bump beyond the safe integer range',
     { bumpRevision: Number.MAX_SAFE_INTEGER, markCompacted: true },
-    '--bump-revision leads to revision',
+    '--bump-revision would result in revision',
   ],
 ]
 

@@ -184,17 +184,17 @@ const invalidCases: [what: string, buckets: Bucket[], finding: string][] = [
   [
     'a key that is not a revision',
     database([{ key: Buffer.from('abc'), value: Buffer.alloc(0) }]),
-    'key 616263 is no revision',
+    'key 616263 is not a revision',
   ],
   [
     'a record that does not decode',
     database([{ key: encodeRevision(2, 0), value: Buffer.from([0x0a, 0x50, 1]) }]),
-    'record 2/0 does not decode',
+    'record 2/0 is malformed',
   ],
   [
     'a record that names another revision',
     database([{ key: encodeRevision(3, 0), value: record(2, 'a', '1').value }]),
-    'record 3/0 says that it was modified at 2',
+    'record 3/0 has the mismatched mod_revision 2',
   ],
   [
     'a put and a deletion at one revision',
@@ -204,7 +204,7 @@ const invalidCases: [what: string, buckets: Bucket[], finding: string][] = [
   [
     'a damaged setting',
     database([], [{ key: metaKey.consistentIndex, value: Buffer.from('7') }]),
-    'meta has an item that does not decode: consistent_index',
+    'meta has a malformed item: consistent_index',
   ],
   ['a missing bucket', database([]).slice(0, 9), 'no bucket "meta"'],
 ]

@@ -290,7 +290,7 @@ test('a call to a closed port times out and reports the cause', async () => {
   expect(error).toBeInstanceOf(TimeoutError)
   expect(error.message).toMatch(
     new RegExp(
-      `^get "a": no answer from http://127.0.0.1:${port} within 0.2 s: .*connection refused`,
+      `^get "a": no response from http://127.0.0.1:${port} within 0.2 s: .*connection refused`,
     ),
   )
 })

@@ -159,7 +159,7 @@ test('every call times out if the server accepts connections but never responds'
       expect(error).toBeInstanceOf(TimeoutError)
       expect((error as Error).message).toMatch(
         new RegExp(
-          `^${what}.*: no answer from ${endpoints} within 1 s: the connection is open, but`,
+          `^${what}.*: no response from ${endpoints} within 1 s: the connection is open, but`,
         ),
       )
     })

@@ -280,7 +280,7 @@ describe('closing a connection', () => {
     const server = await startEmbedded({ storage: 'memory' })
     const client = await openWebSocket(server.endpoint, '/v3/watch')
     await server.stop()
-    expect(await client.closed()).toEqual({ code: 1001, reason: 'server stops' })
+    expect(await client.closed()).toEqual({ code: 1001, reason: 'server is stopping' })
   })
 })
 

@@ -134,8 +134,8 @@ test('a disk that stays full is logged every ten minutes, and so is the recovery
   fixture.files.spaceBytes = Number.POSITIVE_INFINITY
   for (let second = 0; second < 6; second++) await fixture.idleOneSecond()
   await fixture.expectSaved()
-  const failure = 'failed to write a checkpoint'
-  expect(fixture.lines).toEqual([failure, failure, 'checkpoints succeed again'])
+  const failure = 'failed to write the database to disk'
+  expect(fixture.lines).toEqual([failure, failure, 'writing the database to disk succeeds again'])
 })
 
 test('an abandoned checkpointer no longer writes to the files', async () => {

@@ -91,7 +91,7 @@ test('a member that has lost its WAL fails to start instead of starting empty', 
   await server.server.kill()
   const wal = path.join(dataDir, 'member/wal')
   for (const name of await readdir(wal)) await rm(path.join(wal, name))
-  const lostWalMessage = `data-dir "${dataDir}" was in use before, but its log in ${wal} is missing`
+  const lostWalMessage = `data-dir "${dataDir}" was in use before, but its WAL in ${wal} is missing`
   await expect(startEmbedded({ dataDir })).rejects.toThrow(lostWalMessage)
   await rm(wal, { recursive: true })
   await expect(startEmbedded({ dataDir })).rejects.toThrow(lostWalMessage)

@@ -31,7 +31,7 @@ test('rejects a second transfer of a database while the first is still being wri
   })
   const first = receive(snapshot, body('whole'))
   await reachedSync
-  await expect(receive(snapshot, abortedBody('ha'))).rejects.toThrow('is being received already')
+  await expect(receive(snapshot, abortedBody('ha'))).rejects.toThrow('is already being received')
   files.onSync = async () => {}
   finishSync()
   await first

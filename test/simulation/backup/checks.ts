@@ -91,7 +91,7 @@ export class BackupChecker {
   async verify(reader: Reader, path: string): Promise<VerifyResult> {
     const store = await openStore(path, reader)
     const result = await verifyBackup({ store, wall: reader.clock.wall })
-    const isExpected = /no snapshot was finished|no file of changes|is in the future/
+    const isExpected = /no snapshot has been completed|no change log file|is in the future/
     const unexpected = result.problems.filter((problem) => !isExpected.test(problem))
     assert(this.isDamaged || unexpected.length === 0, `verify reports: ${unexpected}`)
     return result

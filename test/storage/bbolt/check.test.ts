@@ -69,7 +69,7 @@ const cases: DamageCase[] = [
   {
     what: 'an overflow over a page that is in use',
     damage: (bytes) => void bytes.writeUInt32LE(1, pageOffset(3) + 12),
-    finding: 'at 4096: a second use of it, expected page 4 in one place',
+    finding: 'at 4096: a second reference to it, expected one reference to page 4',
   },
   {
     what: 'more elements than a page holds',
@@ -94,37 +94,37 @@ const cases: DamageCase[] = [
   {
     what: 'a branch that is its own child',
     damage: (bytes) => void writePageId(bytes, 8, childOffset(1) + 8),
-    finding: 'at 8192: a second use of it, expected page 8 in one place',
+    finding: 'at 8192: a second reference to it, expected one reference to page 8',
   },
   {
     what: 'a page with two parents',
     damage: (bytes) => void writePageId(bytes, 2, childOffset(1) + 8),
-    finding: 'at 2048: a second use of it, expected page 2 in one place',
+    finding: 'at 2048: a second reference to it, expected one reference to page 2',
   },
   {
     what: 'a key that is not above the one before',
     damage: (bytes) => void bytes.write('00000010', keyOffset(bytes, 3, 1)),
-    finding: `: a lower or equal key, expected a key above the one before`,
+    finding: `: a lower or equal key, expected a key greater than the previous one`,
   },
   {
     what: 'a branch key that is not above the one before',
     damage: (bytes) => void bytes.write('00000000', childKeyOffset(bytes, 1)),
-    finding: ': a lower or equal key, expected a key above the one before',
+    finding: ': a lower or equal key, expected a key greater than the previous one',
   },
   {
     what: 'a key below the lower bound in its parent',
     damage: (bytes) => void bytes.write('00000009', keyOffset(bytes, 3, 0)),
-    finding: ": a lower key, expected a key not below the parent's",
+    finding: ': a lower key, expected a key at or above that of the parent page',
   },
   {
     what: "a key that belongs under the parent's next",
     damage: (bytes) => void bytes.write('00000020', keyOffset(bytes, 3, 4)),
-    finding: ": a higher or equal key, expected a key below the parent's next",
+    finding: ': a higher or equal key, expected a key below the next key of the parent page',
   },
   {
     what: 'a branch key that is only near the first key of its child',
     damage: (bytes) => void bytes.write('00000009', childKeyOffset(bytes, 1)),
-    finding: ': another, expected the key that the parent names',
+    finding: ': a different key, expected the key that the parent page has for it',
     isReadable: true,
   },
   {

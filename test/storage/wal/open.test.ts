@@ -248,7 +248,7 @@ test('after a failed sync, all further writes fail with the cause', async () => 
   const failing = [wal.save(undefined, [entry(2)], true), wal.save(undefined, [entry(3)], true)]
   for (const save of failing) await expect(save).rejects.toThrow(WalBrokenError)
   await expect(wal.save(undefined, [entry(2)], true)).rejects.toThrow(
-    `wal ${dir} takes no more writes, its last sync failed: EIO: i/o error, fdatasync`,
+    `wal ${dir} accepts no more writes, because its last sync failed: EIO: i/o error, fdatasync`,
   )
   await expect(wal.saveSnapshot({ index: 1, term: 1 })).rejects.toThrow(WalBrokenError)
   await wal.close()

@@ -14,7 +14,7 @@ import { contextBackupSpec } from '../../framework/context-backup.js'
 export function requireFolderArg(args: readonly string[], commandName: string): string {
   const [folder, ...rest] = args
   if (folder !== undefined && folder !== '' && rest.length === 0) return folder
-  throw new UsageError(`backup ${commandName} takes one folder`)
+  throw new UsageError(`backup ${commandName} takes exactly one folder`)
 }
 
 /** Like `requireFolderArg`, for a command that can take the folder from the context. */
@@ -33,7 +33,7 @@ export async function folderOrDefault(
   if (folder !== undefined) return folder
   const { path, owner } = (await contextBackupSpec(ctx, { kind: 'cluster' })) ?? {}
   if (path === undefined || owner === undefined) {
-    const advice = 'name the folder of the backup, or add it: context set NAME --backup FOLDER'
+    const advice = 'specify the backup folder, or save it: context set NAME --backup FOLDER'
     throw new UsageError(advice)
   }
   const store = await openBackupStore(ctx, path)

@@ -17,7 +17,7 @@ const toSeconds = (time: number | undefined): number | undefined => time && time
 const metrics: readonly Metric[] = [
   {
     name: 'reached_timestamp_seconds',
-    help: 'Up to this time the backup has everything. It is 0 if that state cannot be restored.',
+    help: 'The time up to which the backup is complete. It is 0 if that state cannot be restored.',
     value: ({ reachedSample, failure }) => (failure ? 0 : toSeconds(reachedSample?.time)),
   },
   {
@@ -33,7 +33,7 @@ const metrics: readonly Metric[] = [
   { name: 'revision', help: 'The last revision on disk.', value: ({ revision }) => revision },
   {
     name: 'behind_revisions',
-    help: 'Revisions that the cluster was ahead when it was asked last.',
+    help: 'How many revisions the backup lagged behind the cluster at the last poll.',
     value: ({ lagRevisions }) => lagRevisions,
   },
   {
@@ -43,12 +43,24 @@ const metrics: readonly Metric[] = [
   },
   {
     name: 'verified_timestamp_seconds',
-    help: 'When the backup was compared with the cluster.',
+    help: 'When the backup was last compared with the cluster.',
     value: ({ verification }) => toSeconds(verification?.time),
   },
-  { name: 'gaps', help: 'Spans of lost revisions.', value: ({ gaps }) => gaps.length },
-  { name: 'problems', help: 'Damage that was found.', value: ({ problems }) => problems.length },
-  { name: 'size_bytes', help: 'All files together.', value: ({ sizeBytes }) => sizeBytes },
+  {
+    name: 'gaps',
+    help: 'The number of ranges of lost revisions.',
+    value: ({ gaps }) => gaps.length,
+  },
+  {
+    name: 'problems',
+    help: 'The number of problems found in the backup files.',
+    value: ({ problems }) => problems.length,
+  },
+  {
+    name: 'size_bytes',
+    help: 'The total size of the backup files.',
+    value: ({ sizeBytes }) => sizeBytes,
+  },
 ]
 
 /** Formats a backup's status in the Prometheus text format. */

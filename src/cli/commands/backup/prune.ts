@@ -56,7 +56,8 @@ export const pruneCommand = defineCommand({
       for (const { name, size } of removed) await ctx.write(`${name} ${humanSize(size)}\n`)
       const size = humanSize(removed.reduce((sum, file) => sum + file.size, 0))
       const outcome = isDryRun ? 'would be removed' : 'removed'
-      await ctx.write(`${removed.length} files ${outcome}, ${size}\n`)
+      const count = `${removed.length} ${removed.length === 1 ? 'file' : 'files'}`
+      await ctx.write(`${count} ${outcome}, ${size}\n`)
     }
     if (versionsNote !== undefined && removed.length > 0) ctx.warn(`${versionsNote}\n`)
     if (refusal !== undefined) throw new CommandError(refusal, { exitCode: 1 })

@@ -26,8 +26,8 @@ function toRows({ histories, clockJumps }: Chain): RangeRow[] {
 function toJumpRow({ revision, fromTime, toTime }: ClockJump): Omit<RangeRow, 'history'> {
   const cause =
     toTime < fromTime
-      ? 'it was set back, so these times may name two states'
-      : 'it was set forward, so these times name no state'
+      ? 'the clock was set back, so these times are ambiguous'
+      : 'the clock was set forward, so these times were skipped'
   return { state: 'clockJump', cause, from: revision, to: revision, fromTime, toTime }
 }
 
@@ -62,7 +62,7 @@ const stateNames: Readonly<Record<RangeRow['state'], string>> = {
 
 const describeHistoryStart = ({ histories }: Chain, number: number): string =>
   histories.some((history) => history.number === number && isAfterDamage(history))
-    ? 'the previous history was too damaged to continue'
+    ? 'the earlier part of the backup was too damaged to continue'
     : 'the cluster was restored or replaced'
 
 /** Formats the ranges as aligned columns, with local times. */

@@ -50,7 +50,7 @@ export const backupStatusCommand = defineCommand({
     else {
       const lagSeconds = lagMs === undefined ? undefined : Math.round(Math.max(0, lagMs) / 100) / 10
       await ctx.printRows(columns, [[{ ...status, lagSeconds }]], (out, row) => {
-        for (const line of formatStatusLines(row)) out.text(`${line}\n`)
+        for (const line of formatStatusLines(row, ctx)) out.text(`${line}\n`)
       })
       if (ctx.isInteractive && ctx.globals.writeOut === 'simple')
         await ctx.write(`\n${formatRangesTable(chain, now)}`)
@@ -110,28 +110,31 @@ function describeHistoryStarts(histories: readonly History[]): string {
   return `${histories.length}: ${[...new Set(causes)].join(', and ')}`
 }
 
-function formatStatusLines(row: StatusRow): string[] {
+/** Scripts read the labels `reaches` and `compared`, so only a terminal gets the clearer ones. */
+function formatStatusLines(row: StatusRow, { isTerminal }: { isTerminal: boolean }): string[] {
   const { cluster, revision, reachedSample, lagSeconds, lagRevisions, snapshots, verification } =
     row
   const { histories, storedFiles } = row.chain
   const lagSuffix = lagRevisions === 0 ? '' : `; the cluster was ${lagRevisions} revisions ahead`
+  const asOf = isTerminal ? 'as of ' : ''
   const coverageText = reachedSample
-    ? `${formatLocalTime(reachedSample.time)}, ${lagSeconds} s ago${lagSuffix}`
-    : 'nobody has listened yet'
+    ? `${asOf}${formatLocalTime(reachedSample.time)}, ${lagSeconds} s ago${lagSuffix}`
+    : 'never (the backup agent has not reached the cluster yet)'
   const lastSnapshot = snapshots.at(-1)
   const lastSnapshotSuffix = lastSnapshot
     ? `, the last at ${formatLocalTime(lastSnapshot.time)}, revision ${lastSnapshot.revision}`
     : ''
   const sinceSuffix = snapshots[0] ? ` since ${formatLocalTime(snapshots[0].time)}` : ''
-  const verifiedText =
-    verification && `${formatLocalTime(verification.time)}, at revision ${verification.revision}`
+  const verifiedText = verification
+    ? `${formatLocalTime(verification.time)}, at revision ${verification.revision}`
+    : 'never; run `tsctl backup verify --live`'
   return [
     `cluster      ${cluster}${sinceSuffix}`,
-    `reaches      ${coverageText}`,
+    `${isTerminal ? 'up to date' : 'reaches   '}   ${coverageText}`,
     `revision     ${revision}`,
     `snapshots    ${snapshots.length}${lastSnapshotSuffix}`,
     `size         ${humanSize(row.sizeBytes)} in ${storedFiles.length} files`,
-    `compared     ${verifiedText ?? 'never: see backup verify --live'}`,
+    `${isTerminal ? 'verified' : 'compared'}     ${verifiedText}`,
     ...(histories.length > 1 ? [`histories    ${describeHistoryStarts(histories)}`] : []),
     ...row.gaps.map(({ from, to }) => `gap          revisions ${from} to ${to} are lost`),
     ...row.problems.map((problem) => `problem      ${problem}`),

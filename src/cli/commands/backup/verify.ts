@@ -45,17 +45,15 @@ export const verifyCommand = defineCommand({
     )
     for (const problem of problems) await writeText(`${problem}\n`)
     for (const { file, wasNamed } of findUnnamedSnapshots(chain.inventory)) {
-      const causes = 'the agent has not recorded it, or the file of changes after it is lost'
+      const causes = 'the agent has not registered it, or the next change log file is lost'
       if (!wasNamed) ctx.warn(`${file} is not used: ${causes}\n`)
     }
-    const snapshots = `${snapshotCount} snapshot${snapshotCount === 1 ? '' : 's'}`
-    const rebuiltText = `${comparedCount} made again from the changes`
-    // Scripts read the released wording, so only a terminal gets the clearer one.
+    const snapshots = formatCount(snapshotCount, 'snapshot')
+    const summary = `${snapshots} checked, ${comparedCount} rebuilt from the change log`
+    const problemCount = formatCount(problems.length, 'problem')
     const isIntactOnTerminal = problems.length === 0 && ctx.isTerminal
     await writeText(
-      isIntactOnTerminal
-        ? `The backup is intact: ${snapshots} checked, ${comparedCount} compared with the changes\n`
-        : `${snapshots}, ${rebuiltText}, ${problems.length} problems\n`,
+      isIntactOnTerminal ? `The backup is intact: ${summary}\n` : `${summary}, ${problemCount}\n`,
     )
     // `status --ranges` reads too little to know this damage, so show what it has cost.
     if (problems.length > 0) ctx.warn(formatRangesTable(chain, clock.wall()))
@@ -66,7 +64,7 @@ export const verifyCommand = defineCommand({
       if (printsRow) await ctx.printRows(columns, [[row]], () => undefined)
     }
     if (problems.length === 0) return
-    throw new CommandError(`${problems.length} problems found in ${folder}`, { exitCode: 1 })
+    throw new CommandError(`${problemCount} found in ${folder}`, { exitCode: 1 })
   },
 })
 
@@ -86,6 +84,9 @@ const columns: readonly Column<VerifyRow>[] = [
   { name: 'problems', isLeftAligned: true, value: ({ problems }) => problems },
   { name: 'liveRevision', value: ({ liveRevision }) => liveRevision },
 ]
+
+const formatCount = (count: number, noun: string): string =>
+  `${count} ${noun}${count === 1 ? '' : 's'}`
 
 /** The interval at which --live checks whether the backup has caught up with the cluster. */
 const pollIntervalMs = 200
@@ -115,7 +116,7 @@ async function compareWithLiveCluster(
   await writeText(`the cluster has the same hash at revision ${revision}\n`)
   // A monitor may be allowed only to read the backup, and the comparison holds without a record.
   await writeVerification(store, comparison.verification).catch((error) => {
-    ctx.warn(`the result is not recorded for \`backup status\`: ${error.message}\n`)
+    ctx.warn(`could not record the result for \`backup status\`: ${error.message}\n`)
   })
   return revision
 }

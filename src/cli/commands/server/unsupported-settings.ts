@@ -46,7 +46,7 @@ const discoveryFlag = (name: string, key: string) =>
   withConfigKey(`discovery-${name}`, `discovery-config.client.${key}`)
 
 export const unsupportedSettings: readonly UnsupportedSetting[] = [
-  ...ignoredGroup('members keep as many files as they need', [
+  ...ignoredGroup('members keep only the files that they need', [
     {
       flag: 'max-snapshots',
       warning: '--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.',

@@ -4,7 +4,7 @@ import { type CommandContext, CommandError } from '../../framework/command.js'
 /** The declaration of --yes. */
 export const yesFlag = [
   '--yes',
-  'accept users and roles that may not be those of the moment of a backup',
+  'accept users and roles that may differ from those at the restored point',
   false,
 ] as const
 
@@ -17,7 +17,7 @@ export async function confirmOtherUsers(
   for (const warning of warnings) ctx.warn(`${warning}\n`)
   if (yes) return
   if (!ctx.isInteractive) {
-    const problem = 'the users and roles may not be those of the moment'
+    const problem = 'the users and roles may differ from those at the requested time'
     throw new CommandError(`nothing written: ${problem}; use --yes to accept them`, { exitCode: 7 })
   }
   if (await ctx.confirm('Continue with these users and roles?')) return

@@ -120,7 +120,7 @@ export const restoreCommand = defineCommand({
       )
       for (const notice of notices) ctx.warn(`${notice}\n`)
       if (ctx.stderr.isTTY && !log) {
-        const summary = `${file} is restored: member ${restore.name} in ${dataDir}`
+        const summary = `Restored ${file} as member ${restore.name} in ${dataDir}`
         ctx.warn(`${summary}\nstart it: ${formatStartCommand(restore, dataDir)}\n`)
       }
     } catch (error) {
@@ -179,8 +179,8 @@ async function rejectContextName(ctx: CommandContext, file: string): Promise<voi
   const { contextBackupSpec } = await import('../../framework/context-backup.js')
   const backup = await contextBackupSpec(ctx, { kind: 'cluster', context: name })
   const advice = backup
-    ? `name its backup: ${backup.path}${moment}`
-    : 'name a snapshot file or the location of a backup'
+    ? `specify its backup instead: ${backup.path}${moment}`
+    : 'specify a snapshot file or the location of a backup'
   const problem = `${name} is a context, which \`snapshot restore\` does not read`
   throw new CommandError(`${problem}; ${advice}`, { exitCode: 1 })
 }

@@ -67,7 +67,7 @@ export class HistoryVerifier {
     }
     const currentRevision = await fetchRevision(deps.connection, deps.signal)
     if (currentRevision < revision) {
-      const reason = `the cluster is at revision ${currentRevision}, not ${revision}`
+      const reason = `the cluster's revision ${currentRevision} is behind the backup (${revision})`
       return { kind: 'rejected', reason }
     }
     const expected = await this.#fetchHash(deps, { revision, compactRevision, currentRevision })

@@ -173,8 +173,11 @@ function findRanges(
 
 type Reason = Pick<BackupRange, 'state' | 'cause'>
 
-const compactedChanges: Reason = { state: 'gap', cause: 'compacted while no backup ran' }
-const unfinishedSnapshot: Reason = { state: 'noSnapshot', cause: 'no snapshot was finished yet' }
+const compactedChanges: Reason = { state: 'gap', cause: 'compacted before being backed up' }
+const unfinishedSnapshot: Reason = {
+  state: 'noSnapshot',
+  cause: 'no snapshot has been completed yet',
+}
 
 const toRange = (span: Omit<BackupRange, keyof Reason>, { state, cause }: Reason): BackupRange => ({
   ...span,
@@ -198,6 +201,6 @@ function mergeCoverages(coverages: readonly Coverage[]): RestorableRange[] {
 
 /** Formats the revisions of a range for a message, such as `revisions 6 to 7`. */
 export function formatRevisions({ from, to }: Pick<BackupRange, 'from' | 'to'>): string {
-  if (to === undefined) return `revisions from ${from} on`
+  if (to === undefined) return `revision ${from} and later`
   return from === to ? `revision ${from}` : `revisions ${from} to ${to}`
 }

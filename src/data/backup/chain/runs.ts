@@ -181,7 +181,7 @@ function findLossIn(name: string, inventory: Inventory, extents: Extents): LostC
     return !hasHeader && scan?.validSize ? damaged('has no header') : undefined
   }
   return size < (extent?.size ?? 0)
-    ? damaged(`has ${size} bytes of ${extent?.size}`)
+    ? damaged(`has ${size} bytes instead of ${extent?.size}`)
     : damaged(`is damaged at byte ${scan.validSize}`)
 }
 
@@ -210,7 +210,7 @@ function findMissingPredecessor(
 ): LostChanges | undefined {
   const previous = starts.get(name)?.header.previous
   if (previous === undefined || files.has(previous.file)) return undefined
-  const cause = `${previous.file}, which ${name} continues, ${missingFileText(location)}`
+  const cause = `${previous.file}, the file before ${name}, ${missingFileText(location)}`
   // The missing segment's last revision is left out, because its history is not known.
   return { state: 'missing', cause, lastRevision: 0, isOpenEnded: true }
 }
@@ -238,7 +238,7 @@ function findLostHeaders(inventory: Inventory, segments: readonly Segment[]): st
   const missing = missingFileText(inventory.location)
   return findUnnamedSnapshots(inventory)
     .filter(({ file, wasNamed }) => wasNamed && !isExplained(file))
-    .map(({ file }) => `the file of changes that follows ${file} ${missing}`)
+    .map(({ file }) => `the change log file that follows ${file} ${missing}`)
 }
 
 function findLostSnapshots(
@@ -254,11 +254,13 @@ function findLostSnapshots(
     const size = files.get(snapshot.file)?.size
     const state = size === undefined ? 'missing' : 'damaged'
     const sizeText =
-      size === undefined ? missingFileText(location) : `has ${size} bytes of ${snapshot.size}`
+      size === undefined
+        ? missingFileText(location)
+        : `has ${size} bytes instead of ${snapshot.size}`
     const cause =
       size === snapshot.size
         ? snapshotDamage.get(snapshot.file)?.[0]
-        : `${snapshot.file}, which ${name} names, ${sizeText}`
+        : `${snapshot.file}, which ${name} refers to, ${sizeText}`
     if (cause !== undefined) lost.set(snapshot.file, { state, cause, snapshot })
   }
   return lost

@@ -46,9 +46,9 @@ export function findHistoryMismatch(
   current: ClusterPosition,
 ): string | undefined {
   if (current.clusterId !== clusterId)
-    return `this is cluster ${current.clusterId}, not ${clusterId}`
+    return `the cluster ID has changed from ${clusterId} to ${current.clusterId}`
   if (current.revision < lastRevision)
-    return `the cluster is at revision ${current.revision}, not ${lastRevision}`
+    return `the cluster's revision ${current.revision} is behind the backup (${lastRevision})`
   return current.appliedIndexOffset < appliedIndexOffset
     ? 'the cluster was restored from a snapshot'
     : undefined

@@ -102,7 +102,7 @@ export async function* readFrameChunks(
       file,
       offset: size,
       expected: `${end} bytes`,
-      found: `the end after ${size}, and the rest ${missingFileText(file)}`,
+      found: `the file ends after ${size} bytes and the rest ${missingFileText(file)}`,
     })
   }
   let offset = start
@@ -111,8 +111,8 @@ export async function* readFrameChunks(
     yield chunk
   }
   if (offset >= end) return
-  const expected = 'a frame with its checksum'
-  throw new CorruptionError('backup', { file, offset, expected, found: 'other bytes' })
+  const expected = 'a frame with a valid checksum'
+  throw new CorruptionError('backup', { file, offset, expected, found: 'invalid data' })
 }
 
 /** Reads the frames of a file in chunks, and stops at the first invalid one. */
@@ -184,8 +184,8 @@ export async function readFrame(
   if (frame?.kind === kind && frame.to === bytes.length && end === frame.to) {
     return bytes.subarray(frame.from, frame.to)
   }
-  const expected = `a frame ${String.fromCharCode(kind)} with its checksum`
-  throw new CorruptionError('backup', { file, offset: from, expected, found: 'something else' })
+  const expected = `a frame ${String.fromCharCode(kind)} with a valid checksum`
+  throw new CorruptionError('backup', { file, offset: from, expected, found: 'invalid data' })
 }
 
 /**

@@ -79,12 +79,12 @@ export class ChangeBlock implements RecordBlock {
       offset = start + (sizeField & ~deletionBit)
       const isDeletion = sizeField >= deletionBit
       if (start + recordKeySize(isDeletion) > offset || offset > frame.to) {
-        const expected = 'a record with its revision'
+        const expected = 'a record that begins with its revision'
         throw new CorruptionError('backup', {
           file,
           offset: position + start,
           expected,
-          found: 'something else',
+          found: 'invalid data',
         })
       }
       if (readRevision(this.bytes, start) <= after) continue

@@ -279,7 +279,7 @@ export function decodeSegmentHeader(content: Buffer, file: string): SegmentHeade
   }
   if (fields.format === format && isStoredHeader(fields)) return fromStored(fields)
   const expected = 'a segment header'
-  throw new CorruptionError('backup', { file, offset: 0, expected, found: 'something else' })
+  throw new CorruptionError('backup', { file, offset: 0, expected, found: 'invalid data' })
 }
 
 type Fields = Readonly<Record<string, unknown>>

@@ -24,7 +24,7 @@ export async function planPrune(
 ): Promise<PrunePlan> {
   // The order of the names does not show which files of two mixed backups are the older ones.
   const [mixture] = findMixedBackups(chain.inventory)
-  if (mixture !== undefined) return { files: [], reasons: [`keeps all files: ${mixture}`] }
+  if (mixture !== undefined) return { files: [], reasons: [`nothing is pruned: ${mixture}`] }
   const reasons: string[] = []
   for (const snapshot of findExpiredSnapshots(chain, retention).toReversed()) {
     const { file } = snapshot
@@ -34,17 +34,17 @@ export async function planPrune(
     const { inventory } = await verifyFiles(store, chain, { names })
     const [damage] = inventory.snapshotDamage.get(file) ?? []
     if (files !== undefined && damage === undefined) {
-      const reason = `keeps ${file} and all later files: the retention period begins after it`
+      const reason = `keeping ${file} and all later files: the retention period begins after it`
       return { files, reasons: [...reasons, reason] }
     }
     const problem = damage ?? `${file} or the changes after it cannot be read`
-    reasons.push(`keeps the files before ${file}, because ${problem}`)
+    reasons.push(`keeping the files before ${file}, because ${problem}`)
   }
   return { files: [], reasons: [...reasons, explainNoExpiredSnapshot(chain, retention)] }
 }
 
 function explainNoExpiredSnapshot({ histories }: Chain, { keepForMs, now }: Retention): string {
-  const reason = 'keeps all files: no intact snapshot is older than the retention period'
+  const reason = 'nothing to prune: no intact snapshot is older than the retention period'
   const looksOld = histories
     .flatMap(({ coverages }) => coverages)
     .some(({ snapshot }) => snapshot.time < now - keepForMs)
@@ -102,9 +102,10 @@ export async function removePrunedFiles(store: Store, { files }: PrunePlan): Pro
     } catch (error) {
       if (!isRefusal(error)) throw error
       const retained = new Set(orderedNames.slice(index))
+      const problem = `${retained.size} expired files could not be removed, starting with ${name}`
       return {
         removed: files.filter((file) => !retained.has(file.name)),
-        refusal: `${retained.size} expired files are retained, from ${name} on: ${error.message}`,
+        refusal: `${problem}: ${error.message}`,
       }
     }
   }

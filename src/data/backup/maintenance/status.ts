@@ -68,7 +68,7 @@ function findFailure(chain: Chain, now: number): string | undefined {
   const [mixture] = findMixedBackups(chain.inventory)
   if (mixture !== undefined) return mixture
   const end = chain.histories.at(-1)?.ranges.at(-1)
-  if (end === undefined) return 'nothing can be restored: no file of changes can be read'
+  if (end === undefined) return 'nothing can be restored: no change log file can be read'
   if (!isRestorable(end)) return `${formatRevisions(end)} cannot be restored: ${end.cause}`
   if (end.toTime - now <= maxClockSkewMs) return undefined
   const time = new Date(end.toTime).toISOString()

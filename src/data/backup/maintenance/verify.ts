@@ -133,7 +133,7 @@ export async function compareWithPrevious(
   if (rebuiltHash === storedHash) return { chain, comparison: { kind: 'same' } }
   const inputs = `${moment.snapshot.file} and the changes since then`
   const mismatch = `hash ${rebuiltHash}, not ${storedHash}, at revision ${revision}`
-  const problem = `${inputs} do not lead to ${snapshot.file}: ${mismatch}`
+  const problem = `${inputs} do not reproduce ${snapshot.file}: ${mismatch}`
   return { chain, comparison: { kind: 'different', problem } }
 }
 
@@ -204,7 +204,7 @@ export async function compareWithCluster(deps: CompareDeps): Promise<LiveCompari
   })
   if (rebuiltHash !== hash) {
     const clusterText = `the cluster has hash ${hash} at revision ${revision}`
-    const problem = `${clusterText}, the backup ${rebuiltHash}`
+    const problem = `${clusterText}, but the backup has ${rebuiltHash}`
     return { kind: 'different', revision, problem }
   }
   const verification: Verification = { time, history, revision, snapshot: moment.snapshot.file }

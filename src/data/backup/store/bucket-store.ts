@@ -172,7 +172,7 @@ export class BucketStore implements Store {
         await this.#bucket
           .remove([object])
           .catch(() => this.#bucket.write(object, Buffer.from(nextName)))
-        const problem = 'lets a second writer overwrite what the first one wrote'
+        const problem = 'does not prevent two backup agents from overwriting each other'
         const advice = 'use a server with conditional writes (If-None-Match), or --single-writer'
         throw new BucketError(`${this.#bucket.name} ${problem}: ${advice}`, { code: 'ENOTSUP' })
       }

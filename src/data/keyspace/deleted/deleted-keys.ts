@@ -145,18 +145,20 @@ async function resolveSince(
   if (since?.time === undefined) return { revision: 0, time: undefined }
   const time = parseTime(since.time, now)
   if (time > now) {
-    throw new SourceError(`${since.time} is in the future: it is ${formatLocalTime(now)}`)
+    throw new SourceError(
+      `${since.time} is in the future: the current time is ${formatLocalTime(now)}`,
+    )
   }
   if (revisionAt === undefined) {
-    const [problem = `${name} has no record of times, which only a backup keeps`] = warnings
-    throw new SourceError(`${problem}; name a revision instead of ${since.time}, or no moment`)
+    const [problem = `${name} does not record times (only a continuous backup does)`] = warnings
+    throw new SourceError(`${problem}; use a revision instead of ${since.time}, or omit it`)
   }
   return { ...(await revisionAt(time)), time: Math.max(time, firstTime ?? time) }
 }
 
 function describeGap(from: number, to: number): string {
   const revisions = from === to ? `revision ${from}` : `revisions ${from} to ${to}`
-  const consequence = 'a key that was deleted then has its last recorded value, if it has one'
+  const consequence = 'keys deleted in that range get their last recorded value, if any'
   return `the changes of ${revisions} are not recorded: ${consequence}`
 }
 

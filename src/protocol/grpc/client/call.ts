@@ -204,7 +204,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
    */
   abandon(): void {
     const connection = this.#connection
-    this.end(new RpcError(Status.unavailable, 'the server does not answer'))
+    this.end(new RpcError(Status.unavailable, 'the server does not respond'))
     connection?.markStalled()
   }
 

@@ -73,13 +73,13 @@ type FaultAndReason = readonly [DialFault, reason: string]
 
 function classifyError(error: unknown, usesTls: boolean): FaultAndReason {
   const hint = usesTls ? '' : ' (does it expect TLS?)'
-  if (!(error instanceof Error)) return ['hungUp', `closed the connection at once${hint}`]
+  if (!(error instanceof Error)) return ['hungUp', `closed the connection immediately${hint}`]
   const code = 'code' in error ? String(error.code) : ''
   const alert = parseTlsAlert({ code })
   const knownFault = alert === undefined ? faultsByErrorCode[code] : faultsByAlert[alert]
   if (knownFault !== undefined) return knownFault
   if (code === 'ECONNRESET' || code === 'EPIPE') return ['hungUp', `connection reset${hint}`]
-  if (error instanceof Http2ConnectionError) return ['noHttp2', `does not speak HTTP/2${hint}`]
+  if (error instanceof Http2ConnectionError) return ['noHttp2', `does not support HTTP/2${hint}`]
   if (code === hostnameMismatchCode) return ['wrongName', error.message]
   if (code === 'EPROTO' || code.startsWith('ERR_SSL_')) {
     return ['tlsFailed', `TLS failed: ${sslReason(error)}`]
@@ -95,14 +95,14 @@ const unknownAuthority: FaultAndReason = [
   'unknownAuthority',
   'certificate signed by unknown authority',
 ]
-const noTls: FaultAndReason = ['noTls', 'does not speak TLS']
+const noTls: FaultAndReason = ['noTls', 'does not use TLS']
 const certificateRefused: FaultAndReason = ['certificateRefused', 'refuses the client certificate']
 
 const faultsByErrorCode: Readonly<Record<string, FaultAndReason>> = {
   ECONNREFUSED: ['refused', 'connection refused'],
   ENOENT: ['noSocket', 'no such socket'],
   ENOTFOUND: ['noSuchHost', 'no such host'],
-  EAI_AGAIN: ['noNameServer', 'the name cannot be resolved now'],
+  EAI_AGAIN: ['noNameServer', 'temporary failure in name resolution'],
   ETIMEDOUT: ['noAnswer', 'connection timed out'],
   EHOSTUNREACH: ['noRoute', 'no route to host'],
   ENETUNREACH: ['noRoute', 'network is unreachable'],
@@ -115,14 +115,14 @@ const faultsByErrorCode: Readonly<Record<string, FaultAndReason>> = {
   CERT_HAS_EXPIRED: ['expired', 'certificate has expired'],
   CERT_NOT_YET_VALID: ['notYetValid', 'certificate is not yet valid'],
   INVALID_PURPOSE: ['wrongPurpose', 'certificate specifies an incompatible key usage'],
-  INVALID_CA: ['unknownAuthority', 'certificate signed by one that is no authority'],
+  INVALID_CA: ['unknownAuthority', 'certificate signed by an issuer that is not a CA'],
   ERR_SSL_WRONG_VERSION_NUMBER: noTls,
   ERR_SSL_PACKET_LENGTH_TOO_LONG: noTls,
 }
 
 const faultsByAlert: Readonly<Partial<Record<TlsAlert, FaultAndReason>>> = {
-  NO_APPLICATION_PROTOCOL: ['noHttp2OverTls', 'does not speak HTTP/2 over TLS'],
-  CERTIFICATE_REQUIRED: ['certificateMissing', 'asks for a client certificate'],
+  NO_APPLICATION_PROTOCOL: ['noHttp2OverTls', 'does not support HTTP/2 over TLS'],
+  CERTIFICATE_REQUIRED: ['certificateMissing', 'requires a client certificate'],
   BAD_CERTIFICATE: certificateRefused,
   UNSUPPORTED_CERTIFICATE: certificateRefused,
   CERTIFICATE_EXPIRED: certificateRefused,

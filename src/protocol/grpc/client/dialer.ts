@@ -138,7 +138,7 @@ export class Dialer {
     const current = this.#currentConnection
     if (current?.isAtStreamLimit) {
       const limit = `its limit of ${current.streamLimit} streams (--max-concurrent-streams)`
-      return new Error(`${current.name}: the call was not sent, since other calls fill ${limit}`)
+      return new Error(`${current.name}: the call was not sent: the connection is at ${limit}`)
     }
     if (this.#options.diagnose === undefined) return this.lastError
     const errors = new Map(this.#errors)
@@ -362,7 +362,7 @@ export class Dialer {
   #noResponseError({ address, state }: ClientSession): DialError {
     const fault = state === 'dialing' ? 'noAnswer' : 'silent'
     const usesTls = this.#options.tls !== undefined
-    return new DialError(address, { fault, reason: 'does not answer', usesTls })
+    return new DialError(address, { fault, reason: 'does not respond', usesTls })
   }
 
   /**
@@ -390,7 +390,9 @@ export class Dialer {
     this.#cancelBackoff()
     for (const call of calls) {
       const errorOptions = { cause, unprocessed: true }
-      call.end(new RpcError(Status.failedPrecondition, 'no address can be used', errorOptions))
+      call.end(
+        new RpcError(Status.failedPrecondition, 'none of the endpoints is usable', errorOptions),
+      )
     }
   }
 

@@ -133,7 +133,7 @@ export class Listener {
       this.#isAtLimit = false
       return true
     }
-    if (!this.#isAtLimit) log.warn('refusing connections: the limit of open files is near')
+    if (!this.#isAtLimit) log.warn('refusing connections: the open file limit is almost reached')
     this.#isAtLimit = true
     socket.destroy()
     return false
@@ -198,7 +198,8 @@ export class Listener {
     else if (protocol === 'tls' && isPlaintext && this.#tlsAcceptor !== undefined)
       this.#tlsAcceptor.accept(socket)
     else {
-      const reason = protocol === 'tls' ? 'client speaks TLS to a plain port' : 'unknown protocol'
+      const reason =
+        protocol === 'tls' ? 'client attempted TLS on a port without TLS' : 'unknown protocol'
       this.#logRejection(socket, reason)
       socket.destroy()
     }

@@ -179,7 +179,7 @@ export class ServerSession {
       bytesWritten: this.#bytesWritten,
       ping,
       onStuck: () => {
-        options.log.debug('http2 session was stuck', { peer: this.peer.address })
+        options.log.debug('closing a stalled http2 session', { peer: this.peer.address })
         this.destroy()
       },
     })

@@ -46,7 +46,7 @@ export class SecureDialer {
   #verifyServer({ handshake }: BunSocket, hostname: string): Error | undefined {
     const { ca, insecureSkipVerify } = this.#options
     if (insecureSkipVerify) return undefined
-    if (handshake === undefined) return new Error('no handshake yet')
+    if (handshake === undefined) return new Error('the TLS handshake has not finished')
     // An empty CA list must trust nothing, but Bun falls back to its built-in CAs.
     if (ca === '')
       return Object.assign(new Error('no certificate authority is trusted'), {
@@ -57,7 +57,8 @@ export class SecureDialer {
     if (verifyError !== undefined && verifyError.code !== 'ERR_TLS_CERT_ALTNAME_INVALID')
       return verifyError
     const native = handshake.native as NativeSocket
-    if (!/^TLSv1\.[23]$/.test(native.getTLSVersion())) return new Error('TLS is too old')
+    if (!/^TLSv1\.[23]$/.test(native.getTLSVersion()))
+      return new Error('the server uses a TLS version below 1.2')
     const { subjectaltname, raw } = native.getPeerCertificate()
     const { dns, ip } = parseAltNames(subjectaltname)
     // This string comparison handles the normal case quickly. Only if it fails does

@@ -88,7 +88,9 @@ test(
   'verify checks the history against the snapshots, and the latest state against the ' + 'cluster',
   async () => {
     const { code, stdout } = await cli('backup', 'verify', folder, '--live')
-    expect(stdout).toMatch(/^\d+ snapshots, [1-9]\d* made again from the changes, 0 problems\n/)
+    expect(stdout).toMatch(
+      /^\d+ snapshots checked, [1-9]\d* rebuilt from the change log, 0 problems\n/,
+    )
     expect(stdout).toContain('the cluster has the same hash at revision 3\n')
     expect(code).toBe(0)
     expect((await cli('backup', 'status', folder)).stdout).toMatch(/^compared .* revision 3$/m)
@@ -111,7 +113,7 @@ test('verify --live passes if it may not record its result', async () => {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   const options = { env, clock, files: readOnly, connection: 'real' } as const
   const { code, stderr } = await run(['backup', 'verify', folder, '--live'], options)
-  expect([code, stderr]).toEqual([0, expect.stringContaining('is not recorded')])
+  expect([code, stderr]).toEqual([0, expect.stringContaining('could not record')])
 })
 
 test('verify --live does not report missing snapshots as lag', async () => {
@@ -197,7 +199,10 @@ test('follow rejects a folder that is locked or contains other files', async () 
   ])
   await unlock()
   const other = await cli('backup', 'follow', 'docs')
-  expect([other.code, other.stderr]).toEqual([1, expect.stringContaining('contains unrelated files')])
+  expect([other.code, other.stderr]).toEqual([
+    1,
+    expect.stringContaining('contains unrelated files'),
+  ])
 })
 
 test.each([
@@ -211,5 +216,5 @@ test.each([
 
 test('follow rejects a snapshot interval under a minute and a missing folder', () => {
   expect(() => parseFollowOptions({ snapshotEvery: 1000 }, ['b'])).toThrow('at least 1m')
-  expect(() => parseFollowOptions({ snapshotEvery: 1e9 }, [])).toThrow('takes one folder')
+  expect(() => parseFollowOptions({ snapshotEvery: 1e9 }, [])).toThrow('takes exactly one folder')
 })

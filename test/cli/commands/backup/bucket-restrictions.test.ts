@@ -107,7 +107,7 @@ describe('on a scripted server', () => {
       const pruned = await cli('backup', 'prune', url, '--keep-for=0s')
       expect([pruned.code, `${pruned.stdout}`]).toEqual([1, '0 files removed, 0 B\n'])
       expect(lastLine(pruned)).toMatch(
-        /\d+ expired files are retained, from \S+\.db on: .*retention/,
+        /\d+ expired files could not be removed, starting with \S+\.db: .*retention/,
       )
       expect(await stdoutOf('backup', 'verify', url, '--live')).toContain(' 0 problems')
     },

@@ -104,7 +104,8 @@ test('status --ranges lists every range with its state', async () => {
   expect((await cli('backup status B --ranges')).stdout.split('\n')).toEqual([
     'HISTORY  FROM                 TO                   REVISIONS  STATE',
     '1        2026-12-23 14:00:00  2026-12-23 14:02:00  1-4        restorable',
-    '1        2026-12-23 14:02:00  2026-12-23 14:03:00  5-6        gap: compacted while no backup ran',
+    '1        2026-12-23 14:02:00  2026-12-23 14:03:00  5-6        ' +
+      'gap: compacted before being backed up',
     '1        2026-12-23 14:03:00  2026-12-23 14:04:00  7-8        restorable',
     expect.stringMatching(/^2 .* now \(0 s ago\) +1-3 +restorable; the cluster was restored or/),
     '',
@@ -116,7 +117,7 @@ test('status --ranges lists every range with its state', async () => {
     fromRevision: 5,
     toRevision: 6,
     state: 'gap',
-    cause: 'compacted while no backup ran',
+    cause: 'compacted before being backed up',
   })
 })
 
@@ -132,7 +133,7 @@ test.each([
   ['B@h1:3', 'a\nb\n', ''],
   ['B@3', 'x\n', 'an earlier history has it too: B@h1:3\n'],
   ['B@8', '', 'the newest is 3; an earlier history has it: B@h1:8\n'],
-  ['B@h1:5', '', 'no backup ran; the nearest moments are @h1:4 and @h1:7\n'],
+  ['B@h1:5', '', 'being backed up; the nearest moments are @h1:4 and @h1:7\n'],
   ['B@h3', '', 'B has no history 3; it has @h1, @h2\n'],
   ['B@14:01', 'a\nb\n', ''],
 ])('ls --from %s', async (source, keys, message) => {
@@ -147,7 +148,7 @@ test('a file whose name ends with @h1 takes precedence', async () => {
 
 test('history names the gaps and the earlier history', async () => {
   expect((await cli('history a --from B@h1')).stderr).toContain(
-    'B has a gap: the changes of revisions 5 to 7 are missing (compacted while no backup ran)',
+    'B has a gap: the changes of revisions 5 to 7 are missing (compacted before being backed up)',
   )
   expect((await cli('history a --from B')).stderr).toMatch(/an earlier history .*: B@h1\n/)
 })
@@ -204,7 +205,7 @@ test('prune keeps the snapshot before a damaged one, and history numbers stay', 
   await flipAfter(await fileNumber(5), valueTag)
   expect(await cli('backup prune B --keep-for 3m')).toMatchObject({
     stdout: expect.stringMatching(/^00000001.db .*\n00000002.changes .*\n2 files removed/),
-    stderr: expect.stringMatching(/^keeps the files before 00000005.db, because .* is damaged/),
+    stderr: expect.stringMatching(/^keeping the files before 00000005.db, because .* is damaged/),
   })
   await cli('backup prune B --keep-for 1m')
   expect((await cli('backup status B --ranges -w csv')).stdout).toMatch(

@@ -141,7 +141,7 @@ describe('damage', () => {
 
 test.each([
   ['/nowhere', 'open /nowhere: no such file or directory'],
-  [import.meta.dirname, 'is not a data directory of etcd'],
+  [import.meta.dirname, 'is not an etcd data directory'],
 ])('doctor --from rejects %s', async (location, message) => {
   const { code, stderr } = await run(['doctor', '--from', location])
   expect([code, stderr]).toEqual([1, expect.stringContaining(message)])

@@ -66,7 +66,7 @@ test('warns of a stopped backup, and shows the gap that it leaves', async () => 
   await cluster.record(() => cluster.put('/other', '4'))
   const { gaps, backupLosses } = await ui.call('timeline', {}, cluster.folder)
   expect(gaps).toEqual([{ from: 11, to: 13 }])
-  const description = 'the backup lacks revisions 11 to 13: compacted while no backup ran'
+  const description = 'the backup lacks revisions 11 to 13: compacted before being backed up'
   expect(backupLosses).toEqual([{ from: 11, to: 13, description }])
 })
 

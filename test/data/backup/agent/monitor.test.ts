@@ -37,7 +37,7 @@ test('the agent reports a snapshot that the recorded changes do not lead to', as
   await run(3)
   cluster.corruptLastWrite()
   await run(6)
-  expect(logLines).toContainEqual(expect.stringMatching(/backup is damaged .* do not lead to /))
+  expect(logLines).toContainEqual(expect.stringMatching(/backup is damaged .* do not reproduce /))
 })
 
 test.each([

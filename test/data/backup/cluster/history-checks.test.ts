@@ -14,7 +14,7 @@ test.each([
   [
     'another one',
     { clusterId: 'b2', revision: 100, appliedIndexOffset: 20 },
-    'this is cluster b2, not a1',
+    'the cluster ID has changed from a1 to b2',
   ],
   [
     'restored',

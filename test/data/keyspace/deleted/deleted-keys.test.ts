@@ -145,7 +145,7 @@ test('without a backup, the search goes back to the compaction and refuses a tim
   const { rows, afterRevision } = await search({ hasBackup: false })
   expect([afterRevision, rows]).toEqual([backupEnd, expected({ after: backupEnd, to: newest() })])
   await expect(search({ hasBackup: false, since: { time: '2h' } })).rejects.toThrow(
-    'prod has no record of times',
+    'prod does not record times',
   )
 })
 

@@ -238,7 +238,7 @@ describe('waiting for a server', () => {
     await arrived.opened
     clock.advance(20_000)
     await until(() => channel.lastConnectError !== undefined)
-    expect(channel.lastConnectError?.message).toBe(`${host}:${port}: does not answer`)
+    expect(channel.lastConnectError?.message).toBe(`${host}:${port}: does not respond`)
   })
 
   test('a lost connection is not reopened until the next call', async () => {
@@ -315,22 +315,22 @@ describe('a protocol mismatch is a connect error, and calls keep waiting', () =>
     'HTTP/1.1 where HTTP/2 is expected': [
       (socket) => socket.once('data', () => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')),
       false,
-      'does not speak HTTP/2 (does it expect TLS?)',
+      'does not support HTTP/2 (does it expect TLS?)',
     ],
     'a TLS alert where HTTP/2 is expected': [
       (socket) => socket.once('data', () => socket.end(Buffer.from([21, 3, 1, 0, 2, 2, 70]))),
       false,
-      'closed the connection at once (does it expect TLS?)',
+      'closed the connection immediately (does it expect TLS?)',
     ],
     'a port that hangs up at once': [
       (socket) => socket.once('data', () => socket.end()),
       false,
-      'closed the connection at once (does it expect TLS?)',
+      'closed the connection immediately (does it expect TLS?)',
     ],
     'plain text where TLS is expected': [
       (socket) => socket.once('data', () => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')),
       true,
-      'does not speak TLS',
+      'does not use TLS',
     ],
   }
   for (const [name, [onSocket, usesTls, reason]] of Object.entries(cases)) {
@@ -388,7 +388,7 @@ describe('TLS', () => {
     expect(withoutCaChannel.lastConnectError?.message).toContain('signed by unknown authority')
     const withoutCertChannel = open(address, { tls: { ca: clientTls.ca } })
     await until(() => withoutCertChannel.lastConnectError !== undefined)
-    expect(withoutCertChannel.lastConnectError?.message).toContain('asks for a client certificate')
+    expect(withoutCertChannel.lastConnectError?.message).toContain('requires a client certificate')
   })
 
   test('a TLS mismatch in either direction is reported as a connect error', async () => {

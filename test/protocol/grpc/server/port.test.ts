@@ -232,7 +232,7 @@ describe('invalid input is rejected without affecting other clients', () => {
     socket.write(Buffer.from([0x16, 3, 1]))
     await once(socket.resume(), 'close')
     expect(lines.join()).toContain('rejected connection on client endpoint')
-    expect(lines.join()).toContain('client speaks TLS to a plain port')
+    expect(lines.join()).toContain('client attempted TLS on a port without TLS')
   })
 
   test('a client that connects and then closes or half-closes leaves no timer behind', async () => {
