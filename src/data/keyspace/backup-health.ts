@@ -98,7 +98,10 @@ function assess(
 ): { state: BackupState; problem?: string } {
   if (failure !== undefined) return { state: 'unrestorable', problem: `is unusable: ${failure}` }
   if (mismatch !== undefined) {
-    return { state: 'otherHistory', problem: `belongs to another history: ${mismatch}` }
+    return {
+      state: 'otherHistory',
+      problem: `belongs to another cluster, or predates a restore: ${mismatch}`,
+    }
   }
   const { time = 0, header } = lastSegment(chain) ?? {}
   const uploadDelayMs = lateUploadsMax * (header?.uploadIntervalMs ?? 0)

@@ -189,7 +189,7 @@ export async function checkBackupOwner(
     if (match.kind === 'same') return { warnings: [] }
     if (match.kind === 'unknown') return unchecked(match.reason)
     const { isOtherCluster, explanation } = await explainMismatch(deps, match)
-    const subject = `reading from ${path}, which belongs to another history`
+    const subject = `reading from ${path}, which belongs to another cluster, or predates a restore`
     const warnings = [`${subject}: ${match.reason}; ${explanation}`]
     if (!isOtherCluster) {
       const advice = 'start `backup follow` for it, or correct the context'

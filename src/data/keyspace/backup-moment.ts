@@ -204,7 +204,9 @@ function requireMoment(chain: Chain, ref: RevisionRef & { time?: number }): Mome
   const { history, revision, time } = ref
   const moment = momentAt(chain, { history: history.id, revision, time })
   if (moment !== undefined) return moment
-  const others = otherHistoriesWith(chain, ref).map((name) => `an earlier history has it: ${name}`)
+  const others = otherHistoriesWith(chain, ref).map(
+    (name) => `an earlier history of the backup has it: ${name}`,
+  )
   throw new SourceError([explainMissingRevision(chain, ref), ...others].join('; '))
 }
 
@@ -282,7 +284,8 @@ function otherHistoriesWith(chain: Chain, { path, history, revision }: RevisionR
 function describeOtherHistories(chain: Chain, ref: RevisionRef): string[] {
   const names = otherHistoriesWith(chain, ref)
   const choice = `revision ${ref.revision} is read from history ${ref.history.number}, the newest`
-  return names.length === 0 ? [] : [`${choice}; an earlier history has it too: ${names.join(', ')}`]
+  if (names.length === 0) return []
+  return [`${choice}; an earlier history of the backup has it too: ${names.join(', ')}`]
 }
 
 /** Returns a sentence that names the history before this one, if there is any. */
@@ -298,7 +301,8 @@ export function describeEarlierHistory(
   const revisionSuffix = last === earlier.ranges.at(-1) ? '' : `:${last.to}`
   const end = `up to revision ${last.to}, ${formatLocalTime(last.toTime)}`
   const name = `${path}@h${earlier.number}${revisionSuffix}`
-  return [`the backup has an earlier history ${end}: ${name}`]
+  const subject = 'an earlier history (each cluster restore begins a new one)'
+  return [`the backup also has ${subject}, ${end}: ${name}`]
 }
 
 /** Returns sentences that name the changes before `revision` that a key's history leaves out. */

@@ -72,8 +72,8 @@ async function openMatchingBackup(deps: OlderChangesDeps): Promise<BackupHistory
   }
   const match = await matchCluster({ store, chain, connection, clock })
   if (match.kind === 'different') {
-    const problem = `the backup in ${path} belongs to another history, because ${match.reason}`
-    warn(`${problem}: ${consequence}`)
+    const problem = `the backup in ${path} belongs to another cluster, or predates a restore`
+    warn(`${problem}, because ${match.reason}: ${consequence}`)
     return undefined
   }
   if (match.kind === 'unknown' && history.coverages.length > 0) {

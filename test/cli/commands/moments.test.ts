@@ -132,7 +132,7 @@ test('a context with a backup serves compacted revisions and times from that bac
     await outputOf('context', 'set', 'other', '--endpoints', other.endpoint, '--backup', folder)
     const foreignBackupOutput = await outputOf('history', '/app/mode', '--from', 'other')
     expect(foreignBackupOutput).toMatch(
-      /^the backup in .* belongs to another history, because (this is|the) cluster .*\n$/,
+      /^the backup in .* belongs to another cluster, or predates a restore, because the cluster.*\n$/,
     )
 
     // An unreadable backup must not hide the history that the cluster still has.

@@ -11,7 +11,7 @@ const warnings: Readonly<Record<BackupState, string | undefined>> = {
   stopped: 'backup stopped',
   damaged: 'backup damaged',
   unrestorable: 'backup cannot be restored',
-  otherHistory: 'backup of another history',
+  otherHistory: 'backup of a different or restored cluster',
   unreadable: 'backup unreadable',
 }
 

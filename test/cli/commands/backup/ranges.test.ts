@@ -131,8 +131,8 @@ test.each([
   ['B', 'x\n', 'B ends at revision 3, 2026-12-23 14:07:00\n'],
   ['B@h1', 'b\nc\n', 'history 1 of B ends at revision 8, 2026-12-23 14:04:00\n'],
   ['B@h1:3', 'a\nb\n', ''],
-  ['B@3', 'x\n', 'an earlier history has it too: B@h1:3\n'],
-  ['B@8', '', 'the newest is 3; an earlier history has it: B@h1:8\n'],
+  ['B@3', 'x\n', 'an earlier history of the backup has it too: B@h1:3\n'],
+  ['B@8', '', 'the newest is 3; an earlier history of the backup has it: B@h1:8\n'],
   ['B@h1:5', '', 'being backed up; the nearest moments are @h1:4 and @h1:7\n'],
   ['B@h3', '', 'B has no history 3; it has @h1, @h2\n'],
   ['B@14:01', 'a\nb\n', ''],
@@ -159,7 +159,8 @@ test('a restore says what it restored, and bumps from the highest revision of an
   )
   expect(stderr).toContain(
     'restored history 2, revision 2, 2026-12-23 14:06:00: 1 key; ' +
-      'the backup has an earlier history up to revision 8, 2026-12-23 14:04:00: B@h1\n',
+      'the backup also has an earlier history (each cluster restore begins a new one), ' +
+      'up to revision 8, 2026-12-23 14:04:00: B@h1\n',
   )
   expect((await cli('export --from D/new')).stdout).toContain('"revision":108')
 })

@@ -90,13 +90,18 @@ test('a backup of another history is not read without a warning', async () => {
   ]
   for (const line of readers) {
     const { stderr } = await otherCli(line, later)
-    expect(stderr.match(/from B, which belongs to another history/g), line).toHaveLength(1)
-    expect((await cli(line)).stderr, line).not.toContain('another history')
+    expect(
+      stderr.match(/from B, which belongs to another cluster, or predates a restore/g),
+      line,
+    ).toHaveLength(1)
+    expect((await cli(line)).stderr, line).not.toContain('predates a restore')
   }
   const named = await otherCli(`get /app/old --print-value-only --from ${cluster.folder}@2`)
   expect(named).toEqual({ code: 0, stdout: 'in-snapshot\n', stderr: '' })
   const { stderr } = await otherCli('find /app --deleted --since 1h')
-  expect(stderr).toContain('Error: the backup in B belongs to another history')
+  expect(stderr).toContain(
+    'Error: the backup in B belongs to another cluster, or predates a restore',
+  )
 })
 
 describe.each([
