@@ -16,6 +16,7 @@
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import { ContextError, isDeadlineExceeded, NoAddressError } from './errors.js'
+import { unnamedErrorCode } from './unnamed-errors.js'
 
 export type FailureKind =
   | 'notSent'
@@ -109,6 +110,7 @@ export function mayHaveBeenApplied(
   const name = etcdErrorCode(status.details)
   if (kind === 'noLeader') return !needsLeader
   if (kind === 'dropped' || kind === 'wrongMember' || name === 'unhealthy') return false
+  if (unnamedErrorCode(status) === 'permissionDenied') return false
   if (kind !== 'final' || status.origin === 'response') return true
   // etcd applies the write that fills its database, and then reports that the database is full.
   return name === undefined ? !rejectionCodes.has(status.code) : name === 'noSpace'

@@ -1,5 +1,6 @@
 // Tests that a denied maintenance command asks for the role root, not for a permission on keys.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { mayHaveBeenApplied } from '../../../src/connection/failure-rules.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { failing, run } from '../framework/run.js'
@@ -25,7 +26,9 @@ test.each(['compaction 1', 'compaction --keep 0', 'defrag'])('%s', async (line) 
 })
 
 test('the text with which etcd 3.4 and 3.5 deny a maintenance call', async () => {
-  const defragment = failing(new RpcError(Status.unknown, 'auth: permission denied'))
+  const denial = new RpcError(Status.unknown, 'auth: permission denied')
+  expect(mayHaveBeenApplied(denial, { needsLeader: false })).toBe(false)
+  const defragment = failing(denial)
   const connection = () => ({ maintenance: { defragment } })
   expect((await run(['defrag', '--user=shop:pw'], { connection })).stderr).toMatch(explanation)
 })

@@ -128,8 +128,8 @@ $ tsctl defrag --cluster --rolling --min-free 40%
 $ tsctl defrag --data-dir /var/lib/etcd
 ! needs a data directory
 * The exit code is 1 if any endpoint fails. The other endpoints are still defragmented.
-* --min-free lists the skipped members on standard error, and skipping is not a failure. A member
-  whose free space cannot be read is defragmented, with a warning.
+* --min-free lists the skipped members on standard error, and skipping is not a failure.
+* With --min-free, a member whose free space cannot be read is defragmented, with a warning.
 * --rolling stops at the first failure and lists the remaining members.
 * --cluster waits for a member that is down, and then fails. With --skip-unreachable, it names that
   member on standard error and succeeds.
