@@ -229,7 +229,7 @@ describe('exit codes', () => {
     expect(await run(['get', 'a'], { connection: () => ({ rangeRaw }) })).toMatchObject({
       code: 1,
       stderr:
-        'nothing listens at 127.0.0.1:1; start the server there, or use its address: ' +
+        'nothing listens at 127.0.0.1:1; start the server, or correct the address: ' +
         '--endpoints=HOST:PORT\n' +
         'Error: context deadline exceeded\n',
     })
