@@ -71,10 +71,10 @@ async function defragUnderLoad(program: Program): Promise<void> {
   // Each leader change starts a term. On a busy machine there may be additional elections.
   const terms = Number((await statusOf()).raftTerm) - Number(raftTerm)
   expect(terms).toBeGreaterThanOrEqual(moves)
-  const [, last] = /, then (\S+), which leads\. It hands over first if/.exec(lines[0] ?? '') ?? []
+  const [, last] = /^Order: .*, (\S+) \(leader\)$/.exec(lines[0] ?? '') ?? []
   expect(members.map(({ name }) => name)).toContain(last)
   if (terms === moves)
-    expect([last, lines.at(-1)?.split(' ')[0]]).toEqual([before.name, before.name])
+    expect([last, lines.at(-1)?.split(' ')[1]]).toEqual([before.name, before.name])
 }
 
 describe('rolling defrag of three members of the bundled server', () => {

@@ -139,7 +139,7 @@ test.each([
     { problem: 'could not find: process_resident_memory_bytes' },
   ],
   ['', { problem: 'could not find: process_resident_memory_bytes' }],
-  ['process_resident_memory_bytes much\n', { problem: 'parse error: much is no number' }],
+  ['process_resident_memory_bytes much\n', { problem: 'parse error: much is not a number' }],
 ])('parses the resident memory from the metrics %j', (metrics, memory) => {
   expect(parseResidentMemory(metrics)).toEqual(memory)
 })
@@ -296,7 +296,7 @@ describe('datascale', () => {
       'process_resident_memory_bytes x',
     )
     const stdout =
-      `${startMessage}parse error: x is no number\n` +
+      `${startMessage}parse error: x is not a number\n` +
       'FAIL: Could not read process_resident_memory_bytes after the put operations.\n'
     expect(await runDatascale(metrics.endpoint)).toMatchObject({ code: 1, stdout, deletes: 1 })
   })
