@@ -1,5 +1,7 @@
-// `copy <prefix> <new-prefix>` copies keys within a cluster or to another cluster.
+// `copy <prefix> <new-prefix>` copies keys within a cluster or to another cluster. With --move,
+// it renames them within a cluster.
 
+import { rangesOverlap } from '../../connection/guard.js'
 import {
   coveredDirectory,
   destinationPrefix,
@@ -7,12 +9,14 @@ import {
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
 import { planSync, withReplacedPrefix } from '../../data/keyspace/plan.js'
+import { planMove } from '../../data/keyspace/plan-move.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { otherClusterOf, type SourceSpec } from '../../data/keyspace/source-spec.js'
-import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import {
   declarePlanFlags,
   executePlan,
+  type Plan,
   type PlanFlags,
   pinRevision,
   planFormats,
@@ -26,6 +30,7 @@ import {
   resolveSourceSpec,
   withSource,
 } from '../framework/sources.js'
+import { displayText } from '../output/display-text.js'
 
 export interface CopyOptions extends PlanFlags {
   /** The prefix whose keys are copied. */
@@ -43,6 +48,8 @@ export interface CopyOptions extends PlanFlags {
    * (--prune).
    */
   prune: boolean
+  /** Whether each key is deleted together with the write of its copy (--move). */
+  move: boolean
 }
 
 export const copyCommand = defineCommand({
@@ -53,12 +60,13 @@ export const copyCommand = defineCommand({
         .argument('[new-prefix]')
         .option('--from <source>', fromFlagHelp, parseSourceFlag)
         .option('--to <cluster>', 'copy into this cluster (URL or context)', parseSourceFlag)
+        .option('--move', 'rename the keys: delete each one as its copy is written', false)
         .option('--if-absent', 'skip keys that already exist', false)
         .option('--prune', 'delete keys under the new prefix that are not in the source', false)
         .option('--separator <string>', 'separator between key path segments', '/'),
     ),
   options(flags, args): CopyOptions {
-    const { from, to, ifAbsent: onlyNew, prune, separator: separatorText, ...plan } = flags
+    const { from, to, ifAbsent: onlyNew, prune, move, separator: separatorText, ...plan } = flags
     const [prefix, newPrefix = prefix, ...rest] = args
     if (prefix === undefined || newPrefix === undefined || rest.length > 0) {
       throw new UsageError('copy needs the old prefix and the new one')
@@ -73,16 +81,19 @@ export const copyCommand = defineCommand({
       prefix: destinationPrefix(source.prefix, argToBytes(newPrefix), separator),
       separator,
     }
+    const options = { ...plan, source, destination, from, to, onlyNew, prune, move }
+    if (move) checkMoveOptions(options)
     // The prefixes can conflict only within one cluster. With --to, or when reading from a file,
     // the writes do not change what is being copied.
     const isSameCluster = to === undefined && from?.kind !== 'path'
     if (isSameCluster && (prefix === newPrefix || (prune && areNested(prefix, newPrefix)))) {
       throw new UsageError('the prefixes overlap: the copy would modify its own source')
     }
-    return { ...plan, source, destination, from, to, onlyNew, prune }
+    return options
   },
   formats: planFormats,
   async run(ctx, options) {
+    if (options.move) return moveKeys(ctx, options)
     const { from, onlyNew, prune, leases } = options
     const to = await resolveSourceSpec(ctx, options.to)
     if (to?.kind === 'path') throw new UsageError(`--to: there is no context ${to.path}`, 1)
@@ -113,6 +124,48 @@ export const copyCommand = defineCommand({
     )
   },
 })
+
+/** Throws UsageError for a move that cannot be one plan. */
+function checkMoveOptions({ source, destination, from, to, prune }: CopyOptions): void {
+  if (from !== undefined || to !== undefined) {
+    const problem = '--move renames the current keys of one cluster, so it cannot be used with'
+    const flag = from === undefined ? '--to' : '--from'
+    throw new UsageError(`${problem} ${flag}; copy the keys first, and then delete them`)
+  }
+  if (prune) {
+    const reason = 'repeating an interrupted move would delete the keys that were already moved'
+    throw new UsageError(`--move cannot be used with --prune: ${reason}`)
+  }
+  const overlaps = directoryRanges(source).some((oldRange) =>
+    directoryRanges(destination).some((newRange) => rangesOverlap(oldRange, newRange)),
+  )
+  if (overlaps) {
+    const advice = 'move the keys to a temporary prefix first'
+    throw new UsageError(`--move cannot be used if one prefix contains the other; ${advice}`)
+  }
+}
+
+async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void> {
+  const { source, destination, onlyNew, leases } = options
+  const connection = await ctx.connect()
+  await withSource(ctx, undefined, async (cluster) => {
+    // This first read also pins the revision for every pass over the plan.
+    const counts = await cluster.countKeys(directoryRanges(source))
+    if (counts.every((count) => count === 0)) {
+      ctx.warn(`there are no keys to move at or under ${displayText(source.prefix)}\n`)
+    }
+    const plan: Plan = {
+      targetName: cluster.name,
+      connection,
+      overwrites: 'confirm',
+      changes: () =>
+        planMove(cluster, { from: source, to: destination.prefix }, { onlyNew, leases }),
+      fetchLeaseTtl: (lease) => cluster.ttlOf(lease),
+      source: cluster,
+    }
+    await executePlan(ctx, plan, options)
+  })
+}
 
 const areNested = (first: string, second: string): boolean =>
   first.startsWith(second) || second.startsWith(first)

@@ -12,6 +12,7 @@ import { directoryRanges, type KeyDirectory } from '../../data/keyspace/key-dire
 import { KeySample } from '../../data/keyspace/key-sample.js'
 import { fetchTtls } from '../../data/keyspace/lease-ttls.js'
 import {
+  changesByKey,
   type LeaseRule,
   leaseRules,
   type PlanItem,
@@ -204,7 +205,11 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
     : undefined
   async function* rows(): AsyncGenerator<readonly ValueChange[]> {
     for await (const changes of effectiveChanges(plan)) {
-      yield changes.map(({ key, before, value }) => ({ key, before: before?.value, after: value }))
+      yield changesByKey(changes).map(({ key, before, value }) => ({
+        key,
+        before: before?.value,
+        after: value,
+      }))
     }
   }
   const columns = changeColumns({ names, hasValues: diff === true })
@@ -228,7 +233,7 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
   const limit = ctx.globals.maxRequestBytes || requestBytesMax
   const leases = new Map<bigint, Buffer>()
   for await (const changes of effectiveChanges(plan, (reason) => omitted[reason]++)) {
-    for (const { key, before, value, lease } of changes) {
+    for (const { key, before, value, lease } of changesByKey(changes)) {
       if (lease !== 0n && !leases.has(lease)) leases.set(lease, key)
       const deletion = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
       summary.guardError ??= guard?.refusal(deletion)

@@ -7,7 +7,7 @@
 // or may not have been executed, so it is sent again. Its own comparisons keep it from taking
 // effect twice. If they then fail, `findLostCommit` determines whether and at which revision an
 // earlier attempt was committed. A key that another client gave the planned value counts as
-// written.
+// written. The write and the deletion of a moved key are always in the same transaction.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
@@ -22,7 +22,7 @@ import type {
 } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type CommitInfo, findLostCommit, toCommitInfo } from './lost-commit.js'
-import type { PlannedChange } from './plan.js'
+import { changesByKey, type PlannedChange } from './plan.js'
 
 interface ApplyOptions {
   call: CallOptions
@@ -33,10 +33,10 @@ interface ApplyOptions {
    * to use in the target cluster.
    */
   leaseFor(lease: bigint): Promise<string>
-  /** Reports progress: called with the number of changes that were just applied or skipped. */
+  /** Reports progress: called with the number of keys that were just applied or skipped. */
   onProgress(count: number): void
   /**
-   * Called with the changes of each committed transaction. The transaction counts toward
+   * Called with a change for each key of a committed transaction. The transaction counts toward
    * `inFlightMax` until the returned promise resolves.
    */
   onWritten(changes: readonly PlannedChange[], commit: CommitInfo): Promise<void>
@@ -139,11 +139,11 @@ export async function findDeniedKey(
       return (await findDeniedIn(batch.slice(0, half))) ?? findDeniedIn(batch.slice(half))
     }
   }
-  const pending: PlannedChange[][] = []
+  const pending: (readonly PlannedChange[])[] = []
   const checkPending = async (): Promise<Buffer | undefined> =>
     (await Promise.all(pending.splice(0).map(findDeniedIn))).find((key) => key !== undefined)
   for await (const txnBatch of splitIntoTransactions(changes)) {
-    if (pending.push(txnBatch) < inFlightMax) continue
+    if (pending.push(changesByKey(txnBatch)) < inFlightMax) continue
     const denied = await checkPending()
     if (denied !== undefined) return denied
   }
@@ -162,23 +162,30 @@ const alwaysFalse = (key: Buffer): DeepPartial<Compare> => ({
  * Regroups `changes` into batches that each fit in one transaction. With one call per key, most of
  * the time would be spent waiting for round trips.
  */
-export async function* splitIntoTransactions<Change extends Pick<PlannedChange, 'key' | 'value'>>(
+export async function* splitIntoTransactions<
+  Change extends Pick<PlannedChange, 'key' | 'value' | 'movedFrom'>,
+>(
   changes: AsyncIterable<readonly Change[]>,
   countMax = operationsMax,
 ): AsyncGenerator<Change[], void, undefined> {
   let txnBatch: Change[] = []
   let bytes = 0
+  let count = 0
   for await (const batch of changes) {
     for (const change of batch) {
-      const changeBytes = change.key.length * 2 + (change.value?.length ?? 0)
-      const isFull = txnBatch.length === countMax || bytes + changeBytes > transactionBytesMax
+      const { key, value, movedFrom } = change
+      const changeBytes = (key.length + (movedFrom?.key.length ?? 0)) * 2 + (value?.length ?? 0)
+      const changeCount = movedFrom === undefined ? 1 : 2
+      const isFull = count + changeCount > countMax || bytes + changeBytes > transactionBytesMax
       if (isFull && txnBatch.length > 0) {
         yield txnBatch
         txnBatch = []
         bytes = 0
+        count = 0
       }
       txnBatch.push(change)
       bytes += changeBytes
+      count += changeCount
     }
   }
   if (txnBatch.length > 0) yield txnBatch
@@ -199,7 +206,7 @@ class ChangeWriter {
   }
 
   async write(changes: readonly PlannedChange[]): Promise<void> {
-    const outcome = await this.#send(changes)
+    const outcome = await this.#send(changesByKey(changes))
     if (outcome === 'done') return
     const [change] = changes
     if (changes.length > 1) {
@@ -213,18 +220,31 @@ class ChangeWriter {
 
   /** Handles a single change whose transaction failed and cannot be split further. */
   async #handleFailedChange(change: PlannedChange, outcome: TxnFailure): Promise<void> {
+    const keyChanges = changesByKey([change])
     if (outcome === 'denied') this.#result.deniedKeys.push(change.key)
-    else if (outcome === 'leaseEnded') this.#options.onLeaseEnded?.(change.key)
+    else if (outcome === 'leaseEnded')
+      this.#options.onLeaseEnded?.((change.movedFrom ?? change).key)
     else if (outcome === 'tooLarge') throw new EtcdError('requestTooLarge')
-    else if (await this.#hasPlannedValue(change)) this.#countApplied([change])
-    else this.#result.conflictingKeys.push(change.key)
-    this.#options.onProgress(1)
+    else {
+      const states = await Promise.all(keyChanges.map((keyChange) => this.#readState(keyChange)))
+      if (states.every(({ hasPlannedValue }) => hasPlannedValue)) this.#countApplied(keyChanges)
+      else
+        this.#result.conflictingKeys.push(
+          (states.find(({ isModified }) => isModified) ?? change).key,
+        )
+    }
+    this.#options.onProgress(keyChanges.length)
   }
 
-  async #hasPlannedValue({ key, value }: PlannedChange): Promise<boolean> {
+  /** Compares the current state of a key with what the plan expected and intended. */
+  async #readState({ key, value, expectedModRevision }: PlannedChange) {
     const { kvs } = await this.#kv.range({ key }, this.#options.call)
-    const currentValue = kvs[0]?.value
-    return value === undefined ? currentValue === undefined : (currentValue?.equals(value) ?? false)
+    const [current] = kvs
+    return {
+      key,
+      hasPlannedValue: value === undefined ? current === undefined : !!current?.value.equals(value),
+      isModified: Number(current?.mod_revision ?? 0) !== expectedModRevision,
+    }
   }
 
   async #send(changes: readonly PlannedChange[]): Promise<'done' | TxnFailure> {

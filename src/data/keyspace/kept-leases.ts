@@ -68,7 +68,7 @@ export class LiveLeases {
       )
       const kept: PlanItem[] = []
       for (const item of batch) {
-        if (typeof item !== 'string' && ended.has(item.lease)) onEnded(item.key)
+        if (typeof item !== 'string' && ended.has(item.lease)) onEnded((item.movedFrom ?? item).key)
         else kept.push(item)
       }
       yield kept

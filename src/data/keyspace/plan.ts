@@ -42,7 +42,18 @@ export interface PlannedChange {
   readonly value: Buffer | undefined
   /** The key's lease in the source, or 0n if it is to be written without one. */
   readonly lease: bigint
+  /**
+   * For a key that is being renamed: the deletion of its old name. Both are one change, so that
+   * whatever filters or splits a plan cannot keep the deletion without the write.
+   */
+  readonly movedFrom?: PlannedChange
 }
+
+/** Returns one change for each key that `changes` touch: a move is a write and a deletion. */
+export const changesByKey = (changes: readonly PlannedChange[]): readonly PlannedChange[] =>
+  changes.some(({ movedFrom }) => movedFrom !== undefined)
+    ? changes.flatMap(({ movedFrom, ...change }) => (movedFrom ? [change, movedFrom] : [change]))
+    : changes
 
 /**
  * Why a difference is not turned into a change: the key has a lease ('leased'), exists only in the

@@ -153,11 +153,17 @@ it, nothing is written and the exit code is 7.
 Copies a key and everything under it to another prefix or, with --to, to another cluster. With
 --prune, it also deletes destination keys that are not in the source.
 
+With --move, it renames the keys within one cluster. Each key is written and deleted in the same
+transaction, so a key that is skipped keeps its old name.
+
 Keys that are modified concurrently are skipped. After an interruption, run the same command again
 to finish.
 - keep a copy before a change
 < tsctl put app/a 1
 $ tsctl copy app old/app
+- rename a prefix
+< tsctl put shop/a 1
+$ tsctl copy shop store --move --yes
 - copy to another cluster
 $ tsctl copy app --to https://other.example.com:2379
 ! needs another cluster

@@ -1,0 +1,136 @@
+// Tests `copy --move`: an old key is deleted only together with the write of its copy, and one undo
+// restores everything. A proxy loses messages, and lets another client write at a chosen moment.
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import {
+  type Drop,
+  type DroppingProxy,
+  startDroppingProxy,
+} from '../../../support/dropping-proxy.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type ContextsFixture, withContexts } from '../../framework/contexts/with-contexts.js'
+import type { Run, RunOptions } from '../../framework/run.js'
+
+let server: EmbeddedServer
+let proxy: DroppingProxy
+let contexts: ContextsFixture
+
+beforeAll(async () => {
+  // With this odd limit, splitting a transaction by operations would separate a pair.
+  server = await startEmbedded({ storage: 'memory', config: { maxTxnOps: 5 } })
+  proxy = await startDroppingProxy(server.endpoint)
+  contexts = await withContexts(
+    `contexts:\n  safe:\n    endpoints: [${server.endpoint}]\n    protect: [/a/z]\n`,
+  )
+})
+afterAll(async () => {
+  await proxy[Symbol.asyncDispose]()
+  await server[Symbol.asyncDispose]()
+  contexts[Symbol.dispose]()
+})
+
+function tsctl(line: string, options: RunOptions = {}): Promise<Run> {
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint, XDG_STATE_HOME: contexts.folder }
+  return contexts.run(line.split(' '), { connection: 'real', env, ...options })
+}
+const direct = async (line: string): Promise<string> => `${(await tsctl(line)).stdout}`
+const moveThroughProxy = (options?: RunOptions): Promise<Run> =>
+  tsctl(`copy /a /b --move --yes --endpoints ${proxy.endpoint}`, options)
+const terminal = { columns: 80 }
+const dump = async (): Promise<string> =>
+  (await direct('get / --prefix')).replace(/(.*)\n(.*)\n/g, '$1=$2 ').trim()
+
+async function undo({ stderr }: Run): Promise<void> {
+  const commands = [...stderr.matchAll(/undo: tsctl .*(rollback .*)/g)]
+  expect(commands).toHaveLength(1)
+  const result = await tsctl(`${commands[0]?.[1]} --yes`)
+  expect(result.code, result.stderr).toBe(0)
+}
+
+const initial = '/a=0 /a/x=1 /a/y=2 /a/z=3 /ab=4 /b/y=old /b/z=3'
+const moved = '/ab=4 /b=0 /b/x=1 /b/y=2 /b/z=3'
+
+beforeEach(async () => {
+  proxy.choose = () => undefined
+  await direct('del / --prefix')
+  for (const pair of initial.split(' ')) await direct(`put ${pair.replace('=', ' ')}`)
+})
+
+test('renames a prefix, and one undo reverts that even after a compaction', async () => {
+  const result = await tsctl('copy /a /b --move', { terminal, stdin: 'y\n' })
+  expect(result.shown).toContain('4 written, 4 deleted')
+  expect(await dump()).toBe(moved)
+  await direct('put other 1')
+  await direct(`compaction ${JSON.parse(await direct('get x -w json')).header.revision}`)
+  await undo(result)
+  expect(await dump()).toBe(initial)
+})
+
+test('renames one key to a name that begins with the old one', async () => {
+  expect(await direct('copy /ab /abc --move --yes')).toBe('1 written, 1 deleted\n')
+  expect(await dump()).toBe(initial.replace('/ab=', '/abc='))
+})
+
+test.each([
+  ['/a/y /b/y --dry-run', 0, '~ /b/y\n- /a/y\n'],
+  ['/a /b', 7, 'use --yes'],
+  ['/none /b --yes', 0, 'no keys to move'],
+  ['/a /b --yes --context safe', 7, 'protects /a/z'],
+  ['/a /a/new --yes', 128, 'one prefix contains the other'],
+  ['/a/x/ /a --yes', 128, 'one prefix contains the other'],
+  ['/a /a/ --yes', 128, 'one prefix contains the other'],
+  ['/a /b --yes --prune', 128, 'cannot be used with --prune'],
+  ['/a /b --yes --from 2', 128, 'cannot be used with --from'],
+  ['/a /b --yes --to safe', 128, 'cannot be used with --to'],
+])('`copy --move %s` changes nothing', async (args, expectedCode, text) => {
+  const { code, shown } = await tsctl(`copy --move ${args}`)
+  expect([code, shown]).toEqual([expectedCode, expect.stringContaining(text)])
+  expect(await dump()).toBe(initial)
+})
+
+test('a key that --if-absent skips keeps its old name', async () => {
+  await direct('copy /a /b --move --yes --if-absent')
+  expect(await dump()).toBe('/a/y=2 /a/z=3 /ab=4 /b=0 /b/x=1 /b/y=old /b/z=3')
+})
+
+test('a leased key stays, unless --leases keep moves it with its lease', async () => {
+  await direct('put /a/x 1 --ttl 1h')
+  const leaseOf = async (key: string) => JSON.parse(await direct(`get ${key} -w jsonl`)).lease
+  const lease = await leaseOf('/a/x')
+  expect((await tsctl('copy /a /b --move --yes')).stderr).toContain('1 key has a lease')
+  expect(await dump()).toBe('/a/x=1 /ab=4 /b=0 /b/y=2 /b/z=3')
+  const result = await tsctl('copy /a /b --move --yes --leases keep', { terminal })
+  expect([await dump(), await leaseOf('/b/x')]).toEqual([moved, lease])
+  await undo(result)
+  expect(await leaseOf('/a/x')).toBe(lease)
+})
+
+/** Applies `drop` to the first transaction that moves `key`, which it compares and deletes. */
+function dropMoveOf(key: string, drop: Drop): void {
+  proxy.choose = (method, request) => {
+    // The first attempt has all four keys, and the server rejects it as too large.
+    const isMove = method === 'Txn' && request.indexOf(key) < request.lastIndexOf(key)
+    if (!isMove || request.includes('/a/x')) return undefined
+    proxy.choose = () => undefined
+    return drop
+  }
+}
+
+test.each([
+  ['put /a/y theirs', '/a/y', '/a/y=theirs /ab=4 /b=0 /b/x=1 /b/y=old /b/z=3'],
+  ['put /b/y theirs', '/b/y', '/a/y=2 /ab=4 /b=0 /b/x=1 /b/y=theirs /b/z=3'],
+  ['put /b/y 2', '/b/y', '/a/y=2 /ab=4 /b=0 /b/x=1 /b/y=2 /b/z=3'],
+  ['del /a/y', '/a/y', '/ab=4 /b=0 /b/x=1 /b/y=old /b/z=3'],
+])('a key is not moved after a concurrent `%s`', async (line, key, expected) => {
+  dropMoveOf('/a/y', { what: 'request', meanwhile: () => direct(line) })
+  const { code, stderr } = await moveThroughProxy()
+  expect([code, stderr]).toEqual([7, expect.stringContaining(`skipped: ${key}\n`)])
+  expect(await dump()).toBe(expected)
+})
+
+test('after a lost response, a key that was created again is kept, also by the undo', async () => {
+  dropMoveOf('/a/y', { what: 'response', meanwhile: () => direct('put /a/y theirs') })
+  const result = await moveThroughProxy({ terminal })
+  expect([result.code, await dump()]).toEqual([0, `/a/y=theirs ${moved}`])
+  await undo(result)
+  expect(await dump()).toBe(initial.replace('/a/y=2', '/a/y=theirs'))
+})
