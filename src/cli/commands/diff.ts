@@ -65,6 +65,7 @@ export const diffCommand = defineCommand({
       )
       .option('--files', 'read an ordinary folder: one key for each file', false)
       .option('--file-prefix <prefix>', 'prefix for the keys of a file, as in `import --to-prefix`')
+      .option('--to-prefix <prefix>', 'same as --file-prefix')
       .option(...inputFormatFlag)
       .option(...listsFlag)
       .option('--keys-only', 'print only the keys that differ', false)
@@ -88,13 +89,17 @@ export const diffCommand = defineCommand({
         'diff needs --from or --to, or a second prefix: there is nothing to compare with',
       )
     }
+    if (flags.filePrefix !== undefined && flags.toPrefix !== undefined) {
+      throw new UsageError('--to-prefix is another name for --file-prefix; use only one')
+    }
+    const filePrefix = flags.filePrefix ?? flags.toPrefix
     const separator = parseSeparator(flags.separator)
     const directory = { prefix: argToBytes(prefix), separator }
     const options = {
       directory,
       from,
       to,
-      filePrefix: flags.filePrefix === undefined ? undefined : argToBytes(flags.filePrefix),
+      filePrefix: filePrefix === undefined ? undefined : argToBytes(filePrefix),
       acceptsPlainFolder: flags.files,
       format: flags.format,
       lists: flags.lists,

@@ -18,6 +18,7 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/decode-flags.js'
+import { parsePeriodBound } from '../framework/deleted-flags.js'
 import { printRowsWithHeader } from '../framework/header-line.js'
 import { describeKeysBelow } from '../framework/keys-below.js'
 import {
@@ -36,6 +37,7 @@ import { loadTerminal, type Terminal } from '../output/terminal.js'
 import type { Decode } from '../output/value.js'
 import type { ValueDiff } from '../output/value-diff.js'
 import { type AuthoredRow, authorColumn, loadAuthorLookup } from './history/authors.js'
+import { findRevisionBefore } from './history/since.js'
 
 export const historyCommand = defineCommand({
   isPaged: true,
@@ -47,6 +49,11 @@ export const historyCommand = defineCommand({
       .option(...encryptionConfigFlag)
       .option(...managedFieldsFlag)
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
+      .option(
+        '--since <moment>',
+        'only changes from this revision or time on (1800, 2h, 14:05)',
+        parsePeriodBound,
+      )
       .option('--who', 'print who made each change (user names need --from DIR)')
       .option('--separator <string>', 'separator between key path segments', '/'),
   /** `/app` selects that key, and `/app/` selects all keys under it. */
@@ -59,12 +66,21 @@ export const historyCommand = defineCommand({
     const separator = parseSeparator(flags.separator)
     const isPrefix = keyArg.endsWith(separator.toString())
     const range = isPrefix ? prefixRange(name) : { key: name, range_end: Buffer.alloc(0) }
-    const { diff: withDiff, who: withAuthors, from } = flags
-    return { name, separator, range, withDiff, ...parseDecodeOptions(flags), from, withAuthors }
+    const { diff: withDiff, who: withAuthors, from, since } = flags
+    return {
+      name,
+      separator,
+      range,
+      withDiff,
+      ...parseDecodeOptions(flags),
+      from,
+      withAuthors,
+      since,
+    }
   },
   formats: 'rows',
   async run(ctx, options) {
-    const { name, separator, range, withDiff } = options
+    const { name, separator, range, withDiff, since } = options
     const isPrefix = range.range_end.length > 0
     const decoding = await loadValueDecoder(ctx, options)
     const terminal = await loadTerminal(ctx.terminalWidth)
@@ -74,12 +90,20 @@ export const historyCommand = defineCommand({
     const addAuthors = options.withAuthors ? await loadAuthorLookup(ctx, options) : undefined
     await withSource(ctx, options.from, async (source) => {
       printNotices(ctx, source.describeMissingChanges?.())
+      const afterRevision =
+        since === undefined ? 0 : await findRevisionBefore(ctx, source, { range, since })
       const previousValues = new PreviousValues()
       let isEmpty = true
+      let isPeriodEmpty = true
       async function* rows(): AsyncGenerator<Iterable<AuthoredRow>> {
         for await (const changes of source.changes(range)) {
           isEmpty = false
-          const eventRows = toEventRows(changes, withDiff ? previousValues : undefined)
+          isPeriodEmpty &&= !changes.some(({ revision }) => revision > afterRevision)
+          const eventRows = toEventRows(
+            changes,
+            withDiff ? previousValues : undefined,
+            afterRevision,
+          )
           yield addAuthors?.(eventRows) ?? eventRows
         }
       }
@@ -135,14 +159,15 @@ export const historyCommand = defineCommand({
       )
       const directory = { prefix: name, separator }
       if (isPrefix && isEmpty) await reportNoKeys(ctx, source, directory)
-      if (isPrefix || !ctx.stderr.isTTY) return
+      if (!ctx.stderr.isTTY) return
       const key = displayText(name)
-      const notes = [
-        isEmpty && `no changes of the key ${key} in ${source.name}`,
-        await describeKeysBelow(source, directory),
-      ].filter(Boolean)
-      const prefixHint = `${key}${separator} selects the keys under it`
-      if (notes.length > 0) ctx.warn(`${[...notes, prefixHint].join('; ')}\n`)
+      if (isPeriodEmpty && !isEmpty)
+        ctx.warn(`${key} has no changes after revision ${afterRevision}\n`)
+      if (isPrefix) return
+      if (isEmpty) ctx.warn(`the key ${key} has no history in ${source.name}\n`)
+      const keysBelow = await describeKeysBelow(source, directory)
+      if (keysBelow === undefined) return
+      ctx.warn(`${keysBelow}; to see those changes, use ${key}${separator} instead of ${key}\n`)
     })
   },
 })
@@ -181,8 +206,13 @@ const loadValueDiff = async (settings: { decode: Decode | undefined }): Promise<
 function* toEventRows(
   changes: readonly Change[],
   previousValues: PreviousValues | undefined,
+  afterRevision: number,
 ): Generator<EventRow> {
-  for (const change of changes) yield toEventRow(change, previousValues)
+  for (const change of changes) {
+    // An earlier change is not printed, but it has the previous value for the first diff.
+    const row = toEventRow(change, previousValues)
+    if (change.revision > afterRevision) yield row
+  }
 }
 
 function toEventRow(change: Change, previousValues: PreviousValues | undefined): EventRow {

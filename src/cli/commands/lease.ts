@@ -11,6 +11,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { parseDecimalInt64, ValueError } from '../framework/flag-values.js'
+import { durationToSeconds } from '../framework/ttl-argument.js'
 
 interface LeaseOptions {
   /** The lease ID in decimal. */
@@ -30,7 +31,7 @@ export function parseGrantOptions(args: readonly string[]): { ttlSeconds: string
     throw new UsageError('lease grant command needs TTL argument')
   }
   try {
-    return { ttlSeconds: parseDecimalInt64(ttl).toString() }
+    return { ttlSeconds: parseDecimalInt64(durationToSeconds(ttl)).toString() }
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
     throw new UsageError(`bad TTL (${error.message})`)

@@ -22,6 +22,7 @@ import {
 } from '../framework/command.js'
 import { parseSafeInt } from '../framework/flag-values.js'
 import { catchInterrupts, type InterruptHandler, waitForAbort } from '../framework/interrupts.js'
+import { durationToSeconds } from '../framework/ttl-argument.js'
 import {
   createSessionErrorReporter,
   reportOutages,
@@ -45,8 +46,8 @@ export const lockCommand = defineCommand({
       .argument('[exec-command arg1 arg2 ...]')
       .option(
         '--ttl <int>',
-        'session TTL in seconds; frees the lock if its holder dies',
-        parseSafeInt,
+        'session TTL, in seconds or as in 30s, 5m; frees the lock if its holder dies',
+        (text) => parseSafeInt(durationToSeconds(text)),
         10,
       ),
   options: parseLockOptions,

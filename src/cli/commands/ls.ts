@@ -3,6 +3,7 @@
 
 import { type DirectoryEntry, listDirectory } from '../../data/keyspace/list-directory.js'
 import type { Source } from '../../data/keyspace/source.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { parseSafeInt } from '../framework/flag-values.js'
 import { printRowsWithHeader } from '../framework/header-line.js'
@@ -14,6 +15,7 @@ import {
   withSource,
 } from '../framework/sources.js'
 import type { Column } from '../output/column.js'
+import { displayText } from '../output/display-text.js'
 
 interface ListingRow extends DirectoryEntry {
   keyCount?: number
@@ -60,10 +62,26 @@ export const lsCommand = defineCommand({
           else out.line(path.subarray(nameOffset))
         },
       )
-      if (isEmpty) await reportNoKeys(ctx, source, directory)
+      if (!isEmpty) return
+      if (ctx.stderr.isTTY && (await isKey(source, directory.prefix))) {
+        const key = displayText(directory.prefix)
+        ctx.warn(`${key} is a key and has no keys under it; \`tsctl get\` prints its value\n`)
+      } else await reportNoKeys(ctx, source, directory)
     })
   },
 })
+
+async function isKey(source: Source, key: Buffer): Promise<boolean> {
+  if (key.length === 0) return false
+  const [count = 0] = await source
+    .countKeys([{ key, range_end: Buffer.alloc(0) }])
+    .catch((error) => {
+      // The user may be allowed to read only the keys under it.
+      if (error instanceof EtcdError) return []
+      throw error
+    })
+  return count > 0
+}
 
 const nameColumn: Column<ListingRow> = {
   name: 'name',

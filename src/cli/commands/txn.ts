@@ -16,7 +16,7 @@ import {
 } from '../framework/command.js'
 import { readLines } from '../framework/input-lines.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
-import { goWhitespaceClass, parseCompare } from './txn/compare.js'
+import { goWhitespaceClass, parseCompare, parseCompareFlag } from './txn/compare.js'
 import { findCompareWarning, parseOperation } from './txn/operation.js'
 
 type TxnFlags = FlagsOf<typeof declareFlags>
@@ -105,7 +105,7 @@ async function runFromFlags(
     return parsed
   }
   const request = {
-    compare: compares.map((line) => parseCompareWithWarning(line, onWarning)),
+    compare: compares.map((line) => parseCompareWithWarning(line, onWarning, parseCompareFlag)),
     success: await parseOperations(success),
     failure: await parseOperations(failure),
   }
@@ -120,10 +120,11 @@ const toOperationContext = ({ warn, clock }: CommandContext) => ({ warn, clock }
 function parseCompareWithWarning(
   line: string,
   onWarning: (text: string) => void,
+  parse = parseCompare,
 ): ReturnType<typeof parseCompare> {
   const text = findCompareWarning(line)
   if (text !== undefined) onWarning(text)
-  return parseCompare(line)
+  return parse(line)
 }
 
 interface LineReader {

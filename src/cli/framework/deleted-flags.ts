@@ -39,7 +39,8 @@ export function parsePeriodBound(text: string): Since {
 
 /** Throws UsageError if --since is set without --deleted. */
 export function checkDeletedFlags(flags: { deleted: boolean; since?: Since | undefined }): void {
-  if (flags.since !== undefined && !flags.deleted) throw new UsageError('--since needs --deleted')
+  if (flags.since !== undefined && !flags.deleted)
+    throw new UsageError('--since needs --deleted; for other changes, use `tsctl history --since`')
 }
 
 /** Calls `findDeletedKeys`, and prints what the search leaves out or cannot know. */

@@ -6,6 +6,7 @@ import { Command, type Option } from 'commander'
 import { defineCommand, goQuote } from './command.js'
 import { globalFlags } from './global-flags.js'
 import type { Example } from './manual/page.js'
+import { shorthandOf } from './parse.js'
 import { declareProgramFlags, type ProgramName } from './program.js'
 import {
   type CommandEntry,
@@ -145,7 +146,7 @@ interface FlagRow {
 function toFlagRow(option: Option): FlagRow {
   const [, placeholder] = /[<[]([^>\]]+)[>\]]/.exec(option.flags) ?? []
   return {
-    short: option.short?.replace(/^-/, ''),
+    short: shorthandOf(option),
     name: (option.long ?? '').replace(/^--/, ''),
     placeholder,
     description: option.description,
@@ -212,6 +213,8 @@ export const createHelpCommand = (table: readonly CommandEntry[]) =>
     options: (_flags: unknown, args) => args,
     async run(ctx, topic) {
       const { program } = ctx
+      if (topic.join() === 'sources')
+        return ctx.write((await import('./manual/sources.js')).sourcesHelp)
       try {
         await ctx.write(await formatHelp(await resolveCommand(topic, table, program), table))
       } catch (error) {

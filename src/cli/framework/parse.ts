@@ -238,12 +238,16 @@ export function collectFlags(
 export const defaultFlagValues = (flags: readonly DeclaredFlag[]): Record<string, unknown> =>
   Object.fromEntries(flags.map(({ key, defaultValue }) => [key, defaultValue]))
 
+/** Returns the letter of a flag. Every --yes has -y, without declaring it. */
+export const shorthandOf = ({ short, long }: Option): string | undefined =>
+  long === '--yes' ? 'y' : short?.slice(1)
+
 function toDeclaredFlag(option: Option): DeclaredFlag {
   const isBoolean = !option.required && !option.optional
   const attribute = option.attributeName()
   return {
     name: option.name(),
-    short: option.short?.slice(1),
+    short: shorthandOf(option),
     // commander treats `--no-password` as the negation of `--password`. pflag has no negation, so
     // it is a separate flag with the key `noPassword`.
     key: option.negate ? `no${attribute.charAt(0).toUpperCase()}${attribute.slice(1)}` : attribute,

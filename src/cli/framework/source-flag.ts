@@ -5,8 +5,7 @@ import { ValueError } from './flag-values.js'
 
 /** The description of --from. */
 export const fromFlagHelp =
-  'read from a moment (1800, 20m, 14:05), a backup (FILE@REV, FOLDER@20m), an export, a data ' +
-  'directory, or a cluster (URL or context)'
+  'read a revision, time, backup, export or other cluster (see "help sources")'
 
 /**
  * Parses the value of --from or --to.

@@ -16,30 +16,39 @@ import {
 
 /** Maps command names from other tools and from etcd 2 to the equivalent tsctl commands. */
 const foreignCommands: Readonly<Record<string, readonly string[]>> = {
+  apply: ['import'],
   cat: ['get'],
   'cluster-health': ['status', 'endpoint health'],
   config: ['context'],
+  count: ['get --prefix --count-only -w fields', 'ls -l'],
   create: ['put'],
+  'current-context': ['context show'],
   delete: ['del'],
   dump: ['export'],
+  'get-contexts': ['context list'],
   health: ['status', 'endpoint health'],
   list: ['ls'],
   load: ['import'],
+  log: ['history', 'watch'],
+  logs: ['history', 'watch'],
   mk: ['put'],
-  move: ['copy'],
-  mv: ['copy'],
+  move: ['copy --move'],
+  mv: ['copy --move'],
   cp: ['copy'],
   read: ['get'],
   remove: ['del'],
-  restore: ['snapshot restore'],
+  rename: ['copy --move'],
+  restore: ['rollback', 'snapshot restore'],
   rm: ['del'],
   rmdir: ['del'],
   save: ['snapshot save'],
   set: ['put'],
+  'set-context': ['context set'],
   start: ['server'],
   tree: ['ls'],
   undo: ['rollback'],
   update: ['put'],
+  'use-context': ['context use'],
   write: ['put'],
 }
 
@@ -48,7 +57,7 @@ const subcommandSynonyms: readonly (readonly string[])[] = [
   ['add', 'create', 'new', 'grant', 'set'],
   ['remove', 'delete', 'del', 'rm', 'revoke', 'disarm'],
   ['list', 'ls'],
-  ['get', 'show', 'info', 'describe', 'view', 'timetolive'],
+  ['get', 'show', 'info', 'describe', 'view', 'current', 'timetolive'],
   ['set', 'edit', 'update', 'change', 'modify'],
   ['use', 'switch', 'select'],
   ['save', 'backup', 'create', 'take'],
@@ -61,19 +70,28 @@ const subcommandSynonyms: readonly (readonly string[])[] = [
  * etcd 2.
  */
 const backupSuggestions = (input: string): readonly string[] =>
-  input === 'restore' ? ['snapshot restore'] : ['snapshot save', 'backup follow']
+  input === 'restore' ? ['rollback', 'snapshot restore'] : ['snapshot save', 'backup follow']
 
-/** Maps flag names from other tools to the equivalent tsctl flags. */
-const foreignFlags: Readonly<Record<string, string>> = {
-  all: 'prefix',
-  format: 'write-out',
-  host: 'endpoints',
-  o: 'write-out',
-  output: 'write-out',
-  prefix: 'to-prefix',
-  recursive: 'prefix',
-  revision: 'rev',
-  username: 'user',
+/**
+ * Maps the flags of other tools and other commands to their equivalents. The first one that the
+ * command has is suggested.
+ */
+const foreignFlags: Readonly<Record<string, readonly string[]>> = {
+  all: ['prefix'],
+  'dest-prefix': ['to-prefix'],
+  'file-prefix': ['to-prefix'],
+  force: ['yes'],
+  format: ['write-out'],
+  host: ['endpoints'],
+  o: ['write-out'],
+  output: ['write-out'],
+  prefix: ['to-prefix'],
+  recursive: ['prefix'],
+  rev: ['from'],
+  revision: ['rev', 'from'],
+  snapshot: ['from'],
+  'to-prefix': ['dest-prefix'],
+  username: ['user'],
 }
 
 /** Returns the complete text for standard error. */
@@ -113,7 +131,9 @@ function formatUnknownSubcommand(
   const names = node?.kind === 'group' ? Object.keys(node.commands) : []
   const lowercase = input.toLowerCase()
   const synonyms = subcommandSynonyms.filter((group) => group.includes(lowercase)).flat()
-  const closestNames = names.filter((name) => synonyms.includes(name) || isSimilar(lowercase, name))
+  const equivalents = names.filter((name) => synonyms.includes(name))
+  const closestNames =
+    equivalents.length > 0 ? equivalents : names.filter((name) => isSimilar(lowercase, name))
   const command = [programName, ...path].join(' ')
   const suggestions =
     path[0] === 'backup' && closestNames.length === 0 ? backupSuggestions(lowercase) : closestNames
@@ -148,8 +168,8 @@ const isSimilar = (input: string, name: string): boolean =>
  */
 function similarFlags(input: string, { flags }: ResolvedCommand): string[] {
   const names = flags.map(({ name }) => name)
-  const equivalent = ownValue(foreignFlags, input)
-  if (equivalent !== undefined && names.includes(equivalent)) return [`--${equivalent}`]
+  const equivalent = ownValue(foreignFlags, input)?.find((name) => names.includes(name))
+  if (equivalent !== undefined) return [`--${equivalent}`]
   const lowercase = input.toLowerCase()
   const distances = names.map((name) => editDistance(lowercase, name))
   const minDistance = Math.min(...distances)

@@ -37,6 +37,18 @@ export function parseCompare(line: string): DeepPartial<Compare> {
   return { key: argToBytes(key), result, ...targetFields }
 }
 
+/** Like `parseCompare`, for --if. etcdctl lacks that flag, so the error can show the right form. */
+export function parseCompareFlag(line: string): DeepPartial<Compare> {
+  const { key, operator, value } = scanComparison(line.slice(line.indexOf('(') + 1))
+  if (line.includes('(') && value !== undefined) return parseCompare(line)
+  const [, start, bareValue] = /^(.*["`]\)\s+\S+\s+)([^"`]+)$/s.exec(line.trim()) ?? []
+  const advice =
+    key !== undefined && operator !== undefined && bareValue !== undefined
+      ? `quote the value: ${start}${goQuote(bareValue.replace(/^'(.*)'$/s, '$1'))}`
+      : 'use double quotes and spaces as in version("/key") > "0"'
+  throw malformedError(`${line}; ${advice}`)
+}
+
 const malformedError = (detail: string): CommandError =>
   new CommandError(`malformed comparison: ${detail}`, { exitCode: 3 })
 

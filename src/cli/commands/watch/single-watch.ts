@@ -72,6 +72,7 @@ export const declareWatchFlags = (command: ArgsDeclaration) =>
       'exit after this time; exit code 7 if --count was not reached',
       parseShortDurationMs,
     )
+    .option('--for <duration>', 'same as --timeout', parseShortDurationMs)
 
 function parseEventType(text: string): 'put' | 'delete' {
   if (text === 'put' || text === 'delete') return text
@@ -131,7 +132,11 @@ export function parseWatchOptions(
     prev_kv: prevKv,
     progress_notify: progressNotify,
   }
-  const { initial = false, state, only, count: eventCount, timeout: timeoutMs } = flags
+  const { initial = false, state, only, count: eventCount } = flags
+  if (flags.timeout !== undefined && flags.for !== undefined) {
+    throw new UsageError('--for is another name for --timeout; use only one')
+  }
+  const timeoutMs = flags.timeout ?? flags.for
   if (rev !== 0n && (initial || state !== undefined)) {
     throw new UsageError(
       '--rev cannot be used with --initial or --state, which also set the first revision',

@@ -130,10 +130,10 @@ async function readHistory(
 }
 
 /** Returns the revision after which the search begins, and its time if that is known. */
-async function resolveSince(
+export async function resolveSince(
   source: Source,
   { firstTime, revisionAt, warnings = [] }: RecordedHistory,
-  { since, now }: DeletedKeysQuery,
+  { since, now }: Pick<DeletedKeysQuery, 'since' | 'now'>,
 ): Promise<RevisionAtTime & { time: number | undefined }> {
   const { name } = source
   if (since?.revision !== undefined) {

@@ -1,0 +1,58 @@
+// Tests the flags and forms that users guess from other commands, and the hints for near misses.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type RunOptions, run } from '../framework/run.js'
+
+let server: EmbeddedServer
+
+async function tsctl(line: string | readonly string[], options: RunOptions = {}): Promise<string> {
+  const args = typeof line === 'string' ? line.split(' ') : line
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint, NO_COLOR: '1', PAGER: 'cat' }
+  const { code, shown } = await run(args, { connection: 'real', env, ...options })
+  return `${code} ${shown}`
+}
+
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  for (const value of ['one', 'two', 'three']) await tsctl(`put /app/a ${value}`)
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+test.each([
+  ['lease grant 1m', /^0 .*TTL\(60s\)/],
+  ['lease grant 90500ms', /^0 .*TTL\(91s\)/],
+  ['lease grant 1.5', /^128 Error: bad TTL \(strconv.ParseInt: parsing "1.5": invalid syntax/],
+  ['lock --ttl 30s', /^128 Error: lock takes a lock name/],
+  ['lock name --ttl 30x', /^1 Error: invalid argument "30x"/],
+  ['watch /none --for 1ms', /^0 $/],
+  ['watch /none --for 1s --timeout 1s', /^128 .*use only one/],
+  ['diff --from 2 --to-prefix a --file-prefix b', /^128 .*use only one/],
+  ['del /none -y', /^0 0\n$/],
+  ['help del', /-y, --yes/],
+  ['help sources', /^0 With --from/],
+  ['history /app/a --since 3 -w csv --columns value', /^0 value\n"two"\n"three"\n$/],
+  ['history /app/a --since 4 --diff', /^0 +4 PUT.*\n +-two\n +\+three\n$/],
+  ['history /app/a --since 99', /^1 .*99/],
+  ['history /app/a --since 2h', /^1 .*use a revision/],
+])('%s', async (line, expected) => {
+  expect(await tsctl(line)).toMatch(expected)
+})
+
+test.each([
+  ['ls /app/a', '/app/a is a key and has no keys under it'],
+  ['ls /none', 'no keys'],
+  ['history /app --no-pager', 'use /app/ instead of /app\n'],
+  ['history /app/a --since 5 --no-pager', '/app/a has no changes after revision 4'],
+])('on a terminal, `%s` says: %s', async (line, hint) => {
+  expect(await tsctl(line, { terminal: { columns: 80 } })).toContain(hint)
+})
+
+test.each([
+  ['version("/k") > 0', 'quote the value: version("/k") > "0"'],
+  ['value("/k") = \'a b\'', 'quote the value: value("/k") = "a b"'],
+  ['version(/k) > "0"', 'use double quotes and spaces as in version("/key") > "0"'],
+])('txn --if %s shows the right form', async (comparison, advice) => {
+  expect(await tsctl(['txn', '--if', comparison, '--then', 'get a'])).toBe(
+    `3 Error: malformed comparison: ${comparison}; ${advice}\n`,
+  )
+})
