@@ -67,7 +67,7 @@ const finerRules: readonly FinerRule[] = [
   },
   {
     from: /^cli\/ui\/web\/(?!assets\.ts)/,
-    forbidden: /^(?!cli\/ui\/(web|model)\/|cli\/framework\/shell-quote)/,
+    forbidden: /^(?!cli\/ui\/(web|model)\/|cli\/framework\/shell-quote|cli\/output\/fitting)/,
     reason: 'the web UI runs in a browser',
   },
   {

@@ -14,7 +14,7 @@ export const etcdutlTable: readonly CommandEntry[] = [
   },
   {
     name: 'snapshot',
-    summary: 'Manages database snapshots',
+    summary: 'Inspects a snapshot file, or restores a member from it',
     helpSection: maintenance,
     load: async () => (await import('./snapshot.js')).offlineSnapshotCommand,
   },

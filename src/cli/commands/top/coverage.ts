@@ -25,7 +25,7 @@ const memberSubjects: Readonly<Record<string, (member: MemberPeriod) => string |
   watchers: (member) => unusable(member, member.sample?.metrics.slowWatchers),
   quota: (member) =>
     member.sample?.metrics.quotaBytes === undefined
-      ? 'there is none'
+      ? 'none is set'
       : unusable(member, member.sample.metrics.sizeBytes),
 }
 

@@ -24,7 +24,7 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
   const { members, writes, alarms = [], lacksRoot, maintenanceFacts } = activity
   // The remedies maintain the cluster or read all keys.
   const admin = lacksRoot ? settingsAsUser('root', ctx) : ctx
-  const keysHint = `\`doctor\` finds that out${lacksRoot ? ' as root' : ''}`
+  const keysHint = `\`doctor\` checks that${lacksRoot ? ' as root' : ''}`
   const observations = [
     ...assessSpace(alarms, members).map((it) => ({
       ...it,
@@ -56,7 +56,7 @@ function outageFindings(ctx: CommandContext, activity: Activity): TopFinding[] {
   const hasLeader = members.some(({ sample }) => sample?.metrics.isLeader)
   const isUnavailable = writes.isInterrupted || (isWatchStalled && !hasLeader)
   if (!isUnavailable || writes.error !== undefined) return []
-  const message = 'the cluster does not serve top, and may have lost its quorum'
+  const message = 'the cluster is not serving requests, and may have lost its quorum'
   const remedy = `find the cause: ${formatSuggestedCommand(['doctor'], ctx)}`
   return [warning('unavailable', message, remedy)]
 }
@@ -70,6 +70,6 @@ function leaderFindings(members: readonly MemberPeriod[]): TopFinding[] {
   )
   const cause = stalled ? `, after member ${stalled.name} sent its heartbeats late` : ''
   const remedy = stalled && `give ${stalled.name} more processor time, and check its disk`
-  const message = `the leader changed ${times}${cause}; writes wait meanwhile`
+  const message = `the leader changed ${times}${cause}; writes wait during an election`
   return [warning('leaderChanged', message, remedy)]
 }

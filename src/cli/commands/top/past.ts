@@ -26,12 +26,12 @@ export async function reportOnBackup(ctx: CommandContext, options: PastOptions):
   const spec = await resolveStoredSpec(ctx, from)
   const backup = spec.kind === 'path' ? spec : await contextBackupSpec(ctx, spec)
   if (backup === undefined) {
-    throw new UsageError('only a continuous backup knows past writes; name one with --from FOLDER')
+    throw new UsageError('past writes need a continuous backup; name one with --from FOLDER')
   }
   const { path } = backup
   if (parseS3Location(path) === undefined && !(await isBackup(path, ctx.files))) {
-    const problem = (await ctx.files.exists(path)) ? 'is no continuous backup' : 'does not exist'
-    throw new UsageError(`${path} ${problem}; top needs a folder of "backup follow"`, 1)
+    const problem = (await ctx.files.exists(path)) ? 'is not a continuous backup' : 'does not exist'
+    throw new UsageError(`${path} ${problem}; top needs a folder written by "backup follow"`, 1)
   }
   const { tally, fromTime, toTime, notices } = await countPastWrites(ctx, backup, {
     ...grouping,
@@ -51,7 +51,9 @@ export async function reportOnBackup(ctx: CommandContext, options: PastOptions):
     findings: [
       ...massDeletionFindings(tally, []),
       ...tallyFindings({ tally, durationMs }),
-      ...notices.map((notice) => missingFinding('backupIncomplete', notice)),
+      ...notices.map((notice) =>
+        missingFinding('backupIncomplete', `the report may be incomplete: ${notice}`),
+      ),
     ],
   }
 }

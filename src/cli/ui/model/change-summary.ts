@@ -56,7 +56,7 @@ function summarizeChange({ key, before, after }: ValueVersions, diff: ValueDiff)
   const binaryDescription = describeBinary(after)
   if (before === undefined) return binaryDescription ?? textPreview(after)
   if (binaryDescription !== undefined && !isKubernetesObject(after))
-    return `${binaryDescription}, other bytes`
+    return `${binaryDescription}, content changed`
   if (before.length + after.length > maxComparedBytes) {
     return `${before.length} → ${after.length} bytes`
   }
@@ -69,7 +69,7 @@ function summarizeChange({ key, before, after }: ValueVersions, diff: ValueDiff)
   const isOneLine = removed?.length === 1 && added?.length === 1
   if (isOneLine) return `${older} → ${newer}`
   if (lines.length > 0) return `+${added?.length} −${removed?.length} lines`
-  return before.equals(after) ? 'the same value again' : 'no change in the fields shown'
+  return before.equals(after) ? 'same value rewritten' : 'no change in the fields shown'
 }
 
 /**

@@ -30,14 +30,15 @@ export function formatDeletionMoment(
   now: number,
 ): string {
   if (time !== undefined && !isApproximate(time)) return formatAge(time.to, now)
-  return revision === undefined ? `after ${revisionBefore}` : `revision ${revision}`
+  return revision === undefined ? `after rev ${revisionBefore}` : `revision ${revision}`
 }
 
 /** Returns the sentences that say what was searched, and what the list omits. */
 export function describeDeletedList(list: DeletedList): string[] {
   const { rows, count, leasedCount, fromRevision, warnings } = list
   const limitNote = rows.length < count ? `; the newest ${formatNumber(rows.length)} are shown` : ''
-  const leaseNote = leasedCount > 0 ? `; ${formatNumber(leasedCount)} more had a lease` : ''
+  const leaseNote =
+    leasedCount > 0 ? `; ${formatNumber(leasedCount)} more had a lease and are not listed` : ''
   const total = `${formatCount(count, 'key')} deleted since revision ${fromRevision}`
   return [total + limitNote + leaseNote, ...warnings]
 }

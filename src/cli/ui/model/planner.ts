@@ -312,8 +312,14 @@ export class Planner {
     }
     rejectKubernetesObjects(steps.steps)
     const notes = [
-      ...skippedKeysNote(skippedCounts.extra, ['is newer and stays', 'are newer and stay']),
-      ...skippedKeysNote(skippedCounts.leased, ['has a lease and stays', 'have a lease and stay']),
+      ...skippedKeysNote(skippedCounts.extra, [
+        'was created later and is kept',
+        'were created later and are kept',
+      ]),
+      ...skippedKeysNote(skippedCounts.leased, [
+        'has a lease and is skipped',
+        'have a lease and are skipped',
+      ]),
     ]
     // If the key did not exist at `at`, the equivalent command is `del`. `rollback` would delete
     // the key only with `--prune`, which would also affect the keys below it.
@@ -345,8 +351,8 @@ export class Planner {
         ? bytesToArg(first.key)
         : formatCount(steps.length, 'deleted key')
     const leaseNote = skippedKeysNote(leasedCount, [
-      'had a lease and stays deleted',
-      'had a lease and stay deleted',
+      'had a lease and is not restored',
+      'had a lease and are not restored',
     ])
     const command = commands.map((args) => this.#deps.formatCommand(args)).join(' && ')
     return { title: `Restore ${subject}`, steps, notes: [...leaseNote, ...warnings], command }
@@ -375,8 +381,8 @@ export class Planner {
       ]
     })
     const notes = skippedKeysNote(changedSinceCount, [
-      'was changed since and stays',
-      'were changed since and stay',
+      'was changed again and is skipped',
+      'were changed again and are skipped',
     ])
     const { title, command } = executedPlan
     const undoneId = changedSinceCount === 0 ? writeId : undefined
@@ -423,7 +429,7 @@ class StepCollector {
     this.#sizeBytes += key.length + (value?.length ?? 0) + (before?.value.length ?? 0)
     if (this.steps.length <= maxSteps && this.#sizeBytes <= maxPlanBytes) return
     throw new ScreenError(
-      `more than ${maxSteps} keys, or too much data, to change in the UI: use the command line`,
+      `this change exceeds the UI's limit of ${maxSteps} keys or 64 MB; use the command line`,
     )
   }
 }

@@ -411,7 +411,7 @@ const fileHandlers = {
   findings: async () => ({ findings: [] }),
   access: async () => rejectRequest('only a cluster has users and permissions'),
   file: async () => undefined,
-  oldRevisions: async () => rejectRequest('a file always shows its old revisions'),
+  oldRevisions: async () => rejectRequest('the old revisions of a file are already shown'),
 }
 
 /** A read-only session gets these handlers, so it has no code path that writes. */

@@ -200,7 +200,7 @@ export function listMomentShortcuts(
         return { name: `${count} revisions ago`, revision: newest - count, time: undefined }
       }),
     {
-      name: 'The oldest that is left',
+      name: 'Oldest available',
       revision: oldest,
       time: revisionTime(observations, oldest)?.to,
     },

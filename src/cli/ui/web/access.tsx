@@ -12,7 +12,7 @@ export function AccessView(): JSX.Element {
   return (
     <main class="access">
       <section>
-        <h1>Who may do what</h1>
+        <h1>Permissions</h1>
         {error !== undefined && <ErrorMessage error={error} />}
         {overview !== undefined && <Permissions overview={overview} />}
       </section>
@@ -38,8 +38,8 @@ function Permissions({ overview }: { overview: AccessResult }): JSX.Element {
     <>
       {overview.isEnabled === false && (
         <p class="notice warning">
-          <Icon name="warning" /> Authentication is off: everybody who can reach the cluster can
-          read and change everything.
+          <Icon name="warning" /> Authentication is off: every client that can reach the cluster has
+          full access.
         </p>
       )}
       <PermissionQuery overview={overview} />
@@ -71,7 +71,7 @@ function PermissionQuery({ overview }: { overview: AccessResult }): JSX.Element 
       <p class="asking">
         Who may
         <select
-          aria-label="Right"
+          aria-label="Permission"
           value={may}
           onChange={({ currentTarget: { value } }) =>
             navigate({ may: value === 'write' ? 'write' : 'read' })
@@ -91,8 +91,8 @@ function PermissionQuery({ overview }: { overview: AccessResult }): JSX.Element 
       </p>
       {who !== '' && (
         <p class="allowed">
-          {overview.isEnabled === false && 'Everybody.'}
-          {overview.isEnabled !== false && allowedUsers.length === 0 && 'Nobody.'}
+          {overview.isEnabled === false && 'Every client.'}
+          {overview.isEnabled !== false && allowedUsers.length === 0 && 'No user.'}
           {allowedUsers.map(({ name, by: grantedBy }) => (
             <span key={name}>
               <b>{escapeInvisible(name)}</b>{' '}
@@ -111,14 +111,14 @@ function PermissionTable({ overview }: { overview: AccessResult }): JSX.Element 
   const ranges = [...new Map(allGrants.map((grant) => [grant.range, grant])).values()]
   ranges.sort((a, b) => (a.range < b.range ? -1 : 1))
   return (
-    <ScrollArea label="Rights of users">
+    <ScrollArea label="Permissions of users">
       <table>
         <thead>
           <tr>
             <th>User</th>
             {ranges.map(({ range }) => (
               <th class="mono" key={range}>
-                {escapeInvisible(range) || 'everything'}
+                {escapeInvisible(range) || 'all keys'}
               </th>
             ))}
           </tr>
@@ -170,16 +170,16 @@ function permissionsOnRange(target: Grant, grants: readonly { grant: Grant }[]):
 const LeaseTable = ({ leases }: { leases: readonly LeaseSummary[] }): JSX.Element => (
   <section>
     <h2>
-      Leases <span class="dim">keys that are deleted when nobody renews them</span>
+      Leases <span class="dim">keys are deleted when their lease expires</span>
     </h2>
     {leases.length === 0 ? (
-      <p class="dim">There are none.</p>
+      <p class="dim">No leases.</p>
     ) : (
       <ScrollArea label="Leases">
         <table>
           <thead>
             <tr>
-              <th>Ends in</th>
+              <th>Expires in</th>
               <th>Keys</th>
               <th>Lease</th>
             </tr>

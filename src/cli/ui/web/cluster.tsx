@@ -62,7 +62,7 @@ const columnTitles = [
   'Version',
   'DB size',
   'In use',
-  'Of quota',
+  'Quota used',
   'Raft lag',
 ]
 
@@ -123,7 +123,7 @@ function MemberRow({ member }: { member: MemberHealth }): JSX.Element {
           </td>
           <td class="figure">{raftLag}</td>
           <td class="figure">
-            {roundTripMs === undefined ? 'late' : `${roundTripMs.toFixed(1)} ms`}
+            {roundTripMs === undefined ? 'slow' : `${roundTripMs.toFixed(1)} ms`}
           </td>
         </>
       ) : (
@@ -206,8 +206,8 @@ function buildActivityPlots(
   return [
     plot('Reads', '/s', 'readsPerSecond'),
     plot('Watchers', '', 'watchers'),
-    plot('Fsync p99, at most', ' ms', 'fsyncP99Ms'),
-    plot('Commit p99, at most', ' ms', 'commitP99Ms'),
+    plot('Fsync p99 (upper bound)', ' ms', 'fsyncP99Ms'),
+    plot('Commit p99 (upper bound)', ' ms', 'commitP99Ms'),
   ]
 }
 
@@ -241,7 +241,7 @@ function Findings(): JSX.Element {
       <h2>
         Findings
         {report !== undefined && (
-          <span class="dim">{formatCount(passedChecks.length, 'check is', 'checks are')} fine</span>
+          <span class="dim">{formatCount(passedChecks.length, 'check')} passed</span>
         )}
         <span class="grow" />
         <button type="button" class="quiet" onClick={() => setRunCount(runCount + 1)}>
@@ -252,7 +252,7 @@ function Findings(): JSX.Element {
       {error !== undefined && <ErrorMessage error={error} />}
       {report !== undefined && problems.length === 0 && (
         <p>
-          <Icon name="good" /> Nothing to do.
+          <Icon name="good" /> No problems.
         </p>
       )}
       {problems.map((finding) => (

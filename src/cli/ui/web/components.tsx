@@ -74,7 +74,7 @@ export function Breadcrumbs({ prefix }: { prefix: string }): JSX.Element {
   const navigateTo = (directory: string) => () =>
     navigate({ in: directory, key: undefined, find: undefined }, true)
   return (
-    <nav class="crumbs" aria-label="Level">
+    <nav class="crumbs" aria-label="Current prefix">
       <button type="button" class="crumb dim" onClick={navigateTo('')}>
         All keys
       </button>
@@ -186,7 +186,7 @@ export const ErrorMessage = ({
   children?: ComponentChildren
 }): JSX.Element => (
   <div class="blank" role="alert">
-    <h2>This cannot be shown now</h2>
+    <h2>Loading failed</h2>
     <p class="wrap">{escapeInvisible(error.message)}</p>
     {children}
   </div>

@@ -11,9 +11,11 @@ import {
 import { escapeInvisible, formatNumber } from '../model/format.js'
 import { ErrorMessage } from './components.js'
 import { useApp } from './hooks.js'
+import { useShortKeys } from './use-short-keys.js'
 
 export function DeletedKeyList(): JSX.Element {
   const { route, navigate, deleted } = useApp()
+  const shorten = useShortKeys('.deleted-keys .name')
   const [choice, setChoice] = useState<ReadonlySet<string>>()
   const { result: list, error } = deleted
   if (error !== undefined) return <ErrorMessage error={error} />
@@ -22,6 +24,7 @@ export function DeletedKeyList(): JSX.Element {
   const selectedSet = new Set(selected)
   const [summary, ...warnings] = describeDeletedList(list)
   const now = Date.now()
+  const labels = shorten(list.rows.map(({ key }) => key.slice(route.in.length)))
   return (
     <>
       {list.count > 0 && <RestoreBar selected={selected} count={list.count} />}
@@ -33,11 +36,13 @@ export function DeletedKeyList(): JSX.Element {
       {list.count === 0 ? (
         <div class="blank">
           <h2>No deleted keys</h2>
-          <p>A cluster forgets them at a compaction, unless its context names a backup.</p>
+          <p>
+            Keys deleted before the last compaction are listed only if the context has a backup.
+          </p>
         </div>
       ) : (
         <ul class="deleted-keys" aria-label="Deleted keys">
-          {list.rows.map((row) => (
+          {list.rows.map((row, index) => (
             <li key={row.key} aria-current={row.key === route.key}>
               <input
                 type="checkbox"
@@ -51,7 +56,7 @@ export function DeletedKeyList(): JSX.Element {
                 title={escapeInvisible(row.key)}
                 onClick={() => navigate({ key: row.key, from: undefined, to: undefined })}
               >
-                <span class="mono">{escapeInvisible(row.key.slice(route.in.length))}</span>
+                <span class="mono name">{labels[index]}</span>
                 <span class="mono dim">{escapeInvisible(row.value.text)}</span>
                 <span class="dim figure">{formatDeletionMoment(row, now)}</span>
               </button>
@@ -69,7 +74,7 @@ function RestoreBar({ selected, count }: { selected: string[]; count: number }):
   const restore = (keys: string[] | undefined) => (): void =>
     setIntent({ what: 'undelete', prefix: route.in, keys })
   if (!sessionInfo.canWrite) {
-    const reason = sessionInfo.refusal ?? 'Restoring needs tsctl ui --write on the cluster'
+    const reason = sessionInfo.refusal ?? 'To restore keys, start tsctl ui with --write'
     return (
       <div class="bar past">
         <span>{escapeInvisible(reason)}</span>

@@ -51,7 +51,7 @@ export function DetailPane(): JSX.Element {
         <div class="blank">
           <p>This is a secret.</p>
           <button type="button" onClick={() => setRevealedKey(key)}>
-            Show it
+            Reveal
           </button>
         </div>
       ) : (
@@ -88,7 +88,7 @@ function KeyHeader({
         <CopyButton text={name} subject="the key" />
         <CopyButton
           text={`${sessionInfo.command} ui ${shellQuote(name, sessionInfo.shell)}`}
-          subject="a command that shows this to others"
+          subject="a command that opens this key"
           icon="link"
         />
         <button
@@ -125,8 +125,8 @@ function MissingKey(): JSX.Element {
     <div class="blank">
       <h2>No such key</h2>
       <p>
-        It does not exist {at && timeline ? `at ${formatMoment(at, timeline, now)}` : 'now'}. What
-        is known of its past is below.
+        The key does not exist {at && timeline ? `at ${formatMoment(at, timeline, now)}` : 'now'}.
+        Its known history is below.
       </p>
     </div>
   )
@@ -206,7 +206,7 @@ function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
       {canChange && restoreMoment !== undefined && (
         <button
           type="button"
-          title="Restore the value of that change or moment (b)"
+          title="Restore the value of the selected revision (b)"
           onClick={() => setIntent({ what: 'restore', key, prefix: '', at: restoreMoment })}
         >
           Restore…
@@ -290,7 +290,7 @@ function ValueText({
   return (
     <>
       {value.imageUrl !== undefined && !showsStored && (
-        <img class="picture" src={value.imageUrl} alt={`${value.kind} that is stored here`} />
+        <img class="picture" src={value.imageUrl} alt={`The stored ${value.kind}`} />
       )}
       <div class={value.isText || isObject ? 'code' : 'code bytes'}>
         {text
@@ -314,7 +314,7 @@ function ValueText({
         </p>
       )}
       {value.isTruncated && !isObject && (
-        <p class="cut">The rest is not shown: get the key with the command below.</p>
+        <p class="cut">The value is truncated. The command below prints all of it.</p>
       )}
     </>
   )
@@ -376,7 +376,7 @@ function HistoryList({ name }: { name: string }): JSX.Element | null {
       <h2>
         History <span class="dim">{formatCount(changes.length, 'change')}</span>
         <span class="grow" />
-        {route.from !== undefined && <span class="dim">Shift takes several</span>}
+        {route.from !== undefined && <span class="dim">Shift-click selects a range</span>}
       </h2>
       <div role="listbox" aria-label="Changes" onKeyDown={onKeyDown}>
         {changes.map((change, index) => (

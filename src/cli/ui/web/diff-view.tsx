@@ -36,9 +36,9 @@ export function DiffView({
   return (
     <div ref={container}>
       <p class="ends">
-        {from === 0 ? 'not there' : revisionLabel(from)} <span class="dim">→</span>{' '}
-        {to === 0 ? 'not there' : revisionLabel(to)}
-        {isUnchanged && from > 0 && to > 0 && ': the same value'}
+        {from === 0 ? 'did not exist' : revisionLabel(from)} <span class="dim">→</span>{' '}
+        {to === 0 ? 'did not exist' : revisionLabel(to)}
+        {isUnchanged && from > 0 && to > 0 && ': unchanged'}
       </p>
       {isWide && !isUnchanged ? (
         <SideBySideDiff lines={diffLines} />

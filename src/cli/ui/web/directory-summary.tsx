@@ -7,6 +7,7 @@ import type { DeletedRow, Row } from '../model/protocol.js'
 import { formatRevisionAge } from '../model/revision-times.js'
 import { formatKeyCount, Icon } from './components.js'
 import { useApp, useQuery } from './hooks.js'
+import { useShortKeys } from './use-short-keys.js'
 
 const maxLastChanges = 12
 
@@ -33,6 +34,7 @@ export function DirectorySummary(): JSX.Element {
   const { sessionInfo, route, revision, timeline, isReady, navigate, setIntent, deleted } = useApp()
   const { in: directory, at } = route
   const keyCount = useRef(0)
+  const shorten = useShortKeys('.detail .recent .name')
   // This request scans all keys in the directory, so a directory of more than 1,000 keys is
   // refreshed only every tenth revision.
   const { result, params } = useQuery(
@@ -50,15 +52,16 @@ export function DirectorySummary(): JSX.Element {
     (protectedPrefix) => prefix !== '' && prefix.startsWith(protectedPrefix),
   )
   const lastChanges = mergeLastChanges(result.rows, deletedRows)
+  const labels = shorten(lastChanges.map(({ key }) => key.slice(prefix.length)))
   const formatChangeTime = ({
     revision: changed,
     isInGap,
   }: Pick<LastChange, 'revision' | 'isInGap'>): string => {
-    if (isInGap) return `after ${changed}`
-    return formatRevisionAge(timeline?.observations ?? [], changed, Date.now()) ?? String(changed)
+    if (isInGap) return `after rev ${changed}`
+    return formatRevisionAge(timeline?.observations ?? [], changed, Date.now()) ?? `rev ${changed}`
   }
   return (
-    <section class="detail" aria-label="Level">
+    <section class="detail" aria-label="Prefix">
       <header>
         <h1>{escapeInvisible(prefix) || 'All keys'}</h1>
       </header>
@@ -71,10 +74,12 @@ export function DirectorySummary(): JSX.Element {
         )}
       </p>
       {lastChanges.length > 0 && <h2 class="recents">Last changes</h2>}
-      {lastChanges.map(({ key, value, ...change }) => (
+      {lastChanges.map(({ key, value, ...change }, index) => (
         <button type="button" class="recent" key={key} onClick={() => navigate({ key })}>
           <span class="dim">{formatChangeTime(change)}</span>
-          <span class="mono">{escapeInvisible(key.slice(prefix.length))}</span>
+          <span class="mono name" title={escapeInvisible(key)}>
+            {labels[index]}
+          </span>
           {value === undefined ? (
             <span class="bad">deleted</span>
           ) : (

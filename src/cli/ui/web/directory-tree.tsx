@@ -30,7 +30,7 @@ export function DirectoryTree(): JSX.Element {
     <div
       class="levels"
       role="tree"
-      aria-label="Levels"
+      aria-label="Prefixes"
       onKeyDown={(event) => handleTreeKey(event, toggle)}
     >
       <RootNode path={root} onSelect={select} />
@@ -101,7 +101,9 @@ function Branch({ prefix, depth, expanded, onSelect, onToggle }: BranchProps): J
       ))}
       {result.isTruncated && (
         <p class="dim more">
-          {result.names.length === 0 ? 'Very many keys' : 'There may be more: find them with /'}
+          {result.names.length === 0
+            ? 'Too many keys to list'
+            : 'There may be more; press / to search'}
         </p>
       )}
     </>

@@ -195,11 +195,11 @@ function ConflictNotice({ theirs, onAcceptTheirs, onOverwrite }: ConflictProps):
         <span class="grow" />
         {theirs.isText && (
           <button type="button" onClick={onAcceptTheirs}>
-            Take theirs
+            Use their value
           </button>
         )}
         <button type="button" onClick={onOverwrite}>
-          {exists ? 'Write over it' : 'Create it again'}
+          {exists ? 'Overwrite' : 'Recreate'}
         </button>
       </p>
       {exists && (

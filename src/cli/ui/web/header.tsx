@@ -49,10 +49,10 @@ export function Header(): JSX.Element {
       <BackupWarning />
       <WritesMenu />
       <WriteModeIndicator />
-      <Popover name="keys" label="?" title="Keys of this page (?)" buttonClass="quiet">
+      <Popover name="keys" label="?" title="Keyboard shortcuts (?)" buttonClass="quiet">
         {() => (
           <>
-            <h3>Keys</h3>
+            <h3>Keyboard shortcuts</h3>
             <dl class="keys">
               {shortcutHelp.map(([keys, description]) => [
                 <dt key={keys}>
@@ -81,7 +81,7 @@ function SourceMenu(): JSX.Element {
     </>
   )
   return (
-    <Popover name="source" label={label} title="Another cluster or backup (c)">
+    <Popover name="source" label={label} title="Switch to another cluster or backup (c)">
       {(close) => (
         <>
           {result && (
@@ -97,7 +97,7 @@ function SourceMenu(): JSX.Element {
             }}
           />
           <div class="about">
-            <p>A file, or the directory of a stopped member, has a page of its own:</p>
+            <p>To open a file or the data directory of a stopped member, run:</p>
             <CopyableCommand text="tsctl ui --from backup.db" />
           </div>
         </>
@@ -119,7 +119,12 @@ function MomentMenu(): JSX.Element {
   )
   const buttonClass = at === undefined ? '' : 'past'
   return (
-    <Popover name="moment" label={label} title="Another moment (@)" buttonClass={buttonClass}>
+    <Popover
+      name="moment"
+      label={label}
+      title="Go to a revision or time (@)"
+      buttonClass={buttonClass}
+    >
       {(close) => <MomentPicker onClose={close} />}
     </Popover>
   )
@@ -149,7 +154,7 @@ function MomentPicker({ onClose }: { onClose(): void }): JSX.Element {
     <>
       <input
         class="mono"
-        aria-label="Moment"
+        aria-label="Revision or time"
         placeholder={`${revision - 1}, 14:05, 20m, yesterday`}
         onKeyDown={(event) => {
           if (event.key === 'Enter') resolveMoment(event.currentTarget.value.trim())
@@ -222,18 +227,17 @@ function WriteModeIndicator(): JSX.Element {
   const { sessionInfo } = useApp()
   if (sessionInfo.canWrite) return <b class="writes">Can write</b>
   return (
-    <Popover name="mode" label="Read only" title="What this page may do" buttonClass="quiet">
+    <Popover name="mode" label="Read only" title="About read-only mode" buttonClass="quiet">
       {() => (
         <div class="about">
           <p>
-            <b>This page cannot change anything.</b>
+            <b>This page is read-only.</b>
           </p>
           {sessionInfo.refusal !== undefined && <p>{escapeInvisible(sessionInfo.refusal)}</p>}
           {sessionInfo.refusal === undefined && sessionInfo.kind === 'cluster' && (
             <>
               <p>
-                With --write it can. Every change is then shown before it is made, and can be
-                undone.
+                To edit keys, start it with --write. Every change is previewed and can be undone.
               </p>
               <CopyableCommand text={`${sessionInfo.command} ui --write`} />
             </>

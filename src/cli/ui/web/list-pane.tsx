@@ -35,7 +35,7 @@ export function ListPane({ isTreeOpen, onToggleTree }: ListPaneProps): JSX.Eleme
         <button
           type="button"
           class="quiet square tree-button"
-          aria-label="Levels"
+          aria-label="Prefixes"
           aria-expanded={isTreeOpen}
           onClick={onToggleTree}
         >
@@ -111,7 +111,7 @@ function AllChangesButton(): JSX.Element | null {
     <button
       type="button"
       class="quiet"
-      title="Keys that are not as they were at the oldest moment that is known"
+      title="List the keys that changed since the oldest available revision"
       onClick={() => navigate({ at: String(oldest), key: undefined }, true)}
     >
       changes since {time === undefined ? `revision ${oldest}` : formatTime(time.to, Date.now())}
@@ -120,13 +120,13 @@ function AllChangesButton(): JSX.Element | null {
 }
 
 const formatRowCount = (listing: Listing): string =>
-  `${formatKeyCount(rowCount(listing))}${listing.hasMore ? ' so far, more below' : ''}`
+  `${formatKeyCount(rowCount(listing))}${listing.hasMore ? ' loaded; scroll for more' : ''}`
 
 const formatSearchProgress = (
   count: number,
   { scannedCount, isDone }: NonNullable<RowListState['search']>,
 ): string =>
-  `${formatKeyCount(count)} found${isDone ? ' among' : ', looked at'} ${formatNumber(scannedCount)}`
+  `${formatKeyCount(count)} found, ${formatNumber(scannedCount)} searched${isDone ? '' : ' so far'}`
 
 /**
  * Renders the bar that summarizes how the directory has changed since the revision or time `at`.
@@ -141,9 +141,8 @@ function ChangesSinceBar({ at }: { at: string }): JSX.Element {
     <div class="bar past">
       <span>
         Since <b>{since}</b>
-        {isLoaded &&
-          `: ${changedCount === 0 ? 'nothing here has' : formatNumber(changedCount)} changed`}
-        {isLoaded && !isFullyLoaded(listing) && ', as far as it was read'}
+        {isLoaded && `: ${changedCount === 0 ? 'nothing' : formatNumber(changedCount)} changed`}
+        {isLoaded && !isFullyLoaded(listing) && ' among the loaded keys'}
       </span>
       <label>
         <input
@@ -151,7 +150,7 @@ function ChangesSinceBar({ at }: { at: string }): JSX.Element {
           checked={route.isOnlyChanged === true}
           onChange={() => navigate({ isOnlyChanged: route.isOnlyChanged ? undefined : true })}
         />
-        only those
+        Changed only
       </label>
       {sessionInfo.canWrite && changedCount > 0 && (
         <button
@@ -225,11 +224,14 @@ function EmptyState(): JSX.Element {
   if (find !== undefined) {
     return (
       <div class="blank">
-        <h2>Nothing has “{escapeInvisible(find)}”</h2>
-        <p>Names and values below {escapeInvisible(prefix) || '/'} were looked at.</p>
+        <h2>No matches for “{escapeInvisible(find)}”</h2>
+        <p>
+          Searched the keys and values{' '}
+          {prefix === '' ? 'of all prefixes' : `below ${escapeInvisible(prefix)}`}.
+        </p>
         {prefix !== '' && (
           <button type="button" onClick={() => navigate({ in: '' }, true)}>
-            Look at all keys
+            Search all keys
           </button>
         )}
       </div>
@@ -242,7 +244,7 @@ function EmptyState(): JSX.Element {
         <p>
           {isOnlyChanged
             ? 'Nothing has changed since then.'
-            : 'Nothing is stored below this level.'}
+            : 'Nothing is stored below this prefix.'}
         </p>
       </div>
     )
@@ -250,7 +252,7 @@ function EmptyState(): JSX.Element {
   return (
     <div class="blank">
       <h2>No keys yet</h2>
-      <p>New keys appear here at once:</p>
+      <p>New keys appear here immediately. To create one:</p>
       <CopyableCommand text={`${sessionInfo.command} put /app/name shop`} />
       <p>To import settings from a file:</p>
       <CopyableCommand text={`${sessionInfo.command} import settings.yaml --to-prefix /app`} />

@@ -169,7 +169,7 @@ function useKeyHistory(
 
 const toastDurationMs = 3000
 
-const openEditMessage = 'Write or leave your edit first'
+const openEditMessage = 'Write or cancel your edit first'
 
 interface AppProps {
   sessionInfo: SessionInfo
@@ -274,7 +274,7 @@ function formatWriteResult({ writtenCount, deletedCount, skippedKeys }: WriteRes
       : `; ${formatCount(skippedKeys.length, 'key')} skipped (changed concurrently or not writable)`
   const verb = writtenCount === 0 ? 'deleted' : 'written'
   if (changedCount === 0) return `Nothing was written${skippedNote}`
-  return `${formatCount(changedCount, 'key')} ${verb}${skippedNote}. u undoes it`
+  return `${formatCount(changedCount, 'key')} ${verb}${skippedNote}. Press u to undo`
 }
 
 function CurrentView(): JSX.Element {
@@ -294,6 +294,7 @@ function CurrentView(): JSX.Element {
     'keys',
     (route.key ?? editing ?? intent) === undefined ? '' : 'has-key',
     isTreeOpen ? 'has-tree' : '',
+    route.at === undefined ? '' : 'is-past',
   ]
   return (
     <main class={classNames.join(' ')}>
@@ -349,26 +350,26 @@ function Footer(): JSX.Element {
   const hints = isChanging
     ? [
         ['Ctrl Enter', 'write'],
-        ['Esc', 'leave'],
+        ['Esc', 'cancel'],
       ]
     : route.view !== 'keys'
       ? [
           ['Esc', 'back'],
-          ['?', 'keys'],
+          ['?', 'shortcuts'],
         ]
       : [
           ['/', 'find'],
           ['h', 'history'],
           ['x', 'deleted'],
-          ['@', 'moment'],
-          ['?', 'keys'],
+          ['@', 'revision'],
+          ['?', 'shortcuts'],
         ]
   return (
     <footer>
       <button
         type="button"
         class="same"
-        title="Copy the command that shows the same"
+        title="Copy the equivalent command"
         onClick={() => void copyText(command).then(() => showToast('Copied the command'))}
       >
         <span class="dim">$</span> <code>{escapeInvisible(command)}</code> <Icon name="copy" />

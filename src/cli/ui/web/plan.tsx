@@ -11,6 +11,7 @@ import { callMethod } from './api-client.js'
 import { Icon } from './components.js'
 import { UnifiedDiff } from './diff-view.js'
 import { isJsonEqual, useApp, useQuery } from './hooks.js'
+import { useShortKeys } from './use-short-keys.js'
 
 const changeSymbols: Readonly<Record<ChangeKind, string>> = {
   added: '+',
@@ -35,7 +36,7 @@ export function PlanView(): JSX.Element {
         <h1>{plan === undefined ? 'What would change' : escapeInvisible(plan.title)}</h1>
       </header>
       {plan !== undefined && <p class="facts">{summarizePlan(plan)} · nothing is written yet</p>}
-      {isSlow && <p class="late">Looking at what is there…</p>}
+      {isSlow && <p class="late">Preparing the preview…</p>}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard scrolling needs focus. */}
       <section class="shown" ref={container} tabIndex={0} aria-label="Keys that would change">
         {error === undefined ? (
@@ -63,16 +64,18 @@ function summarizePlan({ addedCount: added, writtenCount, deletedCount }: Plan):
 }
 
 export function PlanItems({ plan }: { plan: Plan | undefined }): JSX.Element | null {
+  const shorten = useShortKeys('.item .key')
   if (plan === undefined) return null
+  const labels = shorten(plan.items.map(({ key }) => key)).map(splitKey)
   const omittedCount = plan.writtenCount + plan.deletedCount - plan.items.length
   return (
     <div class="items">
-      {plan.items.map(({ key, mark, summary }) => (
+      {plan.items.map(({ key, mark, summary }, index) => (
         <div class={`item ${mark}`} key={key}>
           <i>{changeSymbols[mark]}</i>
           <span class="key" title={escapeInvisible(key)}>
-            <span class="dim">{escapeInvisible(splitKey(key)[0])}</span>
-            {escapeInvisible(splitKey(key)[1])}
+            <span class="dim">{labels[index]?.[0]}</span>
+            {labels[index]?.[1]}
           </span>
           <span class="words">{escapeInvisible(summary)}</span>
         </div>
@@ -122,7 +125,7 @@ export function PlanActions({
     <div class="doing">
       {plan?.refusal !== undefined && <RejectionNotice reason={plan.refusal} />}
       {plan !== undefined && plan.refusal === undefined && count > 0 && (
-        <p class="dim">A key is written only if it is still as shown here. It can be undone.</p>
+        <p class="dim">Keys that change in the meantime are skipped. You can undo this.</p>
       )}
       <p class="actions">
         {plan !== undefined && plan.refusal === undefined && count > 0 && (
@@ -137,7 +140,7 @@ export function PlanActions({
           </button>
         )}
         <button type="button" data-does="leave" onClick={onCancel}>
-          Leave
+          Cancel
         </button>
       </p>
     </div>

@@ -10,6 +10,7 @@ import { formatRevisionAge } from '../model/revision-times.js'
 import { formatMoment } from '../model/timeline-scale.js'
 import { useApp } from './hooks.js'
 import type { Route } from './route.js'
+import { useShortKeys } from './use-short-keys.js'
 import { useVirtualScroll } from './virtual-scroll.js'
 
 const rowHeight = 24
@@ -115,6 +116,8 @@ export function RowList(): JSX.Element {
   useLayoutEffect(() => {
     if (document.activeElement === document.body) container.current?.focus()
   }, [])
+  const shorten = useShortKeys('.row .key')
+  const labels = shorten(rows.map((row) => row?.key.slice(route.in.length) ?? ''))
   const isPast = route.at !== undefined
   const goToParent = (): void =>
     navigate({ in: parentDirectory(route.in), key: undefined, find: undefined }, true)
@@ -154,6 +157,7 @@ export function RowList(): JSX.Element {
               <KeyRow
                 key={row.key}
                 row={row}
+                label={labels[index] ?? ''}
                 position={first + index + 1}
                 count={isGrowing ? -1 : count}
                 top={(first + index) * rowHeight - scrolling.shift}
@@ -180,7 +184,7 @@ const pastColumnTitle = (at: string, timeline: Timeline | undefined): string =>
  */
 function formatLastChange({ revision }: Row, { oldest, observations }: Timeline): string {
   const age = formatRevisionAge(observations, revision, Date.now())
-  return age ?? (revision > oldest ? String(revision) : '')
+  return age ?? (revision > oldest ? `rev ${revision}` : '')
 }
 
 interface ListNavigation {
@@ -219,6 +223,8 @@ function handleListKey(
 
 interface KeyRowProps {
   row: Row
+  /** The key below the current directory, escaped and shortened. */
+  label: string
   /** The 1-based position of the row in the list. */
   position: number
   /** The total number of rows in the list, or -1 if it is unknown. */
@@ -244,6 +250,7 @@ const changeSymbols: Readonly<Record<ChangeKind, string>> = {
 
 function KeyRow({
   row,
+  label,
   position,
   count,
   top,
@@ -256,10 +263,8 @@ function KeyRow({
 }: KeyRowProps): JSX.Element {
   const { route } = useApp()
   const { key, mark, value, oldValue } = row
-  const [folder] = splitKey(key.slice(route.in.length))
-  const name = key.slice(route.in.length + folder.length)
-  const repeatsFolder =
-    previousKey !== undefined && splitKey(previousKey.slice(route.in.length))[0] === folder
+  const [folder, name] = splitKey(label)
+  const repeatsFolder = previousKey !== undefined && splitKey(previousKey)[0] === splitKey(key)[0]
   const className = [isPast ? 'row past' : 'row', mark ?? '', isJustChanged ? 'new' : ''].join(' ')
   return (
     // biome-ignore lint/a11y/useKeyWithClickEvents: the list handles keyboard events.
@@ -283,12 +288,12 @@ function KeyRow({
       <span class="key">
         {folder !== '' && (
           <span class={`folder${repeatsFolder ? ' again' : ''}${folder.length > 4 ? ' long' : ''}`}>
-            <bdi>{highlightMatch(escapeInvisible(folder), route.find)}</bdi>
+            <bdi>{highlightMatch(folder, route.find)}</bdi>
           </span>
         )}
-        <span class="base">{highlightMatch(escapeInvisible(name) || '(no name)', route.find)}</span>
+        <span class="base">{highlightMatch(name || '(no name)', route.find)}</span>
       </span>
-      {isPast && <ValuePreview value={oldValue} placeholder="not there yet" />}
+      {isPast && <ValuePreview value={oldValue} placeholder="did not exist" />}
       {isPast ? (
         <span class="now">
           <ValuePreview value={mark && value} placeholder={mark ? 'deleted' : 'unchanged'} />

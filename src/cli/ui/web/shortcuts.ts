@@ -8,23 +8,23 @@ import { momentToRestore, toggleDeletedList } from './route.js'
 
 /** The shortcuts and their descriptions, for the help that `?` opens. */
 export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = [
-  ['/', 'find, or go to a path'],
-  ['j k ↓ ↑', 'next key, previous key'],
-  ['g G', 'first key, last key'],
-  ['Enter →', 'into the value'],
-  ['← Backspace', 'the level above'],
-  ['h', 'history'],
-  ['D', 'compare'],
-  ['[ ]', 'earlier change, later change'],
-  ['@', 'another moment'],
-  ['c', 'another cluster or backup'],
+  ['/', 'search keys and values, or go to a path'],
+  ['j k ↓ ↑', 'move down, up'],
+  ['g G', 'go to the first, last key'],
+  ['Enter →', 'open the value'],
+  ['← Backspace', 'go to the parent prefix'],
+  ['h', 'show the history'],
+  ['D', 'compare with another revision'],
+  ['[ ]', 'select an earlier, a later change'],
+  ['@', 'go to a revision or time'],
+  ['c', 'switch to another cluster or backup'],
   ['y Y', 'copy the value, copy the key'],
-  ['e n d u', 'edit, new, delete, undo'],
-  ['x', 'deleted keys'],
-  ['b', 'restore that change, that moment, or the selected deleted keys'],
+  ['e n d u', 'edit, create, delete, undo'],
+  ['x', 'list deleted keys'],
+  ['b', 'restore the selected revision or deleted keys'],
   ['B', 'restore all deleted keys'],
-  ['1 2 3 4', 'the views'],
-  ['Esc', 'back'],
+  ['1 2 3 4', 'switch view: keys, space, cluster, access'],
+  ['Esc', 'go back'],
 ]
 
 const findElement = (selector: string): HTMLElement | null => document.querySelector(selector)
@@ -97,9 +97,9 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
   const ifWritable = (action: () => void) => (): void => {
     const reason = readOnlyReason(app)
     if (reason !== undefined) showToast(reason)
-    else if (app.editing !== undefined) showToast('Write or leave your edit first')
+    else if (app.editing !== undefined) showToast('Write or cancel your edit first')
     else if (route.at !== undefined)
-      showToast('You are viewing a past revision: go back to now to change keys')
+      showToast('This is a past revision; go back to now to change keys')
     else action()
   }
   return {
@@ -142,14 +142,12 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
       else if (at === undefined && route.showsDeleted) whenRendered('[data-does=undelete]', 'click')
       else if (at === undefined && undeleteButton !== null) undeleteButton.click()
       else if (at === undefined)
-        showToast(
-          'First choose what to restore: x for deleted keys, h for a change, @ for a moment',
-        )
+        showToast('Select what to restore first: x deleted keys, h history, @ revision or time')
       else app.setIntent({ what: 'restore', key: route.key, prefix: route.in, at })
     },
     u: ifWritable(() => {
       const [lastWrite] = writes
-      if (lastWrite === undefined) showToast('Nothing was changed here')
+      if (lastWrite === undefined) showToast('There is nothing to undo')
       else app.setIntent({ what: 'undo', write: lastWrite.id })
     }),
   }

@@ -43,8 +43,7 @@ export function SourcePicker({ current, onSelect }: SourcePickerProps): JSX.Elem
   return (
     <div ref={list}>
       {(clusters.length > 0 || initialSource !== undefined) && <h3>Clusters and files</h3>}
-      {initialSource !== undefined &&
-        renderChoice(initialSource, ['what the page was started for'], '')}
+      {initialSource !== undefined && renderChoice(initialSource, ['opened at startup'], '')}
       {clusters.map(({ name, endpoints, isReadOnly, protected: prefixes }) =>
         renderChoice(name, [
           endpoints.join(', '),
@@ -58,7 +57,7 @@ export function SourcePicker({ current, onSelect }: SourcePickerProps): JSX.Elem
           span === undefined
             ? 'cannot be read'
             : `${contextName} since ${formatTime(span.from, Date.now())}, ` +
-              `last ${formatAge(span.to, Date.now())}`,
+              `updated ${formatAge(span.to, Date.now())}`,
         ]),
       )}
       {problem !== undefined && <p class="bad wrap">{escapeInvisible(problem)}</p>}

@@ -93,16 +93,16 @@ function OldRevisionsButton({
   const downloadText = `${formatSize(bytes)} from ${member}`
   return (
     <>
-      {revision !== undefined && <span class="dim">as at revision {revision}</span>}
+      {revision !== undefined && <span class="dim">as of revision {revision}</span>}
       <button
         type="button"
         disabled={isDownloading}
-        title="Only the whole database of a member shows which keys the old revisions belong to"
+        title="Downloads the database of a member to measure the old revisions of each prefix"
         onClick={download}
       >
         {isDownloading
           ? `Reading ${downloadText}…`
-          : `${revision === undefined ? 'Show old revisions' : 'Again'}: reads ${downloadText}`}
+          : `${revision === undefined ? 'Show old revisions' : 'Refresh'} (downloads ${downloadText})`}
       </button>
     </>
   )
@@ -124,21 +124,28 @@ function DatabaseFileBar({
   const isRoot = route.in === ''
   const currentBytes = isRoot ? Math.min(keyBytes, inUse) : 0
   const segments = [
-    ...(isRoot ? [['keys', currentBytes, 'keys', 'what is stored now'] as const] : []),
+    ...(isRoot ? [['keys', currentBytes, 'Current data', ''] as const] : []),
     isRoot
       ? ([
           'old',
           inUse - currentBytes,
-          'old revisions and overhead',
-          'a compaction frees only the old revisions',
+          'Old revisions and overhead',
+          '(compaction frees the old revisions)',
         ] as const)
-      : (['old', inUse, 'in use', ''] as const),
-    ['free', file.size - inUse, 'free pages', 'defrag frees them'] as const,
+      : (['old', inUse, 'In use', ''] as const),
+    ['free', file.size - inUse, 'Free pages', '(defrag releases them)'] as const,
     // Servers before etcd 3.6 do not report their quota, so the remaining capacity is omitted for
     // them.
     ...(quota === undefined
       ? []
-      : [['room', Math.max(0, quota - file.size), `left of ${formatSize(quota)}`, ''] as const]),
+      : [
+          [
+            'room',
+            Math.max(0, quota - file.size),
+            `Left of the ${formatSize(quota)} quota`,
+            '',
+          ] as const,
+        ]),
   ]
   return (
     <section class="file" aria-label="The database file">
@@ -154,7 +161,7 @@ function DatabaseFileBar({
       <p class="legend">
         {segments.map(([kind, bytes, name, hint]) => (
           <span key={kind}>
-            <i class={kind} /> {formatSize(bytes)} {name} <span class="dim">{hint}</span>
+            <i class={kind} /> {name}: {formatSize(bytes)} <span class="dim">{hint}</span>
           </span>
         ))}
       </p>
@@ -205,7 +212,7 @@ function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.El
     if (usage.name === '') {
       return (
         <div class="area rest" key="" style={tileStyle}>
-          {w > 110 && h > 18 && `${formatSize(totalBytes(usage))} in smaller names`}
+          {w > 110 && h > 18 && `${formatSize(totalBytes(usage))} in smaller entries`}
         </div>
       )
     }
@@ -269,7 +276,9 @@ function UsageList({ result: { entries, rest } }: { result: SpaceResult }): JSX.
           <span class="figure">{formatSize(usage.bytes)}</span>
         </button>
       ))}
-      {rest.keyCount > 0 && <p class="dim">and {formatKeyCount(rest.keyCount)} in smaller names</p>}
+      {rest.keyCount > 0 && (
+        <p class="dim">and {formatKeyCount(rest.keyCount)} in smaller entries</p>
+      )}
     </div>
   )
 }

@@ -29,7 +29,7 @@ export function TimelineBar(): JSX.Element {
   const { route, timeline } = useApp()
   const className = route.at === undefined ? 'ruler' : 'ruler past'
   return (
-    <section class={className} aria-label="Moments">
+    <section class={className} aria-label="Timeline">
       {timeline === undefined || timeline.newest <= timeline.oldest ? (
         <span class="scale" />
       ) : (
@@ -92,7 +92,7 @@ function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
       ref={container}
       role="slider"
       tabIndex={0}
-      aria-label="Moment"
+      aria-label="Revision"
       title={lossAt(hoveredRevision ?? 0)?.description}
       aria-valuemin={oldest}
       aria-valuemax={newest}
@@ -208,13 +208,13 @@ function TimelineStatus(): JSX.Element {
     const time = timeline && revisionTime(timeline.observations, revision)
     return (
       <span class="end live" title={cluster.result.verdict}>
-        <i class="dot bad" /> as at {time ? formatTime(time.to, Date.now()) : revision}
+        <i class="dot bad" /> as of {time ? formatTime(time.to, Date.now()) : revision}
       </span>
     )
   }
   if (sessionInfo.kind === 'file') return <span class="end live">revision {revision}</span>
   return (
-    <span class="end live" title="Changes by others appear by themselves">
+    <span class="end live" title="Changes by other clients appear automatically">
       <i class="dot good" /> live <b>{revision}</b>
     </span>
   )

@@ -20,7 +20,7 @@ export function UnavailablePage({ source, error, openSource }: UnavailablePagePr
       <h1>
         {isDisconnected
           ? 'This page is disconnected from tsctl ui'
-          : `${escapeInvisible(source ?? 'The cluster')} does not answer`}
+          : `${escapeInvisible(source ?? 'The cluster')} is not responding`}
       </h1>
       {error.message.split('\n').map((line) => (
         <p class="wrap reason" key={line}>

@@ -185,7 +185,7 @@ describeWithBrowser('the web UI', () => {
       await keys('ArrowDown', 'b')
       await page.getByText('burst 1200 → 400').first().waitFor()
       await keys('Escape', 'Escape', 'Escape', '@')
-      await page.getByRole('textbox', { name: 'Moment' }).waitFor()
+      await page.getByRole('textbox', { name: 'Revision or time' }).waitFor()
       await page.keyboard.type('00:00')
       await keys('Enter')
       await page.locator('.rows:focus').waitFor()

@@ -7,6 +7,8 @@ export interface TopFinding {
   readonly problem: string
   readonly message: string
   readonly remedy?: string | undefined
+  /** Whether the message may start with a key, a path or a command, whose case must not change. */
+  readonly startsWithName?: boolean
 }
 
 export const warning = (problem: string, message: string, remedy?: string): TopFinding => ({
@@ -21,6 +23,11 @@ export const missingFinding = (problem: string, message: string, remedy?: string
   kind: 'missing',
 })
 
+export const startingWithName = (finding: TopFinding): TopFinding => ({
+  ...finding,
+  startsWithName: true,
+})
+
 /** Returns the sentences that say what a report covers. */
 export const describeCoverage = (coverage: {
   examined: readonly string[]
@@ -30,13 +37,7 @@ export const describeCoverage = (coverage: {
     .filter(([, subjects]) => subjects.length > 0)
     .map(([label, subjects]) => `${label}: ${subjects.join(', ')}.`)
 
-/** Turns a message into a sentence. One that starts with a key or a path keeps its case. */
-export function toSentence({ problem, message }: TopFinding): string {
-  const startsWithPath = problem === 'backupIncomplete' && !/^the (backup|cluster) /.test(message)
-  const keepsCase =
-    startsWithPath || ['unchangedWrites', 'largeValues', 'hotObject'].includes(problem)
-  const isCommandName = message.startsWith('top ')
-  return `${keepsCase || isCommandName ? message : capitalize(message)}.`
-}
+export const toSentence = ({ message, startsWithName }: TopFinding): string =>
+  `${startsWithName ? message : capitalize(message)}.`
 
 export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)

@@ -5,7 +5,7 @@ import type { MemberPeriod } from '../../../../connection/metrics/member-period.
 import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../../output/display-text.js'
 import type { Activity } from '../monitor.js'
-import { missingFinding, type TopFinding } from './finding.js'
+import { missingFinding, startingWithName, type TopFinding } from './finding.js'
 
 export const gapFindings = (activity: Activity): TopFinding[] => [
   ...watchFindings(activity),
@@ -28,21 +28,21 @@ function watchFindings({ writes, readableRanges, isWatchStalled }: Activity): To
     const message = `only the keys that this user may read are counted by prefix: ${ranges}`
     findings.push(missingFinding('partlyReadable', message))
   }
-  const consequence = 'so the rates of the prefixes are too low'
+  const consequence = 'so the rates shown for prefixes are too low'
   const remedy = 'name a longer prefix, or run top closer to the cluster'
   if (writes.isInterrupted) {
     const message = `no member with a leader serves the watch, ${consequence}`
     findings.push(missingFinding('watchInterrupted', message))
   } else if (isWatchStalled) {
-    const message = `the connection of the watch does not respond, ${consequence}`
+    const message = `the watch connection is not responding, ${consequence}`
     findings.push(missingFinding('watchInterrupted', message))
   } else if (writes.hasSkipped) {
     const message = `top fell behind and skipped writes, ${consequence}`
-    findings.push(missingFinding('behind', message, remedy))
+    findings.push(startingWithName(missingFinding('behind', message, remedy)))
   } else if (writes.delayMs >= delayMsMin) {
     const seconds = (writes.delayMs / 1000).toFixed(1)
     const message = `top is at least ${seconds} s behind the writes, ${consequence}`
-    findings.push(missingFinding('behind', message, remedy))
+    findings.push(startingWithName(missingFinding('behind', message, remedy)))
   }
   return findings
 }
@@ -59,11 +59,11 @@ function memberFindings(member: MemberPeriod, members: readonly MemberPeriod[]):
     measuredMs === 0 ? '' : `; its rates cover ${Math.max(1, Math.round(measuredMs / 1000))} s`
   if (problem !== undefined) {
     const hasNone = members.every(({ sample, counts }) => !sample && !counts)
-    const remedy = hasNone ? 'give the URLs that serve them with --metrics-endpoints' : undefined
+    const remedy = hasNone ? "pass the members' metrics URLs with --metrics-endpoints" : undefined
     const message = `the metrics of member ${name} are missing: ${problem}${coverage}`
     return [missingFinding('noMetrics', message, remedy)]
   }
   if (hasRestarted) return [missingFinding('restarted', `member ${name} was restarted${coverage}`)]
-  const message = `member ${name} did not respond all the time${coverage}`
+  const message = `member ${name} did not respond for part of the period${coverage}`
   return hasGap ? [missingFinding('metricsInterrupted', message)] : []
 }

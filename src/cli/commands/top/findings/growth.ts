@@ -80,8 +80,8 @@ export function growthFindings(ctx: ClusterSettings, activity: Activity): TopFin
   } else if (isDue && unwatched > current + history) {
     const time = formatRoughDuration(totalMs)
     const message =
-      'the database grows by keys that are not watched; unless a compaction frees that space, ' +
-      `the quota is reached in about ${time}`
+      'keys that top does not watch are growing the database; unless a compaction frees that space, ' +
+      `the quota will be reached in about ${time}`
     findings.push(
       isCompactedInTime
         ? missingFinding('growthNotWatched', message, unwatchedRemedy(ctx))
@@ -160,14 +160,14 @@ function currentKeysForecast(
   const prefix = findMainPrefix(activity, (row) => row.growthBytes)
   const message =
     `current keys${describePrefix(prefix)} grow by ${humanSize(Math.round(1000 * bytesPerMs))} ` +
-    `a second, and the quota is reached in about ${formatRoughDuration(remainingMs)}`
+    `a second, and the quota will be reached in about ${formatRoughDuration(remainingMs)}`
   const { separator } = activity.grouping.directory
   const flags = separator.toString() === '/' ? [] : [`--separator=${bytesToArg(separator)}`]
   const args = prefix === undefined ? [] : [bytesToArg(prefix)]
   const terminator = args[0]?.startsWith('-') ? ['--'] : []
   const remedy =
-    'stop the client that writes them, or let it delete old keys or give them leases, because no ' +
-    'compaction frees current keys; this shows what is stored: ' +
+    'stop the client that writes them, or make it delete old keys or use leases, because ' +
+    'compaction does not free current keys; to see what is stored: ' +
     formatSuggestedCommand(['du', ...flags, ...terminator, ...args], ctx)
   return warning('quotaForecast', message, remedy)
 }
@@ -179,7 +179,7 @@ function historyForecast(
 ): TopFinding {
   const prefix = findMainPrefix(activity, (row) => row.bytes - row.growthBytes)
   const message =
-    `the history of the keys${describePrefix(prefix)} grows; without a compaction, the quota is ` +
+    `the history of the keys${describePrefix(prefix)} grows; without a compaction, the quota will be ` +
     `reached in about ${formatRoughDuration(remainingMs)}`
   // With large values, even 1,000 revisions can be all of the history, so a second's are kept.
   const revisionsPerSecond = (1000 * (member.counts?.revisions ?? 0)) / member.measuredMs
@@ -199,10 +199,10 @@ function unfreedForecast(
   const prefix = findMainPrefix(activity, (row) => row.bytes - row.growthBytes)
   const message =
     `compactions do not free the history of the keys${describePrefix(prefix)} on member ` +
-    `${member.name}, and the quota is reached in about ${formatRoughDuration(remainingMs)}`
+    `${member.name}, and the quota will be reached in about ${formatRoughDuration(remainingMs)}`
   const remedy = hasStalledSnapshot(member)
-    ? 'end the client of the stalled snapshot, which keeps freed pages from being reused'
-    : 'write less, or let the compactions keep fewer revisions; a snapshot or a long read also ' +
+    ? 'stop the client of the stalled snapshot, which keeps freed pages from being reused'
+    : 'write less, or make compactions keep fewer revisions; a snapshot or a long read also ' +
       'keeps freed pages from being reused until it ends'
   return warning('quotaForecast', message, remedy)
 }
@@ -213,15 +213,16 @@ function otherForecast(
   { remainingMs, bytesPerMs }: { remainingMs: number; bytesPerMs: number },
 ): TopFinding {
   const leasesPerMs = trends.leases.change / measuredMs
-  const forecast = `the quota is reached in about ${formatRoughDuration(remainingMs)}`
+  const forecast = `the quota will be reached in about ${formatRoughDuration(remainingMs)}`
   if (unexplainedFactor * leasesPerMs * leaseRecordBytes >= bytesPerMs) {
     const rate = Math.round(1000 * leasesPerMs).toLocaleString('en')
     const message = `the database grows by ${rate} leases a second, and ${forecast}`
-    const remedy = 'let clients reuse or revoke their leases, because no compaction frees them'
+    const remedy =
+      'make clients reuse or revoke their leases, because compaction does not free them'
     return warning('quotaForecast', message, remedy)
   }
   const size = humanSize(Math.round(1000 * bytesPerMs))
-  const message = `the database grows by ${size} a second that no writes explain, and ${forecast}`
+  const message = `the database grows by ${size} a second, more than the writes explain, and ${forecast}`
   const remedy = 'look for a snapshot or a long read, which keeps freed pages from being reused'
   return warning('quotaForecast', message, remedy)
 }

@@ -11,14 +11,14 @@ import { type TopFinding, warning } from './finding.js'
 /** etcd takes about 100 ms for this many deletions, which it logs as too long. */
 const deletionCountMin = 10_000
 
-const leaseRemedy = 'spread keys over several leases that end at different times'
-const rangeRemedy = 'delete large ranges in parts of about 1,000 keys'
+const leaseRemedy = 'spread keys over several leases that expire at different times'
+const rangeRemedy = 'delete large ranges in batches of about 1,000 keys'
 
 const causes = {
-  lease: { subject: 'the end of a lease', remedy: leaseRemedy },
+  lease: { subject: 'an expired or revoked lease', remedy: leaseRemedy },
   range: { subject: 'a range deletion', remedy: rangeRemedy },
   unknown: {
-    subject: 'the end of a lease or a range deletion',
+    subject: 'an expired or revoked lease or a range deletion',
     remedy: `${leaseRemedy}, and ${rangeRemedy}`,
   },
 } as const
@@ -34,7 +34,7 @@ export function massDeletionFindings(
     prefix === '' ? 'keys' : `keys with the prefix ${displayText(Buffer.from(prefix, 'latin1'))}`
   const message =
     `${subject} removed ${count.toLocaleString('en')} ${keys} in revision ${revision}; other ` +
-    'requests wait meanwhile'
+    'requests wait until such a deletion ends'
   return [warning('massDeletion', message, remedy)]
 }
 

@@ -6,7 +6,7 @@ import { displayText } from '../../../output/display-text.js'
 import { humanSize } from '../../../output/numbers.js'
 import { formatRate } from '../../../ui/model/format.js'
 import { type DominantKey, findDominantKey } from '../dominant-key.js'
-import { missingFinding, type TopFinding, warning } from './finding.js'
+import { missingFinding, startingWithName, type TopFinding, warning } from './finding.js'
 
 /** A prefix is reported if at least half of its writes change nothing, and at least this many. */
 const unchangedMin = { count: 20, perSecond: 1 }
@@ -42,8 +42,8 @@ function assessUnchanged(
   if (!isFrequent(unchanged, unchangedMin, durationMs) || 2 * unchanged < compared) return undefined
   const percent = Math.floor((100 * unchanged) / compared)
   const message = `${display(prefix)} is rewritten with the same values (${percent}% of writes)`
-  const remedy = 'let its client write only when a value changes; every write takes space'
-  return warning('unchangedWrites', message, remedy)
+  const remedy = 'make the client write only when a value changes; every write uses space'
+  return startingWithName(warning('unchangedWrites', message, remedy))
 }
 
 function assessHotObject(counts: WriteCounts, durationMs: number): TopFinding | undefined {
@@ -52,8 +52,8 @@ function assessHotObject(counts: WriteCounts, durationMs: number): TopFinding | 
   if (dominant?.object === undefined) return undefined
   const rate = formatRate((1000 * dominant.writes) / durationMs)
   const message = `${describeKey(dominant)} is rewritten ${rate} times a second`
-  const remedy = 'look for a controller that loops, or for two that undo the changes of each other'
-  return warning('hotObject', message, remedy)
+  const remedy = "look for a controller that loops, or for two that undo each other's changes"
+  return startingWithName(warning('hotObject', message, remedy))
 }
 
 /** Large puts are counted apart, because many small ones would hide them in an average. */
@@ -67,7 +67,7 @@ function assessLargeValues(prefix: string, counts: WriteCounts): TopFinding | un
   const size = humanSize(Math.round(largeBytes / largePuts))
   const message = `${subject} is written with large values (${size} on average)`
   const remedy = 'split such values or store them elsewhere; every write keeps a full copy'
-  return warning('largeValues', message, remedy)
+  return startingWithName(warning('largeValues', message, remedy))
 }
 
 const display = (key: string): string => displayText(Buffer.from(key, 'latin1'))
