@@ -18,13 +18,7 @@ const gap = '  '
 const nameWidthMin = 14
 
 /** The minor columns of all tables of `top`, in the order in which they are dropped. */
-const minorNames = [
-  'sentBytesPerSecond',
-  'growthBytesPerSecond',
-  'watchers',
-  'keys',
-  'unchangedPercent',
-]
+const minorNames = ['sentBytesPerSecond', 'growthBytesPerSecond', 'watchers', 'keys']
 
 /**
  * Returns the header and one line for each row, all of the same width, and the titles of the

@@ -23,8 +23,8 @@ $ tsctl ls /app --from backup.db
 Prints the keys at and under PREFIX that match all conditions. Results are streamed, so memory use
 does not grow with the number of keys. With --sort-by, all keys are read before any is printed.
 
-With --deleted, it searches the keys that no longer exist, each as it last was. It looks as far back
-as the cluster's history and the context's backup reach, or as --since says. Keys that had a lease
+With --deleted, it searches the keys that no longer exist, with their last values. It searches the
+cluster's history and the context's backup, back to --since if that is set. Keys that had a lease
 are only counted, unless --include-leased is set.
 - match the last path segment of the key
 < tsctl put /app/db/host db1
@@ -102,9 +102,9 @@ under that prefix. etcd keeps changes until they are compacted; for a key that h
 the last compaction, only its latest change remains.
 
 With --who, it shows the user who made each change, if authentication was enabled. Only a member's
-log records this, so --from must be the data directory of a stopped member, or a copy of it. If two
-users are possible, both are shown. For Kubernetes objects, it shows the program that last modified
-them.
+log records this, so --from must be the data directory of a stopped member, or a copy of it. If the
+log does not show which of two users made a change, both are shown. For Kubernetes objects, it shows
+the program that last modified them.
 - show the history of one key
 < tsctl put /app/mode live
 < tsctl put /app/mode test
@@ -125,10 +125,10 @@ of the cluster. Only values are compared, not when or how often they were writte
 
 With two prefixes, it compares the keys under them, and prints key names under the second prefix.
 
-A side can also be any input of \`import\`. The names in a file of settings, or in a folder
-(--files), are placed under PREFIX. Files that list whole keys, such as the output of \`get\`, keep
-them. --file-prefix chooses another prefix for either kind. --format and --lists are those of
-\`import\`, and apply to both sides.
+A side can also be any input of \`import\`. The names in a settings file, or in a folder (--files),
+are placed under PREFIX. Complete keys, as in the output of \`get\`, are used unchanged.
+--file-prefix chooses another prefix for either kind. --format and --lists are those of \`import\`,
+and apply to both sides.
 - compare with an older revision
 < tsctl put /app/mode live
 < tsctl put /app/port 80

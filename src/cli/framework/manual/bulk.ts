@@ -16,13 +16,14 @@ can read. docs/reference/file-formats.md describes the file names.
 
 With --manifest, it writes Kubernetes objects for kubectl, in a version that the cluster serves: a
 single object, all objects of a kind, a namespace, or with --crd a CustomResourceDefinition with its
-objects and what they own. It leaves out finished Jobs and what Kubernetes or an operator creates
-again, but keeps Secrets, ConfigMaps and claims. Standard error lists what is left out, and the
-commands to run, in order: \`kubectl apply --server-side --field-manager restore\` for missing
-objects, \`kubectl replace\` for those that exist, and the patches that return their owners and
-field managers. Objects that cannot be read or converted are listed, and the exit code is then 1.
-With --deleted, it exports the last state before the deletion began, and writes nothing unless every
-object can be read. docs/guides/kubernetes.md has the procedures.
+objects and the objects that they own. It leaves out finished Jobs and the objects that Kubernetes
+or an operator recreates, but keeps Secrets, ConfigMaps and PersistentVolumeClaims. Standard error
+lists what is left out, and the commands to run, in order: \`kubectl apply --server-side
+--field-manager restore\` for missing objects, \`kubectl replace\` for those that exist, and the
+patches that restore their owners and field managers. Objects that cannot be read or converted are
+listed, and the exit code is then 1. With --deleted, it exports the last state before the deletion
+began, and writes nothing unless every object can be read. docs/guides/kubernetes.md has the
+procedures.
 
 With --format env, keys become environment variables, named as for \`env\`.
 - export everything under app
@@ -55,12 +56,12 @@ the key \`app/db/host\` becomes DB_HOST. The keys are read once, before the comm
 override existing variables of the same name.
 
 The command is not started if two keys map to the same variable, if a value is not text, or if a key
-maps to PATH, NODE_OPTIONS, BASH_ENV, LD_… or DYLD_…, because these control which code runs. Other
-variables do that in some programs, such as NODE_PATH, PYTHONPATH, NPM_CONFIG_… and
-JAVA_TOOL_OPTIONS. The known ones get a warning.
+maps to PATH, NODE_OPTIONS, BASH_ENV, LD_… or DYLD_…, because these control which code runs.
+Variables that have this effect only in some programs cause a warning; examples are NODE_PATH,
+PYTHONPATH, NPM_CONFIG_… and JAVA_TOOL_OPTIONS.
 
 No such list is complete. If others may write under PREFIX, name the variables that the command
-needs with --only: that is the only complete guard. All other keys are then ignored.
+needs with --only: that is the only complete protection. All other keys are then ignored.
 - run a program that is configured through its environment
 < tsctl put app/db/host db1
 $ tsctl env app -- sh -c 'echo $DB_HOST'
@@ -80,17 +81,18 @@ Writes the keys from a file, or from standard input if the file is \`-\`. It acc
 1.10. An incomplete export changes nothing. Output of \`get -w json\` in which all values are empty
 gets a warning, because it looks the same as that of --keys-only.
 
-Exports and the output of \`get\` are recognized under any name. For other files, --format or else
-the extension decides the format; without either, it is detected. A list is stored as JSON in one
-key, or with --lists index as numbered keys, such as servers/0/url. An empty mapping, {}, writes
-nothing, and its key is not pruned. docs/reference/file-formats.md has the rules of each format.
+Exports and the output of \`get\` are recognized whatever the file is called. For other files,
+--format or else the extension decides the format; without either, it is detected. A list is stored
+as JSON in one key, or with --lists index as numbered keys, such as servers/0/url. An empty mapping,
+{}, writes nothing, and its key is not pruned. docs/reference/file-formats.md has the rules of each
+format.
 
 With --files, it reads an ordinary folder: the path of each file is a key, and its content is the
 value. A single line of text loses its line ending; any other file is stored byte for byte. Names
 that start with a dot or end with ~ are ignored.
 
-Only an export can show that it is complete. With any other input, --prune needs --to-prefix and
-never deletes a key that has a lease. A plan shows values only with --diff.
+Only an export has a marker that shows that it is complete. With any other input, --prune needs
+--to-prefix and never deletes a key that has a lease. A plan shows values only with --diff.
 
 A likely mistake is an error with --prune, and otherwise a warning. Examples are a \`.json\` file
 that is not JSON, names that already start with the prefix, and an empty subfolder. With
@@ -118,16 +120,17 @@ if the plan has changes.
 Restores changed or deleted keys.
 
 --deleted restores the keys that no longer exist, with their last values, and changes no other key.
-If they come from several deletions, it lists those and asks. With --from, it restores what that
-source has or had, and the cluster lacks. Standard error says what it leaves out.
+If they come from several deletions, it lists those and asks for a confirmation. With --from, it
+restores the keys that exist or once existed in that source and are missing from the cluster.
+Skipped keys are reported on standard error.
 
---from alone restores the state at a moment, in a backup or in another cluster. On a terminal, it
-asks before it overwrites a value. Newer keys are kept unless --prune is set.
+--from alone restores the state at a revision or time, or that of a backup or another cluster. On a
+terminal, it asks before it overwrites a value. Newer keys are kept unless --prune is set.
 
 --changes undoes the given revisions.
 
---leases keep puts keys back on their leases, and skips those whose lease has ended. It works only
-within one cluster and from its continuous backup.
+--leases keep attaches keys to their original leases, and skips those whose lease has expired or was
+revoked. It works only within one cluster and from its continuous backup.
 
 Keys that are modified concurrently are skipped. After an interruption, run the same command again
 to finish.

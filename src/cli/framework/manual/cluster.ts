@@ -8,8 +8,9 @@ and used size of each database, the log entries that each member has yet to appl
 and alarms. Members are queried in parallel, so one that is down does not delay the others. The last
 line shows how many more failures the cluster can tolerate.
 
-If the context names a backup, a terminal also shows how far that reaches. A backup that has stopped
-or cannot be restored causes a warning on standard error, which does not change the exit code.
+If the context names a backup, the output on a terminal also shows how up to date it is. A backup
+that has stopped or cannot be restored causes a warning on standard error, which does not change the
+exit code.
 - check whether the cluster is healthy
 $ tsctl status
 - refresh continuously until Ctrl-C

@@ -6,8 +6,9 @@ export const keyPages = `# get
 Prints keys and their values: a single key, the range from KEY up to but not including RANGE_END,
 or, with --prefix, all keys that begin with KEY.
 
-With --rev, it reads an older revision, unless that has been compacted. With --from, it reads a
-moment of a backup, a file or another cluster. --snapshot does the same for snapshots and backups.
+With --rev, it reads an older revision, unless that has been compacted. With --from, it reads from a
+point in time, a backup, a file or another cluster. --snapshot does the same for snapshots and
+backups.
 
 With --decode, it prints Kubernetes objects as YAML and pretty-prints JSON.
 - get one key

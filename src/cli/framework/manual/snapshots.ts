@@ -49,9 +49,9 @@ $ tsctl backup verify /backup/prod --live
 
 # backup prune
 Removes the oldest snapshots of a backup, each with the changes up to the next snapshot. Every point
-in time within the retention period remains readable. The snapshot that the backup will begin with
-is verified first. Clock jumps and pauses of more than a day do not count as age.
-Without FOLDER, it uses the backup that the context names.
+in time within the retention period remains readable. The oldest snapshot that will remain is
+verified first. Clock jumps and pauses of more than a day do not count as age. Without FOLDER, it
+uses the backup that the context names.
 - keep two weeks, with a preview first
 $ tsctl backup prune /backup/prod --keep-for 14d --dry-run
 $ tsctl backup prune /backup/prod --keep-for 14d
@@ -106,10 +106,11 @@ Creates the data directory of a new member from a snapshot file. For a multi-mem
 the same file once per member, each with its own --name and --initial-advertise-peer-urls and the
 same --initial-cluster. The old cluster must be stopped.
 A file that is compressed with gzip or zip is unpacked in TMPDIR.
-The file may also be a continuous backup, such as /backup/prod@20m. Several members need one exact
-moment, such as /backup/prod@h1:1756: a relative time is refused, and the exact moment is printed.
-Users and roles are those of the backup's last snapshot before the moment. If that snapshot is lost
-and had other users than the one that replaces it, the restore needs a confirmation or --yes.
+The file may also be a continuous backup, such as /backup/prod@20m. All members of a cluster must be
+restored to the same revision, such as /backup/prod@h1:1756, so for several members a relative time
+is refused and its revision is printed. Users and roles are those of the backup's last snapshot
+before that revision. If that snapshot is lost and its users differ from those of the snapshot that
+replaces it, the restore needs a confirmation or --yes.
 - restore a single member
 < tsctl snapshot save backup.db
 $ tsctl snapshot restore backup.db --data-dir restored.etcd

@@ -37,18 +37,20 @@ $ tsctl check datascale --load s
 ! takes a minute
 
 # top
-Shows what is written so much, and why the cluster is slow. For each member, it shows reads, writes
-and sent bytes per second, disk latency, watchers and the size of the database, and for each kind of
-call its rate. For each prefix, it shows writes and bytes per second, the number of keys written,
-the share of writes that left the value as it was, the growth of its current keys, and a key that
-dominates it. Findings follow in sentences, and then what was examined and what was not.
+Shows which prefixes are written most, and why the cluster is slow. For each member, it shows reads,
+writes and sent bytes per second, disk latency, watchers and the size of the database, and it shows
+the rate of each kind of call. For each prefix, it shows writes and bytes per second, the number of
+keys written, the share of writes that did not change the value, the growth of its current keys, and
+any key that receives most of the writes. Warnings and missing measurements are listed below the
+tables.
 
-On a terminal, it shows the last 10 seconds and redraws every second. With --for, with another
-format or in a pipe, it measures once (10 seconds by default) and prints a report. With --from or
---since, it reports on the prefixes in a past period of a continuous backup.
+On a terminal, it shows the last 10 seconds and redraws every second. Press / to filter, p to pause
+and ? to list all shortcuts. With --for, with another format or in a pipe, it measures once (10
+seconds by default) and prints a report. With --from or --since, it reports on the prefixes in a
+past period of a continuous backup.
 
-It only reads: the members' /metrics, the alarms, and a watch of the prefix. etcd's API shows
-neither which keys are read nor which client writes.
+It changes nothing: it reads the members' /metrics and the alarms, and watches the prefix. etcd's
+API shows neither which keys are read nor which client writes.
 - watch the cluster live
 $ tsctl top
 ! runs until you press q
@@ -59,7 +61,8 @@ $ tsctl top /registry --for 30s -w markdown
 $ tsctl top --from /backup/prod --since 02:00 --until 03:00
 ! needs a backup
 * Findings do not change the exit code. It is 1 if nothing could be measured.
-* json and yaml print one object. jsonl, csv and --columns print rows with a kind.
+* json and yaml print one object. jsonl, csv and --columns print one list of rows, whose column
+\`kind\` gives the type of each.
 
 # doctor
 Diagnoses connection and cluster problems. It checks each step of a request: name, address, TCP,
@@ -71,8 +74,8 @@ If the database is full or nearly full, it reads the keys for up to 20 seconds t
 
 From the members' metrics, it finds slow disks, slow peers, a stalling leader, frequent elections,
 slow watchers, and load such as too many logins. If something looks slow, it repeats its test write
-for up to 3 seconds to be sure. These checks are listed only with --all or --for if they pass, and
---strict counts them only with --for.
+for up to 3 seconds to confirm it. If these checks pass, they are listed only with --all or --for.
+Their warnings make --strict fail only with --for.
 
 It changes nothing. The test write is a transaction whose condition is always false. It is committed
 to the log of a majority of the members, but uses no quota, creates no key or revision, and works
@@ -117,7 +120,7 @@ $ tsctl completion powershell | Out-String | Invoke-Expression
 ! only PowerShell has these commands
 
 # options
-Lists the global flags, which every command accepts and which its help omits.
+Lists the global flags, which every command accepts. The help of a command does not repeat them.
 
 # help
 Prints the description, flags and examples of a command.

@@ -25,7 +25,7 @@ with columns print one row for each permission and for each role of a user. Pass
 read, and are never exported. This command requires the root role.
 
 With --from, it reads a snapshot, a data directory or a backup. A backup has the users and roles of
-its last snapshot before the chosen moment.
+its last snapshot before the chosen revision or time.
 - export users and roles
 < tsctl user add ann:secret
 < tsctl role add app
@@ -37,15 +37,15 @@ $ tsctl auth export -w table
 
 # auth import
 Makes users, roles and permissions match a YAML or JSON file, or standard input if the file is
-\`-\`. A user or role in the file gets exactly what the file lists. Others stay, unless --prune is
-set. The user root and the user who runs the command are never deleted and never lose the role root.
-docs/guides/config-from-git.md describes the file. This command requires the root role.
+\`-\`. A user or role in the file gets exactly what the file lists. Others are kept, unless --prune
+is set. The user root and the user who runs the command are never deleted and never lose the role
+root. docs/guides/config-from-git.md describes the file. This command requires the root role.
 
 A password is read from the variable or file that \`passwordFrom\` names, when the user is created.
 Existing users keep their passwords, unless --reset-passwords is set.
 
-The whole file is checked before the first change. Additions come first, and authentication is
-enabled last. After an interruption, run the same command again to finish.
+The whole file is checked before the first change. Additions are applied first, and authentication
+is enabled last. After an interruption, run the same command again to finish.
 - preview the changes
 < echo 'roles: { shop: [{ readwrite: /shop/ }] }' > access.yaml
 < echo 'users: { shop: { roles: [shop], certificateOnly: true } }' >> access.yaml

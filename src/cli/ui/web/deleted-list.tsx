@@ -83,7 +83,7 @@ function RestoreBar({ selected, count }: { selected: string[]; count: number }):
   }
   return (
     <div class="bar past">
-      <span>Deleted keys, newest first</span>
+      <span>Newest first</span>
       <button
         type="button"
         data-does="undelete"

@@ -13,6 +13,7 @@ import { callMethod } from './api-client.js'
 import { Breadcrumbs, ErrorMessage, formatKeyCount } from './components.js'
 import { useApp, useQuery } from './hooks.js'
 import { layOutTreemap, type Rectangle } from './treemap.js'
+import { useShortKeys } from './use-short-keys.js'
 
 const totalBytes = ({ bytes, pastBytes = 0 }: Usage): number => bytes + pastBytes
 
@@ -97,7 +98,7 @@ function OldRevisionsButton({
       <button
         type="button"
         disabled={isDownloading}
-        title="Downloads the database of a member to measure the old revisions of each prefix"
+        title="Downloads a member's database to measure the old revisions of each prefix"
         onClick={download}
       >
         {isDownloading
@@ -255,6 +256,8 @@ function tileTooltip({ name, bytes, keyCount, pastBytes }: Usage): string {
 function UsageList({ result: { entries, rest } }: { result: SpaceResult }): JSX.Element {
   const { route } = useApp()
   const openEntry = useOpenEntry()
+  const shorten = useShortKeys('.usage .mono')
+  const labels = shorten(entries.map(({ name }) => name.slice(route.in.length)))
   const largest = Math.max(1, ...entries.map(totalBytes))
   const hasOldRevisions = entries.some(({ pastBytes }) => pastBytes !== undefined)
   return (
@@ -265,10 +268,10 @@ function UsageList({ result: { entries, rest } }: { result: SpaceResult }): JSX.
         {hasOldRevisions && <span class="figure">Old</span>}
         <span class="figure">Size</span>
       </div>
-      {entries.map((usage) => (
+      {entries.map((usage, index) => (
         <button type="button" class="name" key={usage.name} onClick={() => openEntry(usage.name)}>
           <i style={{ width: `${(100 * totalBytes(usage)) / largest}%` }} />
-          <span class="mono">{escapeInvisible(usage.name.slice(route.in.length))}</span>
+          <span class="mono">{labels[index]}</span>
           <span class="figure dim">{formatNumber(usage.keyCount)}</span>
           {hasOldRevisions && (
             <span class="figure dim">{usage.pastBytes ? formatSize(usage.pastBytes) : ''}</span>

@@ -46,7 +46,7 @@ test.each([
   [{ hasSkipped: true }, 'top fell behind and skipped writes'],
 ])('incomplete counts are reported: %j', (fields, start) => {
   expect(messagesOf({ writes: { ...idle.writes, ...fields } })).toEqual([
-    `${start}, so the rates of the prefixes are too low`,
+    `${start}, so the rates shown for prefixes are too low`,
   ])
 })
 
@@ -83,8 +83,8 @@ describe('a database that grows by 100 kB a second', () => {
   )
   const newKeys = writesOf((second) => tenOf((n) => change(`/jobs/${second}${n}/k`, valueAt(0))))
   const history =
-    'the history of the keys in /a/ grows; without a compaction, the quota is reached in about ' +
-    '33 minutes'
+    'the history of the keys in /a/ grows; without a compaction, the quota will be reached in ' +
+    'about 33 minutes'
 
   test.each([
     ['never', [history]],
@@ -99,7 +99,7 @@ describe('a database that grows by 100 kB a second', () => {
         kind: 'warning',
         problem: 'quotaForecast',
         message:
-          'current keys in /jobs/ grow by 100 kB a second, and the quota is reached in about ' +
+          'current keys in /jobs/ grow by 100 kB a second, and the quota will be reached in about ' +
           '33 minutes',
         remedy: expect.stringMatching(/: tsctl --endpoints a:1 du \/jobs\/$/),
       },
@@ -115,7 +115,7 @@ describe('a database that grows by 100 kB a second', () => {
 
   test.each([
     [1200, /^the database grows by 1,200 leases a second/],
-    [0, /^the database grows by 100 kB a second that no writes explain/],
+    [0, /^the database grows by 100 kB a second, more than the writes explain/],
   ])('without writes, and with %i new leases a second', (rate, message) => {
     const members = membersOf(compactions.never, 2e8, (second) => ({
       etcd_mvcc_put_total: 0,
@@ -248,5 +248,5 @@ test('an interrupted watch is a warning, and the time that it missed is not exam
 })
 
 test('the general remedy for a full database points to doctor', () => {
-  expect(findingsOf({ alarms: ['NOSPACE'] })[0]?.remedy).toContain('`doctor` finds that out')
+  expect(findingsOf({ alarms: ['NOSPACE'] })[0]?.remedy).toContain('`doctor` checks that')
 })

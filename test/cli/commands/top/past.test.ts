@@ -63,7 +63,7 @@ test.each([
   [[`--since=${at(600)}`], 'it ends at'],
   [[`--until=${at(-600)}`], 'it begins at'],
   [['--until=900'], 'revision 900 does not exist yet'],
-  [[`--from=${import.meta.filename}`], 'is no continuous backup'],
+  [[`--from=${import.meta.filename}`], 'is not a continuous backup'],
 ])('%j is refused', async (args, message) => {
   expect(await top(...args)).toMatchObject({ code: 1, stderr: expect.stringContaining(message) })
 })

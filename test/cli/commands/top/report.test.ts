@@ -204,7 +204,7 @@ describe('a partial report says what is missing', () => {
     isStalled = true
     await stepped.step()
     const text = `${(await running).stdout}`
-    expect(text).toContain('The connection of the watch does not respond')
+    expect(text).toContain('The watch connection is not responding')
     expect(text).not.toContain('No writes')
   })
 

@@ -46,7 +46,7 @@ test('it sorts, opens a prefix, shows findings, and fits any size', async () => 
   top.type('s')
   await top.waitForScreen(/^> \/often\/keys\/ /m)
   top.type('f')
-  await top.waitForScreen(/^ {2}Let its client write only when a value changes/m)
+  await top.waitForScreen(/^ {2}Make the client write only when a value changes/m)
   top.type('f\r')
   await top.writeUntil(/^tsctl top {2}\S+ {2}\/often\/keys\/ [\s\S]*^> \/often\/keys\/0 /m, pairs)
   top.type('j'.repeat(29))

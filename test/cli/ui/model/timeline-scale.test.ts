@@ -94,7 +94,7 @@ describe('the timeline ruler', () => {
       '20 minutes ago 1700',
       'An hour ago 1500',
       'Midnight 1500',
-      'The oldest that is left 1000',
+      'Oldest available 1000',
     ])
     const [first] = listMomentShortcuts({ ...line, observations: [] }, noon)
     expect(first).toMatchObject({ name: '10 revisions ago', revision: 1990 })

@@ -33,12 +33,12 @@ describeWithBrowser('a cluster', () => {
     await page.getByText('live', { exact: true }).first().waitFor()
     await page.getByRole('button', { name: 'Cluster' }).click()
     await page.getByRole('heading', { name: '3 of 3 members healthy' }).waitFor()
-    await page.getByText('checks are fine').waitFor()
+    await page.getByText('checks passed').waitFor()
     // On a busy machine, doctor correctly reports that the cluster is slow.
     const steps = await page.locator('.finding b').allTextContents()
     const speedSteps = ['read', 'write', 'disk', 'peers', 'elections', 'load']
     expect(steps.filter((step) => !speedSteps.includes(step))).toEqual([])
-    expect(await page.getByText('Nothing to do').isVisible()).toBe(steps.length === 0)
+    expect(await page.getByText('No problems').isVisible()).toBe(steps.length === 0)
     const etcd = await cluster.etcd()
     const busiest = page.getByRole('link', { name: '/busy/<b>/' })
     await eventually('the prefix', async () => {
@@ -62,7 +62,7 @@ describeWithBrowser('a cluster', () => {
     await followers[1]?.kill()
     await page.getByRole('heading', { name: 'no quorum' }).waitFor()
     await page.getByRole('button', { name: 'Keys' }).click()
-    await page.getByText('as at').waitFor()
+    await page.getByText('as of').waitFor()
     await page.reload()
     await page.getByRole('option', { name: /mode live/ }).waitFor()
     const { rows } = await uiServer.call('rows', { prefix: '', after: undefined, at: undefined })

@@ -141,7 +141,7 @@ describeWithBrowser('the web UI', () => {
       expect(await valuePanel.locator('.added').textContent()).toContain('1200')
 
       await page.getByRole('searchbox').fill('')
-      await page.getByTitle('Another moment (@)').click()
+      await page.getByTitle('Go to a revision or time (@)').click()
       await page.getByRole('button', { name: /^Midnight/ }).click()
       await page.getByText(': 1 changed').waitFor()
       await row(/cart/).first().waitFor({ state: 'detached' })
@@ -175,7 +175,7 @@ describeWithBrowser('the web UI', () => {
       // The shorter search terms have matches too; the list footer shows when the final search is
       // complete.
       await page.waitForURL(/find=1200/)
-      await page.getByText('1 key found among').waitFor()
+      await page.getByText('1 key found,').waitFor()
       await keys('Enter', 'ArrowDown')
       await page.getByText('burst 400 → 1200').first().waitFor()
       await keys('h')
@@ -254,7 +254,7 @@ describeWithBrowser('the web UI', () => {
     await run('put', '/app/cart/mode', 'from elsewhere')
     await page.getByRole('region', { name: 'Their value' }).getByText('from elsewhere').waitFor()
     await page.getByRole('alert').getByText('Another client has changed this key').waitFor()
-    await page.getByRole('button', { name: 'Write over it' }).click()
+    await page.getByRole('button', { name: 'Overwrite' }).click()
     await page.getByRole('button', { name: 'Write 1 key' }).click()
     await expect.poll(() => value('/app/cart/mode')).toBe('mine')
   })
@@ -444,7 +444,7 @@ describeWithBrowser('the web UI', () => {
     })
     await page.goto(`${uiServer.origin}/#keys?in=tall/&at=${header.revision}&only=1`)
     const tail = page.locator('.tail')
-    await tail.getByText('1,000 keys so far').waitFor()
+    await tail.getByText('1,000 keys loaded').waitFor()
     countRequests = 0
     const isReadAgain = page.waitForResponse('**/stream/changes')
     await run('put', 'tall/new', 'v')
@@ -459,7 +459,7 @@ describeWithBrowser('the web UI', () => {
     await run('compact', String(header.revision))
     await row(/cart\/ ?limits/).click()
     await page.getByText('1 change', { exact: true }).waitFor()
-    const isSame = page.getByText('the same value')
+    const isSame = page.getByText('unchanged')
     await page.keyboard.press('D')
     await isSame.waitFor()
     await page.keyboard.press('D')

@@ -80,8 +80,8 @@ export function growthFindings(ctx: ClusterSettings, activity: Activity): TopFin
   } else if (isDue && unwatched > current + history) {
     const time = formatRoughDuration(totalMs)
     const message =
-      'keys that top does not watch are growing the database; unless a compaction frees that space, ' +
-      `the quota will be reached in about ${time}`
+      'keys that top does not watch are growing the database; unless a compaction frees that ' +
+      `space, the quota will be reached in about ${time}`
     findings.push(
       isCompactedInTime
         ? missingFinding('growthNotWatched', message, unwatchedRemedy(ctx))
@@ -179,8 +179,8 @@ function historyForecast(
 ): TopFinding {
   const prefix = findMainPrefix(activity, (row) => row.bytes - row.growthBytes)
   const message =
-    `the history of the keys${describePrefix(prefix)} grows; without a compaction, the quota will be ` +
-    `reached in about ${formatRoughDuration(remainingMs)}`
+    `the history of the keys${describePrefix(prefix)} grows; without a compaction, the quota ` +
+    `will be reached in about ${formatRoughDuration(remainingMs)}`
   // With large values, even 1,000 revisions can be all of the history, so a second's are kept.
   const revisionsPerSecond = (1000 * (member.counts?.revisions ?? 0)) / member.measuredMs
   const keep = String(Math.min(keptRevisionsMax, Math.ceil(revisionsPerSecond)))
@@ -222,7 +222,8 @@ function otherForecast(
     return warning('quotaForecast', message, remedy)
   }
   const size = humanSize(Math.round(1000 * bytesPerMs))
-  const message = `the database grows by ${size} a second, more than the writes explain, and ${forecast}`
+  const growth = `the database grows by ${size} a second, more than the writes explain`
+  const message = `${growth}, and ${forecast}`
   const remedy = 'look for a snapshot or a long read, which keeps freed pages from being reused'
   return warning('quotaForecast', message, remedy)
 }
