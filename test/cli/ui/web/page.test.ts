@@ -480,10 +480,25 @@ describeWithBrowser('the web UI', () => {
     const cutCells =
       await page.evaluate(`['.change .number', '.row > :last-child'].filter((name) => {
       const cell = document.querySelector(name)
-      cell.textContent = '1000000412'
+      cell.textContent = name.startsWith('.row') ? 'rev 1000000412' : '1000000412'
       return cell.scrollWidth > cell.clientWidth
     })`)
     expect(cutCells).toEqual([])
+  })
+
+  test('keeps long keys apart and the breadcrumbs whole at a width of 960 pixels', async () => {
+    await page.setViewportSize({ width: 960, height: 600 })
+    const start = `/app/checkout/${'same-'.repeat(14)}`
+    for (const end of ['first', 'second']) await run('put', start + end, '1')
+    await page.goto(`${uiServer.origin}/#keys?in=/app/checkout/`)
+    await page.getByRole('heading', { name: '/app/checkout/' }).waitFor()
+    for (const cells of ['.row .key', '.recent .name']) {
+      await page.locator(cells, { hasText: /….*first$/ }).waitFor()
+      await page.locator(cells, { hasText: /….*second$/ }).waitFor()
+    }
+    const clipped = `[...document.querySelectorAll('.crumbs, .crumb, .base, .recent .name')]
+      .filter((cell) => cell.scrollWidth > cell.clientWidth).map((cell) => cell.textContent)`
+    expect(await page.evaluate(clipped)).toEqual([])
   })
 
   test.each([
