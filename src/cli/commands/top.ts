@@ -1,4 +1,4 @@
-// `top [prefix]` shows what is written so much and why the cluster is slow: as a live screen, as a
+// `top [prefix]` shows the busiest prefixes and why the cluster is slow: as a live screen, as a
 // report on the next seconds, or as a report on a past period of a backup.
 
 import type { WriteGrouping } from '../../data/keyspace/writes/write-counter.js'
