@@ -61,6 +61,14 @@ test('a damaged file is named, and the rest of the history is searched', async (
   expect({ code, stdout }).toEqual({ code: 0, stdout: '/app/new\nx\n/app/old\nin-snapshot\n' })
 })
 
+test('a damaged snapshot is named, and the rest of the history is searched', async () => {
+  const { name, file, bytes } = await findFile('.db', 'in-snapshot')
+  await writeFile(file, Buffer.alloc(bytes.length))
+  const { code, stdout, stderr } = await cli('find /app --deleted --decode')
+  expect(stderr).toContain(`the result may be incomplete: in B, ${name} is damaged`)
+  expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining('/app/new\nx\n') })
+})
+
 test('a missing file is named', async () => {
   const { name, file } = await findFile('.changes', 'in-changes')
   await rm(file)
@@ -201,7 +209,7 @@ test('a user who may read only a prefix gets compacted revisions, and may keep l
 
 test('the snapshot commands say what to use in place of a context that they cannot read', async () => {
   const restore = await cli(`snapshot restore prod@1s --data-dir ${cluster.dir}/new`)
-  expect(restore).toMatchObject({ code: 1, stderr: expect.stringContaining('its backup: B@1s') })
+  expect(restore).toMatchObject({ code: 1, stderr: expect.stringContaining('its backup instead: B@1s') })
   const files = { ...systemFiles, exists: async (file: string) => file === 'prod' }
   const { stderr } = await cli(`snapshot save ${cluster.dir}/new.db --from prod@1s`, { files })
   expect(stderr).toMatch(/\.\/prod hides the context prod, .* B@1s/)

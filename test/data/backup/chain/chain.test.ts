@@ -196,7 +196,7 @@ test('a missing file is reported and leaves a gap', async () => {
   const [, , middle = ''] = (await store.list()).map(({ name }) => name)
   await store.remove(middle)
   const { problems } = await readChain(store)
-  expect(problems).toEqual([expect.stringContaining(`${middle}, which`)])
+  expect(problems).toEqual([expect.stringContaining(`${middle}, the file before`)])
   expect(await contentAt(store, 3)).toEqual(['2 a=2', '3 a=3'])
   expect(await contentAt(store, 4)).toBeUndefined()
 })
@@ -241,7 +241,7 @@ test('reports the objects that a lifecycle rule has deleted', async () => {
     { ...machine, openBucket: async () => bucket.newClient() },
     { path: 's3://fake/prod' },
   )
-  await expect(reading).rejects.toThrow(new RegExp(`${snapshot.file}, which .* names, is missing`))
+  await expect(reading).rejects.toThrow(new RegExp(`${snapshot.file}, which .* refers to, is missing`))
 })
 
 test('a changed byte is reported as corruption instead of being read as data', async () => {
@@ -270,12 +270,12 @@ test('reports a truncated file and a file in a newer format', async () => {
   const handle = await files.open(`/backup/${name}`, 'write')
   await handle.truncate(size - 1)
   await handle.close()
-  expect((await readChain(store)).problems).toEqual([`${name} has ${size - 1} bytes of ${size}`])
+  expect((await readChain(store)).problems).toEqual([`${name} has ${size - 1} bytes instead of ${size}`])
   expect(await contentAt(store, 4)).toBeUndefined()
   const emptied = await files.open(`/backup/${name}`, 'write')
   await emptied.truncate(0)
   await emptied.close()
-  expect((await readChain(store)).problems).toEqual([`${name} has 0 bytes of ${size}`])
+  expect((await readChain(store)).problems).toEqual([`${name} has 0 bytes instead of ${size}`])
   const header = Buffer.from(JSON.stringify({ format: 2, history, cluster, after: 4 }))
   const later = await writer.createFile('changes')
   await later.append(encodeFrame(frameKind.header, 0, [header]))
