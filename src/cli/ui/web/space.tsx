@@ -103,7 +103,7 @@ function OldRevisionsButton({
       >
         {isDownloading
           ? `Reading ${downloadText}…`
-          : `${revision === undefined ? 'Show old revisions' : 'Refresh'} (downloads ${downloadText})`}
+          : `${revision === undefined ? 'Show old revisions' : 'Refresh'} (reads ${downloadText})`}
       </button>
     </>
   )
