@@ -100,7 +100,7 @@ async function saveContext(
   const { endpoints, discoverySrv } = fields
   if (!contexts.names.includes(name) && endpoints === undefined && discoverySrv === undefined) {
     const message = `the context ${name} needs endpoints`
-    throw new UsageError(`${message}: give --endpoints, or set ETCDCTL_ENDPOINTS`)
+    throw new UsageError(`${message}: pass --endpoints, or set ETCDCTL_ENDPOINTS`)
   }
   await updateContextsFile(locateContextsFile(ctx.env), { kind: 'set', name, fields })
   await ctx.write(`context ${name} saved\n`)

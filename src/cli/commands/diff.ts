@@ -136,7 +136,7 @@ export const diffCommand = defineCommand({
         const columns = changeColumns({ names: changeNames, hasValues: !keysOnly, decode })
         await ctx.printRows(columns, rows(), createChangeWriter(valueDiff, await ctx.loadPaint()))
         if (ignored.count > 0)
-          ctx.warn(`the key of an ignored file is not compared: ${ignored.format(displayText)}\n`)
+          ctx.warn(`keys of ignored files are not compared: ${ignored.format(displayText)}\n`)
       }),
     )
     if (count > 0 && failsOnDifference) throw new CommandError('', { exitCode: 7 })

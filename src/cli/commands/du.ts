@@ -4,7 +4,7 @@
 
 import { type EntryUsage, measureDirectory } from '../../data/keyspace/directory-usage.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
-import { parseSafeInt } from '../framework/flag-values.js'
+import { parseWholeNumber } from '../framework/flag-values.js'
 import { printRowsWithHeader } from '../framework/header-line.js'
 import {
   fromFlagHelp,
@@ -20,7 +20,7 @@ export const duCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('[prefix]')
-      .option('--depth <int>', 'number of levels to print', parseSafeInt, 1)
+      .option('--depth <int>', 'number of levels to print', parseWholeNumber, 1)
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {

@@ -92,7 +92,7 @@ export async function editValue<T>(
     if (!newValue.equals(value)) await draft.write(newValue)
     result = await save(newValue)
   } catch (error) {
-    if (await draft.isChanged()) ctx.warn(`your edit is kept in ${draft.file}\n`)
+    if (await draft.isChanged()) ctx.warn(`your edit is saved in ${draft.file}\n`)
     else await draft.remove()
     throw error
   }

@@ -26,7 +26,7 @@ import {
   parseDecodeOptions,
 } from '../framework/decode-flags.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/deleted-flags.js'
-import { parseSafeInt, ValueError } from '../framework/flag-values.js'
+import { parseWholeNumber, ValueError } from '../framework/flag-values.js'
 import { printRowsWithHeader } from '../framework/header-line.js'
 import { parseSizeBytes } from '../framework/size-flag.js'
 import {
@@ -56,7 +56,7 @@ export const findCommand = defineCommand({
       .option('--value <text>', 'match values that contain this text')
       .option('--value-regex <re>', 'match the value against a regular expression', parseRegex)
       .option('--text <text>', 'match keys or values that contain this text')
-      .option('--newer-than <rev>', 'match keys modified after this revision', parseSafeInt)
+      .option('--newer-than <rev>', 'match keys modified after this revision', parseWholeNumber)
       .option(
         '--larger <size>',
         'match values larger than this (e.g. 500, 10k, 1M)',

@@ -101,9 +101,15 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
 
 function reportNotableKeys(ctx: CommandContext, keys: NotableKeys): void {
   const messages = [
-    [keys.losingLease, 'Warning: a key that is written loses its lease, and no longer expires'],
-    [keys.keepingLease, 'Warning: a key that is not written keeps its lease, and expires with it'],
-    [keys.ignored, 'the key of an ignored file is kept'],
+    [
+      keys.losingLease,
+      'Warning: the import removes the lease of these keys, so they no longer expire',
+    ],
+    [
+      keys.keepingLease,
+      'Warning: these keys are not written, so they keep their leases and will expire',
+    ],
+    [keys.ignored, 'keys of ignored files are kept'],
   ] as const
   for (const [sample, message] of messages) {
     if (sample.count > 0) ctx.warn(`${message}: ${sample.format(displayText)}\n`)

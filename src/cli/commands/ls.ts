@@ -5,7 +5,7 @@ import { type DirectoryEntry, listDirectory } from '../../data/keyspace/list-dir
 import type { Source } from '../../data/keyspace/source.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
-import { parseSafeInt } from '../framework/flag-values.js'
+import { parseWholeNumber } from '../framework/flag-values.js'
 import { printRowsWithHeader } from '../framework/header-line.js'
 import {
   fromFlagHelp,
@@ -26,7 +26,7 @@ export const lsCommand = defineCommand({
     command
       .argument('[prefix]')
       .option('-l, --long', 'also print the number of keys in each entry', false)
-      .option('--depth <int>', 'number of levels to print, as a tree', parseSafeInt, 1)
+      .option('--depth <int>', 'number of levels to print, as a tree', parseWholeNumber, 1)
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option('--separator <string>', 'separator between path segments', '/'),
   options(flags, args) {

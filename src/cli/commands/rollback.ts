@@ -51,7 +51,7 @@ export const rollbackCommand = defineCommand({
           'undo these revisions, e.g. 1835-1841',
           parseRevisionRanges,
         )
-        .option('--deleted', 'restore the keys that no longer exist, and change no other', false)
+        .option('--deleted', 'restore only the keys that no longer exist', false)
         .option(...sinceFlag)
         .option('--prune', 'delete keys that do not exist in the source', false)
         .option('--separator <string>', 'separator between path segments', '/'),

@@ -60,7 +60,7 @@ function parseLoadFlags(flags: LoadFlags, env: Environment): Pick<RunOptions, 'l
   }
   if (variable === undefined) return { load: { keys, access } }
   const password = env[variable]
-  if (!password) throw new UsageError('the variable that --load-password-env names is not set')
+  if (!password) throw new UsageError('the variable given to --load-password-env is not set')
   return { load: { keys, access, password } }
 }
 
@@ -183,10 +183,14 @@ export const runCommand = defineCommand({
         )
         .option(
           '--load-folder <source>',
-          'likewise for [PREFIX=]FOLDER, with one key for each file',
+          'import [PREFIX=]FOLDER, with one key for each file; repeatable',
           appendKeysInput,
         )
-        .option('--load-lists <rule>', 'as `import --lists`: json or index', parseListRule)
+        .option(
+          '--load-lists <rule>',
+          'how to store the lists of --load-keys: json or index',
+          parseListRule,
+        )
         .option('--load-access <file>', 'import users and roles before the command starts')
         .option(
           '--load-password-env <name>',

@@ -171,7 +171,7 @@ export interface CommandContext extends HostDeps {
 
 /** The description of --decode, which is shared by the commands that have that flag. */
 export const decodeFlagHelp =
-  'print Kubernetes objects as YAML, JSON indented, binary as a hex dump'
+  'print Kubernetes objects as YAML, indent JSON, and hex-dump binary values'
 
 export type Stdin = Readable & { readonly isTTY?: boolean; setRawMode?(isRaw: boolean): unknown }
 

@@ -73,7 +73,7 @@ async function describeUnsearchedRevisions(
   const sentences: string[] = []
   if (isHistoryCut) {
     const start = `the history of ${name} begins after revision ${afterRevision}`
-    sentences.push(`${start}; to search further back, name a backup or a snapshot with --from`)
+    sentences.push(`${start}; to search further back, specify a backup or a snapshot with --from`)
   }
   if (target !== undefined) {
     const revision = await source.revision()

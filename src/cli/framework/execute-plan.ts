@@ -252,7 +252,7 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
       }
       if (key.length + value.length <= limit) continue
       const size = `${key.length + value.length} bytes, but the request limit is ${limit}`
-      const hint = '--max-request-bytes on client and server'
+      const hint = 'raise --max-request-bytes on the client and the server'
       throw new CommandError(`nothing written: ${displayText(key)} has ${size} (${hint})`, {
         exitCode: 1,
       })
@@ -280,7 +280,7 @@ async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<
   if (authStatus?.enabled === false) return
   const deniedKey = await findDeniedKey(plan.connection, effectiveChanges(plan), callOptions)
   if (deniedKey === undefined) return
-  const message = `nothing written: this user may not write ${displayText(deniedKey)}`
+  const message = `nothing written: this user has no write permission for ${displayText(deniedKey)}`
   throw new CommandError(message, { exitCode: 1 })
 }
 
@@ -331,7 +331,7 @@ const skipMessages: Readonly<Record<SkipReason, PluralForms>> = {
     'is not in the file, but has a lease and is kept',
     'are not in the file, but have a lease and are kept',
   ],
-  newer: ['has changed since and is kept', 'have changed since and are kept'],
+  newer: ['was modified later and is not reverted', 'were modified later and are not reverted'],
   there: ['already exists and is kept', 'already exist and are kept'],
 }
 

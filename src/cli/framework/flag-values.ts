@@ -79,6 +79,15 @@ export function parseSafeInt(text: string): number {
   return Number(value)
 }
 
+/** Like `parseSafeInt`, for the flags that etcdctl lacks, which need not have Go's error text. */
+export function parseWholeNumber(text: string): number {
+  try {
+    return parseSafeInt(text)
+  } catch (cause) {
+    throw new ValueError('must be a whole number', { cause })
+  }
+}
+
 /** Parses a Go uint that must fit in a JavaScript safe integer. */
 export function parseSafeUint(text: string): number {
   const value = parseUint64(text)

@@ -10,5 +10,5 @@ export const metricsEndpointsFlag = [
 function parseEndpointList(text: string): readonly string[] {
   const endpoints = parseCsvList(text).map((endpoint) => endpoint.trim())
   if (endpoints.length > 0 && !endpoints.includes('')) return endpoints
-  throw new ValueError('must be URLs with commas between them, such as http://10.0.0.7:2381')
+  throw new ValueError('must be a comma-separated list of URLs, such as http://10.0.0.7:2381')
 }

@@ -116,7 +116,7 @@ async function runPasswordCommand(
   const failure = (reason: string): CommandError =>
     new CommandError(`the passwordCommand of the context ${context} ${reason}`, { exitCode: 1 })
   if (env[passwordCommandVariable] !== undefined)
-    throw failure('needs the password that it should print')
+    throw failure('runs tsctl with a context, which would run the command again')
   const child = spawn(command, {
     shell: true,
     env: { ...env, [passwordCommandVariable]: context },

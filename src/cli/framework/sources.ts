@@ -87,8 +87,10 @@ async function rejectHiddenContext(
   const { isBackup } = await import('../../data/keyspace/backup-source.js')
   const backup = await contextBackupSpec(ctx, { kind: 'cluster', context: path })
   if (backup === undefined || (await isBackup(path, ctx.files))) return
-  const advice = `run the command in another folder, or name ${backup.path}@${formatMoment(spec)}`
-  throw new SourceError(`./${path} hides the context ${path}, and is not a backup; ${advice}`)
+  const advice = `run the command in another folder, or use ${backup.path}@${formatMoment(spec)}`
+  throw new SourceError(
+    `./${path} takes precedence over the context ${path}, but is not a backup; ${advice}`,
+  )
 }
 
 /** Connects to the cluster that `spec` names, or to the current cluster if it names no other. */

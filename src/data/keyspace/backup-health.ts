@@ -78,7 +78,7 @@ export async function readBackupHealth(
   const { fromTime, to: revision } = range
   const toTime = Math.min(range.toTime, status.reachedSample?.time ?? range.toTime)
   const times = `from ${formatLocalTime(fromTime)} to ${formatLocalTime(toTime)}`
-  const reachText = `reaches ${times}, revision ${revision}`
+  const reachText = `covers the time ${times}, up to revision ${revision}`
   const summary = `${subject} ${problem === undefined ? '' : `${problem}; it `}${reachText}`
   return { state, summary, reach: { fromTime, toTime, revision } }
 }
@@ -108,7 +108,7 @@ function assess(
   const lagMs = now - (reachedSample?.time ?? time)
   if (compactRevision > revision + 1 && lagMs >= uploadDelayMs) {
     const loss = `the cluster has compacted revisions ${revision + 1} to ${compactRevision}`
-    return { state: 'stopped', problem: `has stopped, and ${loss} since` }
+    return { state: 'stopped', problem: `has stopped, and since then ${loss}` }
   }
   if (lagMs > uploadDelayMs + maxClockSkewMs) return { state: 'stopped', problem: 'has stopped' }
   const [damage] = chain.problems

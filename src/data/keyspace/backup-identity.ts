@@ -66,7 +66,7 @@ export function selectBackup(
   const history = chain.histories.find((one) => one.number === number)
   if (history === undefined) {
     const choices = chain.histories.map((one) => `${path}@h${one.number} (${describeOrigin(one)})`)
-    const advice = `separate them, or name one of ${choices.join(', ')}`
+    const advice = `move them to separate locations, or use one of ${choices.join(', ')}`
     throw new SourceError(`${path} cannot be read: ${mixture}; ${advice}`)
   }
   const restricted = toChain(restrictToHistory(chain.inventory, history.id))
@@ -102,7 +102,7 @@ export function describeEarlierCluster(
   const [then, now] = [history, histories.at(-1)].map(clusterIdOf)
   if (then === now) return []
   const subject = `that time is in history ${history.number} of ${path}`
-  return [`${subject}, which is of cluster ${then}; the newest history is of cluster ${now}`]
+  return [`${subject}, which belongs to cluster ${then}; the newest belongs to cluster ${now}`]
 }
 
 export interface ClusterCheckDeps extends EvidenceDeps {
@@ -137,7 +137,7 @@ export async function matchCluster(
     if (evidence.kind === 'none') {
       return { kind: 'unknown', reason: 'the cluster ID is the same, but no key could be compared' }
     }
-    const difference = `the cluster has other keys at revision ${evidence.revision}`
+    const difference = `the keys of cluster and backup differ at revision ${evidence.revision}`
     return { kind: 'different', reason: difference, isRestorePlausible: false }
   } catch (error) {
     if (!(error instanceof CorruptionError || error instanceof SnapshotError)) throw error
@@ -195,7 +195,7 @@ export async function checkBackupOwner(
       const advice = 'start `backup follow` for it, or correct the context'
       return { warnings, mismatch: `the context's cluster is not backed up in ${path}; ${advice}` }
     }
-    const advice = 'correct the context, or name the backup by its location'
+    const advice = 'correct the context, or specify the backup by its location'
     const refusal = `${path} is not the backup of the context's cluster; ${advice}`
     return { warnings, mismatch: refusal, refusal }
   } catch (error) {
@@ -227,7 +227,7 @@ async function explainMismatch(
   const explanation =
     origin.kind === 'none'
       ? `could not check whether the cluster was restored from it: ${origin.cause}`
-      : 'they share a key, but a restore from this backup cannot be told from a clone, ' +
-        'or from another cluster with the same first writes'
+      : 'both have a key in common, so the cluster may be a restore of this backup, a clone, ' +
+        'or another cluster that began with the same writes'
   return { isOtherCluster: false, explanation }
 }

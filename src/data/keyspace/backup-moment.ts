@@ -98,7 +98,7 @@ export async function withMoment<Result>(
     const selected = selectBackup(chain, spec)
     const damage = problems
       .filter((problem) => !unverified.problems.includes(problem))
-      .map((problem) => `${problem}; the moment is read from other files`)
+      .map((problem) => `${problem}; the requested state is read from other files`)
     const warnings = [...ownerWarnings, ...selected.warnings, ...damage]
     const backup = { store, chain: selected.chain, now, warnings }
     const resolved = { ...(await resolveMoment(backup, spec)), writeRefusal }
@@ -233,7 +233,7 @@ function explainMissingRevision(chain: Chain, { path, history, revision }: Revis
 
 const pauseDescriptions = {
   notRunning: 'the backup was not running',
-  clockJump: 'the clock of the backup was unreliable',
+  clockJump: 'the clock of the backup agent was unreliable',
   lostFile: 'a file of the backup is missing or damaged',
 } as const
 

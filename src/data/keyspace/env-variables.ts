@@ -72,7 +72,7 @@ export async function readEnvVariables(
         const problem = findProblem(name, value, variables.get(name))
         if (problem !== undefined) throw new SourceError(`${quoteGoString(key)} ${problem}`)
         if (variables.size === variablesMax) {
-          throw new SourceError(`more than ${variablesMax} keys: name a longer prefix`)
+          throw new SourceError(`more than ${variablesMax} keys; use a longer prefix`)
         }
         const warning = only === undefined ? findWarning(name, segments) : undefined
         if (warning !== undefined) warn(`Warning: ${quoteGoString(key)} ${warning}\n`)
@@ -86,9 +86,9 @@ export async function readEnvVariables(
 /** Returns why a key cannot be the variable `name`. `other` already has that name. */
 function findProblem(name: string, value: Buffer, other?: EnvVariable): string | undefined {
   if (other !== undefined) return `and ${quoteGoString(other.key)} would both be ${name}`
-  if (name === '') return 'has no letter or digit to name a variable by'
+  if (name === '') return 'has no letter or digit, so it cannot become a variable'
   if (reservedNames.test(name)) return `would be ${name}, which controls what code runs`
-  if (!isUtf8(value) || value.includes(0)) return 'is not text, as a variable must be'
+  if (!isUtf8(value) || value.includes(0)) return 'has a binary value, which a variable cannot hold'
   return undefined
 }
 

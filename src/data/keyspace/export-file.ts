@@ -207,7 +207,11 @@ class ExportIndexer {
   #readEnd({ line, fields }: Row): void {
     // In YAML, a `name: value` line that is appended to the file becomes a field of its last row.
     if (Object.keys(fields).length > 1)
-      throw lineError(this.#name, line, `the end has other fields beside it; ${editingHint}`)
+      throw lineError(
+        this.#name,
+        line,
+        `the line with "end" must have no other fields; ${editingHint}`,
+      )
     this.#endCount = fields.end
   }
 
@@ -239,13 +243,13 @@ class ExportIndexer {
     if (count === this.#count && endCount === count) return this
     const countText = `it has ${this.#count} keys`
     if (typeof count === 'number' && this.#count > count) {
-      const problem = `${this.#name} was edited: ${countText}, but its count is ${count}`
-      throw new SourceError(`${problem}; set count and end to ${this.#count}; ${editingHint}`)
+      const problem = `${this.#name} was edited: ${countText}, but its header says ${count}`
+      throw new SourceError(`${problem}; set "count" and "end" to ${this.#count}; ${editingHint}`)
     }
     let problem: string
-    if (count !== this.#count) problem = `${countText} of ${String(count)}`
+    if (count !== this.#count) problem = `${countText} instead of ${String(count)}`
     else if (endCount === undefined) problem = 'its last line is missing'
-    else problem = `${countText}, and its last line counts ${String(endCount)}`
+    else problem = `${countText}, but its last line says ${String(endCount)}`
     // An interruption always removes the last line.
     const cause =
       endCount === undefined ? 'was the export interrupted?' : `was it edited? ${editingHint}`
@@ -254,10 +258,10 @@ class ExportIndexer {
 }
 
 const editingHint = '`export --nested` writes a file for editing'
-const afterEndMessage = `nothing may follow the end; ${editingHint}`
+const afterEndMessage = `the line with "end" must be the last; ${editingHint}`
 
 const missingValueMessage = (fields: RowFields): string =>
-  'value' in fields ? 'the value is not a string; does it lack quotes?' : 'there is no value'
+  'value' in fields ? 'the value is not a string; are its quotes missing?' : 'there is no value'
 
 export const lineError = (name: string, line: number, problem: string): SourceError =>
   new SourceError(`${name}, line ${line}: ${problem}`)

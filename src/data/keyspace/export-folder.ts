@@ -84,7 +84,7 @@ async function readMetadata(files: Files, folder: string): Promise<FolderMetadat
   if (!(await files.exists(name))) {
     const problem = `${folder} was not written by \`tsctl export --to-dir\``
     const error = new SourceError(
-      `${problem}, or that was interrupted: it has no ${metadataFileName}`,
+      `${problem}, or the export was interrupted: it has no ${metadataFileName}`,
     )
     throw Object.assign(error, { hint: '`import` and `diff` read an ordinary folder with --files' })
   }

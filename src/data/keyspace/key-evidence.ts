@@ -111,7 +111,8 @@ export type OriginEvidence =
 /** Looks up the oldest of the cluster's first keys in every history of the backup. */
 export async function findOriginEvidence(deps: EvidenceDeps): Promise<OriginEvidence> {
   const ranges = await findSampledRanges(deps)
-  if (ranges.length === 0) return { kind: 'none', cause: 'no key that the user may read is known' }
+  if (ranges.length === 0)
+    return { kind: 'none', cause: 'the user has no read permission for any known key' }
   const sample = (await readFirstKeys(deps, ranges, 0)) ?? []
   const oldestBy = (field: 'create_revision' | 'mod_revision') =>
     sample.toSorted((a, b) => Number(a[field]) - Number(b[field]))[0]

@@ -89,7 +89,7 @@ async function checkEntry(
   if (stats.isDirectory) return 'folder'
   if (!stats.isFile) throw new SourceError(`${file} is not a file`)
   if (stats.size > valueBytesMax) {
-    throw new SourceError(`${file} has ${stats.size} bytes, too many for a value`)
+    throw new SourceError(`${file} has ${stats.size} bytes, which is too large for a value`)
   }
   await (await files.open(file, 'read')).close()
   return 'file'

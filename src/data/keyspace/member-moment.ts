@@ -28,7 +28,7 @@ export async function checkMemberMoment(
     exact === undefined ? 'one file that `snapshot save --from` writes' : `${spec.path}@${exact}`
   const advice = `restore all ${memberCount} members from ${source}`
   if (spec.time === undefined || !isRelativeTime(spec.time)) {
-    return [`every member needs the same state, and a later command may select another: ${advice}`]
+    return [`all members need the same state, but a later command may read another one: ${advice}`]
   }
   const problem = `${spec.time} depends on when the command runs, so the members could differ`
   throw new SourceError(`nothing restored: ${problem}; ${advice}`)

@@ -47,7 +47,7 @@ interface OlderChangesDeps extends ClusterBackup, StoreDeps {
  */
 const readBytesMax = 512 * 1024 * 1024
 
-const consequence = 'times and compacted changes are missing'
+const consequence = 'change times and compacted changes are not shown'
 
 /**
  * Opens the newest history of the backup. Warns and returns undefined if the backup is unavailable,
@@ -112,7 +112,7 @@ export async function readOlderChanges(
   const coverages = selectRecentCoverages(history.coverages, readBytesMax)
   const [first] = coverages
   if (first !== undefined && coverages.length < history.coverages.length) {
-    warn(`changes before ${formatLocalTime(first.snapshot.time)} are in --from ${path}`)
+    warn(`changes before ${formatLocalTime(first.snapshot.time)} can be read with --from ${path}`)
   }
   const recent = { path, history: { ...history, coverages }, revision }
   for (const text of describeMissingChanges(chain, recent)) warn(text)

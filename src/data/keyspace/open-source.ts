@@ -74,7 +74,9 @@ async function openPathSource(deps: StoreDeps & Pick<OpenSourceDeps, 'clock'>, s
   const { openBackupSource, isBackup } = await import('./backup-source.js')
   if (await isBackup(path, files)) return openBackupSource(deps, resolved)
   if (parseS3Location(path) !== undefined && (await files.stat(path))?.isDirectory) {
-    throw new SourceError(`${path} contains no backup: name a snapshot in it, or another folder`)
+    throw new SourceError(
+      `${path} contains no backup; specify a snapshot file in it, or another folder`,
+    )
   }
   if (time === undefined && history === undefined) return openFileSource(files, { path, revision })
   const [where, what] = time === undefined ? ['in a history', 'histories'] : ['at a time', 'times']
@@ -131,6 +133,6 @@ function clusterTimeMessage(spec: SourceSpec): string {
   const name = cluster === undefined ? 'this cluster' : clusterName(cluster)
   const [where, example] = spec.time === undefined ? ['in a history', 'h1'] : ['at a time', '14:05']
   const problem = `${name} can be read at a revision, but not ${where}`
-  const advice = `name its backup, as in --from FOLDER@${example}, or tie it to a context`
+  const advice = `read its backup with --from FOLDER@${example}, or add the backup to a context`
   return `${problem}: ${advice}: context set NAME --backup FOLDER`
 }

@@ -34,18 +34,21 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
   )
   const lost = findLostSnapshot(selection)
   const source = `the snapshot of ${formatLocalTime(snapshot.time)}, revision ${snapshot.revision}`
-  const notices = [`users and roles are those of ${source}, ${describeAuth(snapshot.auth)}`]
+  const notices = [`users and roles come from ${source}, ${describeAuth(snapshot.auth)}`]
   if (lost !== undefined && !isSameAuth(lost.snapshot.auth, snapshot.auth)) {
     const { time, auth } = lost.snapshot
     const subject = `the snapshot of ${formatLocalTime(time)} is lost (${lost.cause})`
-    return { notices, fallback: `${subject}; it had other users or roles, ${describeAuth(auth)}` }
+    return {
+      notices,
+      fallback: `${subject}; it had different users or roles, ${describeAuth(auth)}`,
+    }
   }
   if (lost !== undefined) notices.push(`${lost.snapshot.file} is lost, but had the same users`)
   const next = snapshots.find(({ file }) => file > (lost?.snapshot ?? snapshot).file)
   if (next !== undefined && (await mayMissAuthentication(selection, next))) {
     const interval = [next.authDisabledAt ?? snapshot.time, next.time].map(formatLocalTime)
     const change = `authentication was enabled between ${interval.join(' and ')}`
-    return { notices, fallback: `${change}, which may be before the moment` }
+    return { notices, fallback: `${change}, possibly before the time to restore` }
   }
   if (next !== undefined && !isSameAuth(next.auth, snapshot.auth)) {
     notices.push(`users or roles changed before the next snapshot, ${formatLocalTime(next.time)}`)

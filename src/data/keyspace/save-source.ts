@@ -76,9 +76,11 @@ export async function saveSourceAsSnapshot(
 ): Promise<SavedSource> {
   if (spec.kind !== 'path') {
     if (spec.time !== undefined) {
-      throw new SourceError(`only a backup has the moment ${spec.time}: use --from FOLDER@TIME`)
+      throw new SourceError(
+        `only a backup can be read at the time ${spec.time}; use --from FOLDER@TIME`,
+      )
     }
-    throw new SourceError('name the cluster with --endpoints; its current state is saved')
+    throw new SourceError('--from needs a backup or a file; to save a cluster, use --endpoints')
   }
   if (!(await isBackup(spec.path, deps.files))) {
     return withUnpackedSnapshot(spec.path, deps, (files) =>

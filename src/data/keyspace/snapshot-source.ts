@@ -45,8 +45,10 @@ export async function openSnapshotSource(
   const open = isDirectory ? openMemberRecords : openRecords
   const records = await open(path, { files }).catch((error) => {
     if (!(error instanceof Error) || error.name !== 'CorruptionError') throw error
-    const description = isDirectory ? 'no data directory' : 'neither an export nor a snapshot'
-    const problem = `${path} is ${description} of etcd, or a damaged one: ${error.message}`
+    const description = isDirectory
+      ? 'not an etcd data directory'
+      : 'neither an export nor an etcd snapshot'
+    const problem = `${path} is ${description}, or it is damaged: ${error.message}`
     throw new SourceError(problem, { cause: error })
   })
   const { compactRevision, lastRevision } = records

@@ -54,8 +54,8 @@ export async function sortRows<Item, Row>(
       rows.push(row)
       memoryBytes += sizeOf(row) + rowOverheadBytes
       if (memoryBytes > memoryBytesMax) {
-        const problem = `more than ${rows.length} keys are too many to sort`
-        throw new SourceError(`${problem}: name a longer prefix, or --larger`)
+        const problem = `cannot sort more than ${rows.length} keys`
+        throw new SourceError(`${problem}; use a longer prefix, or a filter such as --larger`)
       }
     }
   }

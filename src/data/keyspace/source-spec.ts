@@ -84,7 +84,7 @@ export function parseMoment(text: string): MomentSuffix | undefined {
 }
 
 export const notAMomentMessage = (text: string): string =>
-  `${JSON.stringify(text)} is not a moment: name a revision, or a time such as 20m, 14:05, ` +
+  `${JSON.stringify(text)} is neither a revision nor a time such as 20m, 14:05, ` +
   'yesterday or "2026-12-23 14:05 UTC"'
 
 /** Splits `text` at its last `@` if a moment follows it. */

@@ -78,7 +78,7 @@ function invalidUtf8Error(name: string, bytes: Buffer, line: number): SourceErro
     if (!isUtf8(bytes.subarray(from, end))) break
     from = end
   }
-  return new SourceError(`${name}, line ${badLine}: it is not UTF-8 text`)
+  return new SourceError(`${name}, line ${badLine}: the line is not UTF-8 text`)
 }
 
 /** Wraps a buffer as a `TextInput`. */

@@ -46,7 +46,7 @@ export function parseTime(text: string, now: number): number {
   const ageMs = parseAgeMs(text)
   if (ageMs !== undefined) return now - Math.round(ageMs)
   const fields = matchTime(text)
-  if (fields === undefined) throw new SourceError(`there is no time ${text}`)
+  if (fields === undefined) throw new SourceError(`${text} is not a valid time`)
   const { year, month, day, dayName, hour = 0, minute = 0, second = 0, utc, zone = utc } = fields
   const offsetMs = zone === undefined ? undefined : parseZoneOffsetMs(text, zone)
   const timeOn = (date: readonly unknown[]): number => {
@@ -66,7 +66,8 @@ export function parseTime(text: string, now: number): number {
 
 function parseZoneOffsetMs(text: string, zone: string): number {
   const [, sign, hours = 0, minutes = 0] = /^([+-])(\d\d):?(\d\d)?$/.exec(zone) ?? []
-  if (Number(hours) > 23 || Number(minutes) > 59) throw new SourceError(`there is no time ${text}`)
+  if (Number(hours) > 23 || Number(minutes) > 59)
+    throw new SourceError(`${text} is not a valid time`)
   const offsetMs = Number(hours) * 3_600_000 + Number(minutes) * 60_000
   return sign === '-' ? -offsetMs : offsetMs
 }
@@ -81,7 +82,7 @@ function utcTimestamp(text: string, numbers: readonly number[]): number {
   const isValidTime = hour < 24 && minute < 60 && second < 60
   const isValidDay = new Date(time).getUTCDate() === day
   if (isValidTime && isValidDay && month >= 1 && month <= 12) return time
-  throw new SourceError(`there is no time ${text}`)
+  throw new SourceError(`${text} is not a valid time`)
 }
 
 const dayMs = 86_400_000
@@ -99,7 +100,7 @@ function localTimestamp(text: string, numbers: readonly number[]): number {
   if (secondTime === undefined) return time
   const alternatives = times.map((candidate) => formatZonedTime(candidate)).join(' or ')
   throw new SourceError(
-    `there are two times ${text}, because daylight saving time ends then: ${alternatives}`,
+    `the time ${text} occurs twice, because daylight saving time ends then: ${alternatives}`,
   )
 }
 

@@ -112,7 +112,7 @@ export class UndoWriter {
   add(keys: readonly UndoEntry[], revision: number): Promise<void> {
     const text = Buffer.from(keys.map((key) => `${formatEntry(key, revision)}\n`).join(''))
     this.#writing = this.#writing.then(async () => {
-      if (this.#size + text.length > bytesMax) throw new Error('they take more than 100 MB')
+      if (this.#size + text.length > bytesMax) throw new Error('they are larger than 100 MB')
       await this.#handle?.write([text], this.#size)
       this.#size += text.length
     })

@@ -38,12 +38,12 @@ async function compareUnnamedSnapshots(
     .filter((file) => file > after && (nextHistoryStart === undefined || file < nextHistoryStart))
     .filter((file) => time === undefined || creationTimeOf(file) <= time)
   for (const file of files.toReversed()) {
-    const subject = `no readable file names the snapshot ${file}`
+    const subject = `no readable file refers to the snapshot ${file}`
     const found = chain.inventory.files.has(file) ? await readIfIntact(store, file) : undefined
-    if (found === undefined) return `${subject}, which is lost too; it may have had other users`
+    if (found === undefined) return `${subject}, which is lost too; it may have had different users`
     const { revision, auth } = found
     if ((isEnd || revision <= moment.revision) && !isSameAuth(auth, moment.snapshot.auth)) {
-      return `${subject}, so it is not used; it has other users or roles, ${describeAuth(auth)}`
+      return `${subject}, so it is not used; it has different users or roles, ${describeAuth(auth)}`
     }
   }
   return undefined
@@ -70,7 +70,7 @@ function findLostHeader(selection: MomentSelection, after: string): string | und
     const next = segments.slice(index + 1).find((later) => later.header.snapshot)?.header.snapshot
     const isEnclosed = next !== undefined && moment.snapshot.file < next.file
     if (isEnclosed && isSameAuth(next.auth, moment.snapshot.auth)) continue
-    return `${lossAfter.cause}; a snapshot with other users or roles may be lost with it`
+    return `${lossAfter.cause}; a snapshot with different users or roles may also be lost`
   }
   return undefined
 }

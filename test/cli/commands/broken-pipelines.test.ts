@@ -91,7 +91,7 @@ describe('import of a broken input', () => {
       /complete|already start with app\//,
     ],
     ['a sort that mixed the lines', () => lines(fullExport).toSorted().join('\n'), /invalid JSON/],
-    ['two exports in one', () => fullExport + fullExport, /nothing may follow the end/],
+    ['two exports in one', () => fullExport + fullExport, /must be the last/],
     ['a compressed export', () => gzipSync(fullExport), /is compressed: unpack it first/],
     ['a backup instead of an export', () => readFile(tempPath('other.db')), /not UTF-8/],
     [
@@ -227,7 +227,7 @@ test('import writes nothing if the user may write only some of the keys', async 
     ...['import', '-', '--prune', '--yes', '--user', 'u:u'],
   )
   expect(`${code} ${stderr}`).toContain('1 1 key has a lease')
-  expect(stderr).toMatch(/nothing written: this user may not write app\/z\n$/)
+  expect(stderr).toMatch(/nothing written: this user has no write permission for app\/z\n$/)
   expect(await root('get', 'app', '--prefix', '--user', 'root:r')).toBe(
     '0 | app/a\nold\napp/z\nold',
   )

@@ -214,7 +214,7 @@ test.each([
   [
     ['find', '--from', 'README.md'],
     1,
-    /^Error: README\.md is neither an export nor a snapshot of etcd, or a damaged/,
+    /^Error: README\.md is neither an export nor an etcd snapshot, or it is damaged/,
   ],
   [['find', '--from', 'none.db'], 1, 'Error: open none.db: no such file or directory'],
   [['history'], 128, /^Error: history takes one key, or a prefix that ends with the separator$/],

@@ -58,14 +58,16 @@ describe('sources and moments', () => {
   })
 
   test('a misspelled moment is called that', async () => {
-    expect((await cli('ls --from prod@noon')).stderr).toContain('"noon" is not a moment')
+    expect((await cli('ls --from prod@noon')).stderr).toContain(
+      '"noon" is neither a revision nor a time',
+    )
     const { stderr } = await run(['ls', '--from', '14:05'])
     expect(stderr).toContain('can be read at a revision, but not at a time')
   })
 })
 
 describe('the health of the backup', () => {
-  const reach = 'reaches from TIME to TIME, revision 3\n'
+  const reach = 'covers the time from TIME to TIME, up to revision 3\n'
 
   test('status shows it on a terminal, and warns everywhere once it has stopped', async () => {
     expect((await cli('status', clockAt(end))).stderr).toBe('')
@@ -78,7 +80,7 @@ describe('the health of the backup', () => {
 
   test('doctor warns, with the command that starts the agent', async () => {
     const { stdout } = await cli('doctor --timeout 60s', clockAt(end, 120_000))
-    expect(stdout).toMatch(/^warning +backup +the backup in B has stopped; it reaches /m)
+    expect(stdout).toMatch(/^warning +backup +the backup in B has stopped; it covers the time /m)
     expect(stdout).toContain('tsctl --context prod backup follow B\n')
   })
 

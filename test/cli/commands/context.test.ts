@@ -40,7 +40,7 @@ test.each([
   [
     'context set a',
     128,
-    'the context a needs endpoints: give --endpoints, or set ETCDCTL_ENDPOINTS',
+    'the context a needs endpoints: pass --endpoints, or set ETCDCTL_ENDPOINTS',
   ],
   ['context set 1800 --endpoints a:1', 128, '"1800" is not a valid context name'],
   ['context set a/b --endpoints a:1', 128, '"a/b" is not a valid context name'],

@@ -52,7 +52,7 @@ test.each([
   [{ 'x/path': '/tmp' }, /^1 .*"x\/path" would be PATH, which controls what code runs$/],
   [{ 'x/ld/preload': 'x.so' }, /LD_PRELOAD/],
   [{ 'x/node.options': '-r x' }, /NODE_OPTIONS/],
-  [{ 'x/bin': '\0' }, /is not text/],
+  [{ 'x/bin': '\0' }, /has a binary value/],
   [{ 'x/-': '1' }, /no letter or digit/],
   [{}, /^1 .*no keys at or below "x" in 127/],
 ])('env rejects the keys %j without starting the command', async (keys, expectedError) => {

@@ -26,14 +26,16 @@ test('a backup is current until it falls behind, is overtaken or loses its snaps
 
   const reachedTime = now
   now = end + 61_000
-  expect((await health()).summary).toMatch(/ has stopped; it reaches from .* revision 2$/)
+  expect((await health()).summary).toMatch(/ has stopped; it covers the time from .* revision 2$/)
 
   now = reachedTime
   await cluster.put('a', '2')
   await cluster.put('a', '3')
   expect(await health()).toMatchObject({ state: 'current' })
   await cluster.compact()
-  expect((await health()).summary).toContain('has stopped, and the cluster has compacted revisions')
+  expect((await health()).summary).toContain(
+    'has stopped, and since then the cluster has compacted revisions',
+  )
 
   const snapshot = (await readdir(cluster.folder)).find((name) => name.endsWith('.db'))
   await rm(path.join(cluster.folder, snapshot ?? 'none'))

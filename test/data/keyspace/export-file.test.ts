@@ -85,9 +85,9 @@ test('a file that is truncated while it is open causes an error instead of missi
 })
 
 test.each([
-  ['a value without quotes', yaml.replace(/value: "?1{20}"?\n/, 'value: 5432\n'), /lack quotes/],
+  ['a value without quotes', yaml.replace(/value: "?1{20}"?\n/, 'value: 5432\n'), /quotes missing/],
   ['a duplicate field', yaml.replace('\n  value', '\n  key: x\n  value'), /line 8: .*unique/],
-  ['bytes of another code page', lines.replace('"1111', '"\xe4'), /line 3: it is not UTF-8/],
+  ['bytes of another code page', lines.replace('"1111', '"\xe4'), /line 3: the line is not UTF-8/],
 ])('rejects %s and reports its line', async (_what, content, message) => {
   const encoding = content.includes('\xe4') ? 'latin1' : 'utf8'
   await expect(openExportFromBuffer('x', Buffer.from(content, encoding))).rejects.toThrow(message)
@@ -129,12 +129,12 @@ test('counts the keys of many ranges in one pass', async () => {
 })
 
 test.each([
-  ['a key', lines.replace(/\n.*\n/, '\n'), `it has ${count - 1} keys of ${count};`],
+  ['a key', lines.replace(/\n.*\n/, '\n'), `it has ${count - 1} keys instead of ${count};`],
   ['the last line', lines.replace(/.*\n$/, ''), 'its last line is missing;'],
   [
     'the count of the last line',
     lines.replace(/:\d+}\n$/, ':7}\n'),
-    `it has ${count} keys, and its last line counts 7;`,
+    `it has ${count} keys, but its last line says 7;`,
   ],
 ])('an export that lacks %s is reported as incomplete', async (_what, content, message) => {
   await expect(openExportFromBuffer('x', Buffer.from(content))).rejects.toThrow(

@@ -67,7 +67,7 @@ test('rejects a time that daylight saving skips or repeats, and lists the candid
 test.each(['2026-06-31', '2026-13-01', '2026-12-01 25:00', '24:30', '14:05+25'])(
   'rejects the nonexistent time %s',
   (text) => {
-    expect(() => parseTime(text, 0)).toThrow('there is no time')
+    expect(() => parseTime(text, 0)).toThrow('is not a valid time')
   },
 )
 
@@ -79,5 +79,5 @@ test.each(['1800', 'home.db', '10.0.0.7:2379', '20', 'm', '5x'])(
 )
 
 test.each(['2026-12-00', '2026-12-00T10:00Z'])('rejects day zero in %s', (text) => {
-  expect(() => parseTime(text, 0)).toThrow(`there is no time ${text}`)
+  expect(() => parseTime(text, 0)).toThrow(`${text} is not a valid time`)
 })

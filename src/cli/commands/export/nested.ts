@@ -25,7 +25,7 @@ export async function exportNested(
   const { entries, leased } = await readEntries(source, directory)
   if (leased.firstKey !== undefined) {
     const others = leased.count > 1 ? ` and ${leased.count - 1} more` : ''
-    const reason = 'a key with a lease belongs to a running program'
+    const reason = 'keys with a lease are not exported with --nested'
     ctx.warn(`left out ${displayText(leased.firstKey)}${others}: ${reason}\n`)
   }
   requirePrunable(entries, directory)
@@ -46,7 +46,10 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   }
   if (isErrorMessage(entries, `${directory.separator}`)) {
     const keys = entries.length === 1 ? 'this key' : 'these keys'
-    throw cannotExport(first.key, `import would take a file with only ${keys} for an error message`)
+    throw cannotExport(
+      first.key,
+      `import would mistake a file with only ${keys} for an error message`,
+    )
   }
   const { prefix, separator } = directory
   const topNames = [...groupFields(entries, `${separator}`).keys()].map((name) => ({
@@ -56,7 +59,7 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   const wholeKey = findWholeKey(topNames, destinationDirectory(prefix, separator))
   if (wholeKey === undefined) return
   const { key } = entries.find(({ name }) => name.startsWith(wholeKey.name)) ?? first
-  throw cannotExport(key, 'its name repeats the prefix, which import would take for a mistake')
+  throw cannotExport(key, 'its name repeats the prefix, which import would report as a mistake')
 }
 
 const tooLargeReason = 'the file would exceed the 4 MB that import reads; export a longer prefix'
@@ -97,7 +100,7 @@ function nameOf(key: Buffer, directory: KeyDirectory): string {
   const prefix = childPrefix(directory)
   if (!startsWith(key, prefix)) {
     const remedy = `export ${displayText(prefix)} to leave it out`
-    throw cannotExport(key, `the file has no name for the prefix itself; ${remedy}`)
+    throw cannotExport(key, `the file cannot hold a value for the prefix itself; ${remedy}`)
   }
   const path = key.subarray(prefix.length)
   // `import` removes one leading separator from a name.

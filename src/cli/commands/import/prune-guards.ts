@@ -88,7 +88,7 @@ function suspectUnsetVariable(plan: PrunePlan): Suspicion | undefined {
   )
     return undefined
   if (input.kind === 'export' && input.source.directory.prefix.equals(toPrefix)) return undefined
-  const cause = `--to-prefix is only ${displayText(toPrefix)}, as if a variable in it were not set`
+  const cause = `--to-prefix is only ${displayText(toPrefix)}, so a shell variable may be unset`
   return { cause, findKeyAtRisk: () => findDeletedKey(plan, () => true) }
 }
 
@@ -113,7 +113,7 @@ function suspectUnsetLastVariable(plan: PrunePlan): Suspicion | undefined {
     }
     return findDeletedKey(plan, (key) => segmentEnd(key) >= 0 && !named.has(firstSegment(key)))
   }
-  const cause = `--to-prefix ends with ${displayText(separator)}, as if a variable were not set`
+  const cause = `--to-prefix ends with ${displayText(separator)}, so a shell variable may be unset`
   return { cause, findKeyAtRisk }
 }
 

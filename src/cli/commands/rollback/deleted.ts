@@ -62,7 +62,7 @@ async function confirmDeletions(
   ctx.warn(lines.map((line) => `  ${line}\n`).join(''))
   const { revision } = groups[0]?.deletion ?? {}
   if (revision !== undefined) ctx.warn(`--since ${revision} restores only the last deletion\n`)
-  const origin = groups.length > 1 ? 'several deletions' : 'deletions that are not recorded'
+  const origin = groups.length > 1 ? 'several deletions' : 'deletions whose revision is unknown'
   const action = `restore ${keyCount} keys from ${origin}`
   await confirmAction(ctx, { action, targetName })
 }

@@ -144,7 +144,7 @@ async function* watchSteps(
     })
     if (resumeFailure === undefined) return
     if (!initial) {
-      const problem = `${resumeFailure.reason}; with --initial the watch continues anyway`
+      const problem = `${resumeFailure.reason}; use --initial to restart from the current keys`
       throw new CommandError(problem, { exitCode: 1 })
     }
     ctx.warn(`${resumeFailure.reason}: deletions since then may be missed\n`)

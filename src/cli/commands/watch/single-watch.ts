@@ -22,8 +22,8 @@ import {
 } from '../../framework/decode-flags.js'
 import {
   parseInt64,
-  parseSafeInt,
   parseShortDurationMs,
+  parseWholeNumber,
   ValueError,
 } from '../../framework/flag-values.js'
 import type { ArgsDeclaration, FlagsOf } from '../../framework/parse.js'
@@ -66,7 +66,7 @@ export const declareWatchFlags = (command: ArgsDeclaration) =>
     .option('--initial', 'start with the existing keys, each as a put', false)
     .option('--state <file>', 'save the last revision to this file and resume from it next time')
     .option('--only <event>', 'print only this event type: put or delete', parseEventType)
-    .option('--count <events>', 'exit after this many events', parseSafeInt)
+    .option('--count <events>', 'exit after this many events', parseWholeNumber)
     .option(
       '--timeout <duration>',
       'exit after this time; exit code 7 if --count was not reached',

@@ -69,7 +69,7 @@ function setContext(
   if (!isMap(existingNode)) yaml.setIn(keyPath, yaml.createNode({}))
   const context = yaml.getIn(keyPath, true)
   if (!isMap(context))
-    throw createConfigError(file, lineOf(['contexts']), 'contexts is not a mapping')
+    throw createConfigError(file, lineOf(['contexts']), '"contexts" is not a mapping')
   for (const [field, value] of Object.entries(fields)) {
     const existingName = spellingInFile(context, field)
     if (value === undefined) context.delete(existingName)

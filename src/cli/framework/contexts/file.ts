@@ -119,7 +119,7 @@ async function parseContexts(
     throw createConfigError(
       file,
       document.lineOf(['current']),
-      'current is not the name of a context',
+      '"current" must be the name of a context',
     )
   }
   return {

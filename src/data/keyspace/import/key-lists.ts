@@ -46,7 +46,9 @@ export function parseGetOutput(
   const isEmptyList = 'kvs' in response && Object.keys(header).length === 0
   if (!hasRevision && !isEmptyList && kvs.length === 0) return undefined
   if (more === true)
-    onMistake?.(new WrittenProblem(1, 'the output of `get` lacks keys: it was cut off by --limit'))
+    onMistake?.(
+      new WrittenProblem(1, 'the output of `get` is incomplete: it was truncated by --limit'),
+    )
   return kvs.map((kv) => ({ key: decodeField(kv.key), value: decodeField(kv.value), line: 1 }))
 }
 

@@ -131,7 +131,8 @@ async function openAnyInput(
       needsKeyOrder: isWholeState,
     })
     if (lines !== undefined && prefix.length > 0 && !separator.equals(jsonLinesSeparator)) {
-      const problem = '--separator does not apply to JSON Lines, whose keys follow the prefix and /'
+      const problem =
+        '--separator does not apply to JSON Lines, whose keys are joined to the prefix with /'
       findings.reportMistake(`${name}: ${problem}; remove --separator, or write whole keys`)
     }
     return lines

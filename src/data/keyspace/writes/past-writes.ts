@@ -123,7 +123,7 @@ async function findStart(backup: Backup, since: MomentSuffix | undefined): Promi
   }
   if (since?.revision === undefined || since.revision === beginning.revision + 1) return beginning
   if (since.revision <= beginning.revision) {
-    const notice = `${backup.path} has the changes after revision ${beginning.revision} only`
+    const notice = `${backup.path} has only the changes after revision ${beginning.revision}`
     return { ...beginning, notice }
   }
   return { ...beginning, revision: since.revision - 1, time: await timeOf(backup, since) }
@@ -149,7 +149,7 @@ async function timeOf(backup: Backup, { revision = 0 }: MomentSuffix): Promise<n
   }
   const time = await timeOfRevision(store, history, revision)
   if (time !== undefined) return time
-  throw new SourceError(`${path} has no time for revision ${revision}, so it can compute no rates`)
+  throw new SourceError(`${path} has no time for revision ${revision}, so rates cannot be computed`)
 }
 
 /** If the revision at a time is not known, returns the nearest known one inside the period. */

@@ -42,7 +42,7 @@ async function edit(editor: string, env: Record<string, string> = {}, flags: str
     env: { ...editorEnv, ETCDCTL_ENDPOINTS: server.endpoint },
     connection: 'real',
   })
-  const [, file] = /^your edit is kept in (.*)$/m.exec(stderr) ?? []
+  const [, file] = /^your edit is saved in (.*)$/m.exec(stderr) ?? []
   const kept = file === undefined ? undefined : await readFile(file, 'utf8')
   if (file !== undefined) await rm(path.dirname(file), { recursive: true })
   expect(await readdir(folder)).toEqual([])

@@ -126,7 +126,7 @@ describe('import fails and changes nothing, given', () => {
     )
   }
   test.each<[string, () => Promise<unknown>, RegExp]>([
-    ['an interrupted export', () => rm(inFolder('%export.jsonl')), /or that was interrupted/],
+    ['an interrupted export', () => rm(inFolder('%export.jsonl')), /or the export was interrupted/],
     ['a truncated index file', editIndex((text) => text.replace(/\{"end.*\n/, '')), /not complete/],
     ['an empty index file', editIndex(() => ''), /not complete/],
     [

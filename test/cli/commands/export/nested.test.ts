@@ -159,9 +159,13 @@ test('import finds no drift in the export of any keys, or the export refuses and
 })
 
 test.each([
-  ['end:', '- key: /app/zone\n  value: eu\nend:', 'it has 2 keys, but its count is 1; set count'],
+  [
+    'end:',
+    '- key: /app/zone\n  value: eu\nend:',
+    'it has 2 keys, but its header says 1; set "count"',
+  ],
   ['end:', '- key: /app/a\n  value: eu\nend:', 'the keys are not in order'],
-  ['end: 1', 'end: 1\nzone: eu', 'the end has other fields'],
+  ['end: 1', 'end: 1\nzone: eu', 'must have no other fields'],
   ['- key: /app/mode\n  value: live\n', '', 'was it edited?'],
 ])('replacing %j by %j in a YAML export points to --nested', async (from, to, message) => {
   await setKeys([['/app/mode', 'live']])

@@ -66,7 +66,9 @@ test('--since takes a revision or a time', async () => {
   const { stdout, stderr } = await cli('find /app/ --deleted --since yesterday')
   expect(stdout).toBe('/app/mode\n/app/url\n')
   expect(stderr).toContain('B has no data for TIME: it begins at TIME')
-  expect((await cli('find --deleted --since soon')).stderr).toContain('"soon" is not a moment')
+  expect((await cli('find --deleted --since soon')).stderr).toContain(
+    '"soon" is neither a revision nor a time',
+  )
   expect((await cli('find --deleted --since 2999-01-01')).stderr).toContain('is in the future')
   expect((await cli('find --deleted --since 11')).code).toBe(0)
   expect((await cli('find --deleted --since 12')).stderr).toContain('12 does not exist yet')
@@ -74,7 +76,7 @@ test('--since takes a revision or a time', async () => {
 })
 
 test('the user is pointed to --from if a compacted cluster has no deletions left', async () => {
-  const hint = 'name a backup or a snapshot with --from'
+  const hint = 'specify a backup or a snapshot with --from'
   const withoutBackup = `find /app --deleted --endpoints ${cluster.endpoint}`
   expect((await cli(withoutBackup, onTerminal())).stderr).toContain(hint)
   expect((await cli(withoutBackup)).stderr).toContain(hint)

@@ -123,7 +123,7 @@ describe.each([
     // The Raft index must not give the twin away.
     for (let count = 0; count < 3; count++) await twin.connection.lease.leaseGrant({ TTL: '60' })
     const twinCli = await createContextCli({ ...twin, folder: cluster.folder })
-    const warning = expect.stringContaining('the cluster has other keys at revision')
+    const warning = expect.stringContaining('the keys of cluster and backup differ at revision')
     for (const line of ['get /app/old --from @h1:2', 'rollback /app --deleted --yes']) {
       expect(await twinCli(line), line).toMatchObject({ code: 0, stderr: warning })
     }
@@ -148,8 +148,8 @@ describe.each([
 })
 
 test.each([
-  ['unchanged keys', ['in-snapshot'], 'cannot be told from a clone'],
-  ['rewritten keys', ['in-snapshot', 'new'], 'cannot be told from a clone'],
+  ['unchanged keys', ['in-snapshot'], 'a restore of this backup, a clone'],
+  ['rewritten keys', ['in-snapshot', 'new'], 'a restore of this backup, a clone'],
   ['no keys', [], 'could not check whether the cluster was restored from it: the cluster has no'],
 ])('a restored cluster with %s gets its keys, with a warning', async (_, values, warning) => {
   await using restored = await startBackedUpCluster()
@@ -212,7 +212,7 @@ test('the snapshot commands say what to use in place of a context that they cann
   expect(restore).toMatchObject({ code: 1, stderr: expect.stringContaining('its backup instead: B@1s') })
   const files = { ...systemFiles, exists: async (file: string) => file === 'prod' }
   const { stderr } = await cli(`snapshot save ${cluster.dir}/new.db --from prod@1s`, { files })
-  expect(stderr).toMatch(/\.\/prod hides the context prod, .* B@1s/)
+  expect(stderr).toMatch(/\.\/prod takes precedence over the context prod, .* B@1s/)
 })
 
 test('a reader says so if the cluster has no key left to compare', async () => {

@@ -85,7 +85,7 @@ describe('the format', () => {
     ['a.json', exported, ['--format=env'], 'a=1', 'is an export, so --format does not apply'],
     ['a.json', `{${header},${kvs}}`, ['--lists=index'], 'a=1', '--lists does not apply'],
     ['a.yaml', 'A=1', [], 'A=1', 'as with --format env'],
-    ['a.jsonl', '{"a":1}', [], 'a=1', 'as with --format json,'],
+    ['a.jsonl', '{"a":1}', [], 'a=1', 'as with --format json may'],
     ['a.yaml', 'a: 1\ns: []', ['--lists=index'], 'a=1', 'an empty list has no numbered keys'],
   ])('of %s with %j and %j gives %s and a warning', async (name, content, flags, keys, warning) => {
     expect(await tsctl('import', await write(name, content), ...flags)).toContain(warning)
@@ -117,7 +117,7 @@ test.each([
   ['a.json', 'v=1', 'as with --format env'],
   ['a', '{"v": [1\n2]}', 'line 2: invalid JSON'],
   ['a', 'db.url=jdbc\\:h2', 'differs between .env and .properties'],
-  ['a', `{${header},${kvs},"more":true}`, 'cut off by --limit'],
+  ['a', `{${header},${kvs},"more":true}`, 'truncated by --limit'],
   ['a.yaml', 'A=1', 'as with --format env'],
   ['a.jsonl', '{"a":1}', 'as with --format json'],
   ['a.yaml', 'db:\n  port:5433', 'line 2: a space is missing'],
@@ -193,7 +193,7 @@ describe('a prefix of only separators', () => {
   ])('is not pruned by %j at %s before one of its keys exists', async (content, prefix) => {
     await putAll(`${prefix}billing/mode`)
     const file = await write('a', content)
-    const refusal = /^1 \| Error: .*as if a variable in it were not set/
+    const refusal = /^1 \| Error: .*so a shell variable may be unset/
     expect(await tsctl('import', file, ...prune(prefix), '--dry-run')).toMatch(refusal)
     expect(await tsctl('import', file, ...prune(prefix))).toMatch(refusal)
     await tsctl('import', file, '--to-prefix', prefix)
@@ -251,7 +251,7 @@ describe('a prefix that ends with the separator', () => {
   test('does not prune other subdirectories before a key of the file exists', async () => {
     await putAll('/prod/shop/mode', '/prod/billing/mode')
     const file = await write('a.yaml', 'mode: live')
-    const refusal = /^1 \| Error: .*delete \/prod\/billing\/mode.*as if a variable/
+    const refusal = /^1 \| Error: .*delete \/prod\/billing\/mode.*so a shell variable/
     expect(await tsctl('import', file, ...prune('/prod/'))).toMatch(refusal)
     await putAll('/prod/mode')
     expect(await tsctl('import', file, ...prune('/prod/'))).toBe('0 | 1 written, 2 deleted')
@@ -291,11 +291,11 @@ test('--prune keeps the keys of ignored files, and diff agrees', async () => {
   const folder = path.join(dir, 'dots')
   const keys = '/f/.htpasswd, /f/.well-known/s'
   expect(await tsctl('import', folder, '--files', ...prune('/f'))).toBe(
-    `0 | 1 written, 1 deleted | the key of an ignored file is kept: ${keys}`,
+    `0 | 1 written, 1 deleted | keys of ignored files are kept: ${keys}`,
   )
   for (const side of ['--to', '--from']) {
     expect(await tsctl('diff', '/f', side, folder, '--files', '--exit-code')).toBe(
-      `0 | the key of an ignored file is not compared: ${keys}`,
+      `0 | keys of ignored files are not compared: ${keys}`,
     )
   }
 })
@@ -332,8 +332,8 @@ test.each([[[]], [['--prune']]])('a lease on a key of the file is named with %j'
   await tsctl('put', '/app/a', '1', '--lease', lease)
   const importValue = async (value: number) =>
     tsctl('import', await write('a.yaml', `a: ${value}`), '--to-prefix', '/app', ...flags)
-  expect(await importValue(1)).toMatch(/^0 \| nothing to change \| .*keeps its lease.*: \/app\/a$/)
-  expect(await importValue(2)).toMatch(/^0 \| 1 written, .*loses its lease.*: \/app\/a$/)
+  expect(await importValue(1)).toMatch(/^0 \| nothing to change \| .*keep their leases.*: \/app\/a$/)
+  expect(await importValue(2)).toMatch(/^0 \| 1 written, .*removes the lease.*: \/app\/a$/)
   expect(await importValue(2)).toBe('0 | nothing to change')
 })
 

@@ -148,7 +148,7 @@ describe('import fails and changes nothing, given', () => {
     ['an export cut in a line', `${header}${a}{"key":"app/b","va`, 'not a JSON object'],
     ['a header alone', header, 'is not complete'],
     ['duplicate keys', `${header}${a}${a}{"end":2}\n`, 'not in order'],
-    ['data after the end marker', `${header}${a}${b}{"end":2}\n${a}`, 'nothing may follow'],
+    ['data after the end marker', `${header}${a}${b}{"end":2}\n${a}`, 'must be the last'],
     ['a newer format', header.replace('1', '9'), 'newer tsctl'],
     ['a row without a value', `${header}${a}{"key":"app/b"}\n{"end":2}\n`, 'no value'],
     ['the error of a command', 'Error: context deadline exceeded\n', 'may be incomplete'],

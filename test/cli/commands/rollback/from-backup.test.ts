@@ -52,7 +52,7 @@ test('reverts many compacted revision ranges without opening a snapshot for each
 
   expect([`${stdout}`, stderr]).toEqual([
     '29 written, 0 deleted\n',
-    '1 key has changed since and is kept\n',
+    '1 key was modified later and is not reverted\n',
   ])
   const { kvs } = await kv.range(prefixRange(Buffer.from('app/')))
   const theirs = ['app/105', 'app/120']

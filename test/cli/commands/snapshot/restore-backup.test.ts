@@ -152,7 +152,7 @@ describe('several members', () => {
 })
 
 describe('users and roles', () => {
-  const older = 'users and roles are those of the snapshot of 2026-12-23 14:00:00, revision 2'
+  const older = 'users and roles come from the snapshot of 2026-12-23 14:00:00, revision 2'
 
   async function damage(file: string): Promise<void> {
     const bytes = await readFile(file)
@@ -175,7 +175,10 @@ describe('users and roles', () => {
     const [, , newer = ''] = await writeBackup('b', { auths })
     await lose(newer)
     for (const line of ['restore D/b --data-dir D/new', 'save D/new.db --from D/b']) {
-      const refusal = { code: 7, stderr: expect.stringContaining('it had other users or roles') }
+      const refusal = {
+        code: 7,
+        stderr: expect.stringContaining('it had different users or roles'),
+      }
       expect(await cli(`snapshot ${line}`)).toMatchObject(refusal)
       expect((await readdir(dir)).filter((name) => name !== 'new')).toEqual(['b'])
       const accepted = { code: 0, stderr: expect.stringContaining(older) }
@@ -193,7 +196,7 @@ describe('users and roles', () => {
       const [, , , header = ''] = await writeBackup('b', { auths: [noUsers, withUsers] })
       await lose(header)
       expect(await restore('D/b@h1:3')).toMatchObject(asks('with authentication enabled'))
-      expect((await cli('auth export --from D/b@h1:3')).stderr).toContain('it has other users')
+      expect((await cli('auth export --from D/b@h1:3')).stderr).toContain('it has different users')
       expect((await restore('D/b@h1:2')).code).toBe(0)
     })
 
@@ -324,7 +327,7 @@ describe('two backups in one folder', () => {
     expect((await cli('export --from D/b@h2:4')).stderr).toBe('')
     expect(await cli('get key --print-value-only --from D/b@14:01')).toMatchObject({
       stdout: 'a3\n',
-      stderr: expect.stringContaining('of cluster a; the newest history is of cluster b'),
+      stderr: expect.stringContaining('to cluster a; the newest belongs to cluster b'),
     })
   })
 })

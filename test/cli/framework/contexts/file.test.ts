@@ -58,7 +58,7 @@ test.each([
   ['current: a\ncontexts:\n  a:\n    user: x\n', 3, 'the context a has no endpoints'],
   ['current: a\ncontexts:\n  a:\n    endpoint: x:1\n', 3, 'unknown fields: endpoint (line 4)'],
   ['current: b\ncontexts:\n  a:\n    endpoints: x:1\n', 1, 'the current context b does not exist'],
-  ['current: [a]\ncontexts:\n  a:\n    endpoints: x:1\n', 1, 'current is not the name'],
+  ['current: [a]\ncontexts:\n  a:\n    endpoints: x:1\n', 1, '"current" must be the name'],
   [
     'current: a\ncontexts:\n  a:\n    endpoints: x:1\n    readOnly: yes\n',
     5,

@@ -49,7 +49,9 @@ test.each([
 
 test('accepts the spellings of moments that the command line accepts', async () => {
   expect(await ui.call('moment', { at: '@7' })).toMatchObject({ revision: 7 })
-  await expect(ui.call('moment', { at: 'noonish' })).rejects.toThrow('"noonish" is not a moment')
+  await expect(ui.call('moment', { at: 'noonish' })).rejects.toThrow(
+    '"noonish" is neither a revision nor a time',
+  )
 })
 
 test('does not overwrite a key that was created again after the preview', async () => {

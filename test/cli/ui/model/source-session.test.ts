@@ -188,7 +188,7 @@ describe('past revisions', () => {
 
   test('rejects a future revision and an invalid moment', async () => {
     await expect(rowsAt('', '999999')).rejects.toThrow('999999')
-    await expect(rowsAt('', 'x')).rejects.toThrow('"x" is not a moment')
+    await expect(rowsAt('', 'x')).rejects.toThrow('"x" is neither a revision nor a time')
   })
 })
 
