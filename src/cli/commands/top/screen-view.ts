@@ -4,7 +4,7 @@ import type { WriteOrder } from '../../../data/keyspace/writes/write-tally.js'
 import type { Paint } from '../../output/colors.js'
 import type { Column } from '../../output/column.js'
 import { displayText } from '../../output/display-text.js'
-import { shortenKey } from '../../output/fitting.js'
+import { fitColumns, shortenKey } from '../../output/fitting.js'
 import { humanSize } from '../../output/numbers.js'
 import { textWidth } from '../../output/text-width.js'
 import { formatRate } from '../../ui/model/format.js'
@@ -138,7 +138,7 @@ function renderBody(state: ScreenState, height: number): StyledLine[] {
     withRemedies: state.page === 'findings',
   })
   if (state.page === 'findings') return [[], ...findings]
-  const members = [...renderMembers(state, report.members), ...renderCalls(report)]
+  const members = [...renderMembers(state, report.members), ...renderCalls(report, size.columns)]
   // The findings get half of the remaining lines, and those that the prefixes do not need.
   const freeHeight = height - members.length - 3
   const unusedHeight = freeHeight - report.prefixes.length - 1
@@ -184,17 +184,23 @@ function renderMembers(state: ScreenState, rows: readonly MemberRow[]): StyledLi
 }
 
 /** Returns one line with the bytes that all members send, and their calls, the most first. */
-function renderCalls({ members, calls }: Report): StyledLine[] {
+function renderCalls({ members, calls }: Report, width: number): StyledLine[] {
   if (calls.length === 0) return []
   const sent = members.reduce((sum, { sentBytesPerSecond = 0 }) => sum + sentBytesPerSecond, 0)
-  const rates = calls.map(({ call, callsPerSecond }) => `${call} ${formatRate(callsPerSecond)}`)
-  const line: StyledLine = [
+  const start: StyledLine = [
     ['heading', 'SENT/S'],
     ` ${formatByteRate(sent)}  `,
     ['heading', 'CALLS/S'],
-    ` ${escapeToOneLine(rates.join(', '))}`,
+    ' ',
   ]
-  return [line]
+  const rates = calls.map(({ call, callsPerSecond }) => {
+    const name = `${call} ${formatRate(callsPerSecond)}`
+    return { name, width: lineWidth([name]) }
+  })
+  const more = ', …'
+  const space = { width: width - lineWidth(start) - more.length, gap: 2, minorNames: [] }
+  const { shown, dropped } = fitColumns(rates, space)
+  return [[...start, shown.map(({ name }) => name).join(', '), dropped.length > 0 ? more : '']]
 }
 
 function renderPrefixes(

@@ -14,7 +14,7 @@ interface PaneSize {
 }
 
 /** The width of a summary that is worth showing, such as `120 keys`. */
-const summaryWidthMin = 8
+const summaryWidthMin = 9
 
 export function renderListPane(state: State, { columns, height }: PaneSize): StyledLine[] {
   const { search, cursor, list, prefix, focus } = state
@@ -26,8 +26,10 @@ export function renderListPane(state: State, { columns, height }: PaneSize): Sty
     { name: 'name', width: widestText(names), minWidth: 1 },
     { name: 'summary', width: summaryWidthMin },
   ]
+  // Only the summary shows that a search result has been deleted.
+  const minorNames = search?.rows.some(({ mark }) => mark === 'deleted') ? [] : ['summary']
   // The cursor takes two columns, and one stays free before the divider.
-  const { shown } = fitColumns(demands, { width: columns - 3, gap: 2, minorNames: ['summary'] })
+  const { shown } = fitColumns(demands, { width: columns - 3, gap: 2, minorNames })
   const nameColumns = shown[0]?.width ?? 0
   const labels = fitKeys(names, nameColumns)
   const lines = entries.map((name, row): StyledLine => {

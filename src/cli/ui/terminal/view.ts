@@ -25,6 +25,7 @@ import {
   lineWidth,
   renderLine,
   type StyledLine,
+  truncateToWidth,
   widestText,
   wrapWords,
 } from './spans.js'
@@ -125,8 +126,7 @@ function renderHeader(state: State): StyledLine {
   const { sessionInfo, at, revision, size } = state
   const { result: cluster } = cachedResult(state, 'cluster', {})
   const backupWarning = cachedResult(state, 'backup', {}).result?.warning
-  const left: StyledLine = [
-    [' ', ['heading', sessionInfo.name]],
+  const status: StyledLine = [
     cluster === undefined
       ? []
       : ['   ', [healthStyles[cluster.state], cluster.verdict.split(',')[0]] as const],
@@ -139,7 +139,11 @@ function renderHeader(state: State): StyledLine {
     ...(canChange ? [] : ['READ ONLY']),
     ...sessionInfo.protected.map((prefix) => `PROTECTED ${prefix}`),
   ]
-  return alignLeftAndRight(left, [`${guards.join('  ')} `], size.columns)
+  const right = [`${guards.join('  ')} `]
+  // A long list of endpoints must not push the health or the guards off the screen.
+  const nameWidth = Math.max(12, size.columns - lineWidth(status) - lineWidth(right) - 3)
+  const name = truncateToWidth(escapeToOneLine(sessionInfo.name), nameWidth)
+  return alignLeftAndRight([' ', ['heading', name], ...status], right, size.columns)
 }
 
 /** Renders the line above the panes, which names the view and the current prefix. */

@@ -281,7 +281,7 @@ const ProblemFinding = ({
 }): JSX.Element => (
   <div class={`finding ${result}`}>
     <p>
-      <Icon name="warning" /> <b>{step}</b> {escapeInvisible(seen)}
+      <Icon name="warning" /> <b>{step}</b>: {escapeInvisible(seen)}
     </p>
     {remedy !== undefined && <p class="dim wrap">{escapeInvisible(remedy)}</p>}
   </div>

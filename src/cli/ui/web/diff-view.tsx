@@ -30,7 +30,7 @@ export function DiffView({
   const diffLines = toDiffLines(lines).slice(0, maxLines)
   const revisionLabel = (revision: number): string => {
     const time = timeline && revisionTime(timeline.observations, revision)
-    return `${revision}${time ? ` ${formatRevisionTime(time, Date.now())}` : ''}`
+    return `revision ${revision}${time ? ` (${formatRevisionTime(time, Date.now())})` : ''}`
   }
   const isUnchanged = lines.every(({ mark }) => mark === ' ')
   return (

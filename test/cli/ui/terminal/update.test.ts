@@ -1,6 +1,7 @@
 // These tests feed lists of events to the pure state update function of the terminal UI, without a
 // terminal or a data source.
 import { expect, test } from 'vitest'
+import { noPaint } from '../../../../src/cli/output/colors.js'
 import { textWidth } from '../../../../src/cli/output/text-width.js'
 import type { Plan, SessionInfo } from '../../../../src/cli/ui/model/protocol.js'
 import { pendingQueries } from '../../../../src/cli/ui/terminal/queries.js'
@@ -12,6 +13,7 @@ import {
   selectedEntry,
 } from '../../../../src/cli/ui/terminal/state.js'
 import { type Event, update } from '../../../../src/cli/ui/terminal/update.js'
+import { renderFrame } from '../../../../src/cli/ui/terminal/view.js'
 
 const start: SessionInfo = {
   version: '',
@@ -62,6 +64,20 @@ function pageEvent(afterKey: string | undefined, first: number, hasMore: boolean
   const need = { method: 'names', params: { prefix: '', after: afterKey, at: undefined } } as const
   return { what: 'answered', query: need, result: { names, hasMore } }
 }
+
+test('80 columns keep the guards, the ends of long keys, and the mark of a deleted key', () => {
+  const sessionInfo = { ...start, name: '10.0.0.1:2379,'.repeat(7), canWrite: false }
+  const rows = (['changed', 'deleted'] as const).map((mark, index) => {
+    return { key: `/${'same-'.repeat(20)}${index}`, size: 0, revision: 1, value: undefined, mark }
+  })
+  const search = { text: 'same', rows, scannedCount: 2, isDone: true }
+  const { lines } = renderFrame({ ...stateAfter([]), sessionInfo, search }, noPaint)
+  const texts = lines.map(([segment]) => segment?.text.trim())
+  expect(texts[0]).toMatch(/^10\.0\.0\.1.*… +revision 1 +READ ONLY$/)
+  expect(texts[2]).toMatch(/….*-same-0$/)
+  expect(texts[3]).toMatch(/….*-same-1 {2}\(deleted/)
+  expect(texts.at(-1)).toMatch(/1-4 views {2}\? help {2}q quit$/)
+})
 
 test('scrolls down and up with the keys of a pager', () => {
   const keys = ['ctrl-f', 'ctrl-d', 'ctrl-b'].map((key): Event => ({ what: 'key', key }))
