@@ -13,16 +13,11 @@ import {
 import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-directory.js'
 import { fetchTtls, type LeaseTtls } from '../../data/keyspace/lease-ttls.js'
 import type { Source } from '../../data/keyspace/source.js'
-import {
-  argToBytes,
-  defineCommand,
-  explicitFormat,
-  type SupportedFormats,
-  UsageError,
-} from '../framework/command.js'
+import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/deleted-flags.js'
 import { parseLocalPath, ValueError } from '../framework/flag-values.js'
 import { fromFlagHelp, parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
+import type { SupportedFormats } from '../framework/supported-formats.js'
 import { displayText, escapeForTerminal } from '../output/display-text.js'
 import { formatJson, type Value } from '../output/value.js'
 

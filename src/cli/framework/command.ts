@@ -11,12 +11,13 @@ import type { Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
 import type { Paint } from '../output/colors.js'
 import type { Column } from '../output/column.js'
-import type { FormatName, RangeOptions, Result } from '../output/result.js'
+import type { RangeOptions, Result } from '../output/result.js'
 import type { Batches, SimpleRowWriter } from '../output/row-list.js'
 import { goQuote } from './argument.js'
 import type { GlobalOptions, Settings } from './global-flags.js'
 import type { ArgsDeclaration, ArgsDeclarer } from './parse.js'
 import type { ProgramName } from './program.js'
+import type { SupportedFormats } from './supported-formats.js'
 
 export { argToBytes, bytesToArg, goQuote } from './argument.js'
 
@@ -226,16 +227,6 @@ export class CommandError extends Error {
     this.exitCode = options.exitCode
   }
 }
-
-/**
- * The --write-out formats that a command prints:
- *
- * - 'etcdctl': those of `ctx.print()`. As in etcdctl, a format fails only when it prints.
- * - 'rows': those of `ctx.printRows()`.
- * - 'any': the command prints no data, or only a summary, so it accepts and ignores every format.
- * - a list: exactly these.
- */
-export type SupportedFormats = 'etcdctl' | 'rows' | 'any' | readonly FormatName[]
 
 /**
  * Returns the value of --write-out if it is on the command line. ETCDCTL_WRITE_OUT and contexts do

@@ -1,6 +1,15 @@
 // This module refuses a --write-out format that a command cannot print, before the command runs.
 import { type FormatName, formatNames, UnsupportedFormatError } from '../output/result.js'
-import type { SupportedFormats } from './command.js'
+
+/**
+ * The --write-out formats that a command prints:
+ *
+ * - 'etcdctl': those of `ctx.print()`. As in etcdctl, a format fails only when it prints.
+ * - 'rows': those of `ctx.printRows()`.
+ * - 'any': the command prints no data, or only a summary, so it accepts and ignores every format.
+ * - a list: exactly these.
+ */
+export type SupportedFormats = 'etcdctl' | 'rows' | 'any' | readonly FormatName[]
 
 /** The formats of `ctx.printRows()`. `fields` and `protobuf` exist only for etcd's responses. */
 const rowListFormats: readonly FormatName[] = [

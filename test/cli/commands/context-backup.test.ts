@@ -57,6 +57,11 @@ describe('sources and moments', () => {
     expect((await cli('ls --from 20m', { ...later, files })).stderr).toContain('open 20m')
   })
 
+  test('history --since takes a time from the backup', async () => {
+    const line = 'history /app/mode -w csv --columns value --since 20m'
+    expect((await cli(line, clockAt(between, 20 * 60_000))).stdout).toBe('value\n"new"\n')
+  })
+
   test('a misspelled moment is called that', async () => {
     expect((await cli('ls --from prod@noon')).stderr).toContain(
       '"noon" is neither a revision nor a time',

@@ -332,7 +332,9 @@ test.each([[[]], [['--prune']]])('a lease on a key of the file is named with %j'
   await tsctl('put', '/app/a', '1', '--lease', lease)
   const importValue = async (value: number) =>
     tsctl('import', await write('a.yaml', `a: ${value}`), '--to-prefix', '/app', ...flags)
-  expect(await importValue(1)).toMatch(/^0 \| nothing to change \| .*keep their leases.*: \/app\/a$/)
+  expect(await importValue(1)).toMatch(
+    /^0 \| nothing to change \| .*keep their leases.*: \/app\/a$/,
+  )
   expect(await importValue(2)).toMatch(/^0 \| 1 written, .*removes the lease.*: \/app\/a$/)
   expect(await importValue(2)).toBe('0 | nothing to change')
 })
