@@ -209,7 +209,10 @@ test('a user who may read only a prefix gets compacted revisions, and may keep l
 
 test('the snapshot commands say what to use in place of a context that they cannot read', async () => {
   const restore = await cli(`snapshot restore prod@1s --data-dir ${cluster.dir}/new`)
-  expect(restore).toMatchObject({ code: 1, stderr: expect.stringContaining('its backup instead: B@1s') })
+  expect(restore).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('its backup instead: B@1s'),
+  })
   const files = { ...systemFiles, exists: async (file: string) => file === 'prod' }
   const { stderr } = await cli(`snapshot save ${cluster.dir}/new.db --from prod@1s`, { files })
   expect(stderr).toMatch(/\.\/prod takes precedence over the context prod, .* B@1s/)

@@ -241,7 +241,9 @@ test('reports the objects that a lifecycle rule has deleted', async () => {
     { ...machine, openBucket: async () => bucket.newClient() },
     { path: 's3://fake/prod' },
   )
-  await expect(reading).rejects.toThrow(new RegExp(`${snapshot.file}, which .* refers to, is missing`))
+  await expect(reading).rejects.toThrow(
+    new RegExp(`${snapshot.file}, which .* refers to, is missing`),
+  )
 })
 
 test('a changed byte is reported as corruption instead of being read as data', async () => {
@@ -270,7 +272,9 @@ test('reports a truncated file and a file in a newer format', async () => {
   const handle = await files.open(`/backup/${name}`, 'write')
   await handle.truncate(size - 1)
   await handle.close()
-  expect((await readChain(store)).problems).toEqual([`${name} has ${size - 1} bytes instead of ${size}`])
+  expect((await readChain(store)).problems).toEqual([
+    `${name} has ${size - 1} bytes instead of ${size}`,
+  ])
   expect(await contentAt(store, 4)).toBeUndefined()
   const emptied = await files.open(`/backup/${name}`, 'write')
   await emptied.truncate(0)
