@@ -19,8 +19,9 @@ import { diagnoseNoSpaceAlarm, spacesOf } from '../../connection/diagnosis/datab
 import { diagnoseError, refineObservation } from '../../connection/diagnosis/diagnose-failure.js'
 import { formatExplanation, type Observation } from '../../connection/diagnosis/diagnosis.js'
 import { withProxyNote } from '../../connection/diagnosis/etcdctl-proxy.js'
+import { findCaller, readCertificateUser } from './caller.js'
 import type { CommandContext } from './command.js'
-import { tlsSettingsFromFlags } from './connect-options.js'
+import { tlsSettingsFromFlags, userNameOf } from './connect-options.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
 import {
   type ClusterSettings,
@@ -56,7 +57,7 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
   if (error instanceof Error && error.message === '' && !hasCode(error, deadlineCodes)) return ''
   const { commandTimeoutMs } = ctx.globals
   const endpoints = await ctx.endpoints().catch(() => [])
-  const facts = { where: endpoints.join(', '), user: userLabel(ctx) }
+  const facts = { where: endpoints.join(', '), user: userNameOf(ctx.globals) }
   const errorSymptoms = diagnoseError(error, facts).map((symptom) => withLoginCause(symptom, ctx))
   // If the only symptom is that the server had not responded by the deadline, it may just have
   // needed more time. Probe the members to find out.
@@ -80,14 +81,11 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
  * would mislead: the user lacks the role root, or etcdctl would have used a proxy.
  */
 export function explainEndpointError(error: unknown, ctx: CommandContext): string {
-  const symptoms = diagnoseError(error, { user: userLabel(ctx) })
+  const symptoms = diagnoseError(error, { user: userNameOf(ctx.globals) })
     .map((symptom) => withProxyNote(symptom, ctx.env))
     .filter(({ symptom, facts }) => symptom === 'rootNeeded' || facts.note !== undefined)
   return formatLines(symptoms, ctx)
 }
-
-const userLabel = ({ globals }: CommandContext): string =>
-  globals.user.replace(/:.*/s, '') || 'of this certificate'
 
 function formatLines(symptoms: readonly Observation[], ctx: CommandContext): string {
   const lines = symptoms.map((symptom) =>
@@ -258,17 +256,19 @@ const rootCommand = (ctx: ClusterSettings): string =>
 
 /** Adds the command that grants the missing permission to a "permission denied" symptom. */
 async function withGrantCommand(symptom: Observation, ctx: CommandContext): Promise<Observation> {
-  const { user = '', kind, key, end } = symptom.facts
+  const { kind, key, end } = symptom.facts
   if (symptom.symptom !== 'permissionDenied' || kind === undefined || key === undefined)
     return symptom
   const bounds = [key, ...(end === undefined ? [] : [end])].map(quoteForLocalShell)
   const keys = bounds.join(' ')
   const subject = end === undefined ? keys : `the keys from ${bounds.join(' to ')}`
-  const facts = { ...symptom.facts, what: `${kind} permission for ${subject}` }
-  const role = await fetchFirstRole(user, ctx).catch(() => undefined)
+  const user = findCaller(ctx, await readCertificateUser(ctx)) ?? ''
+  const facts = { ...symptom.facts, user, what: `${kind} permission for ${subject}` }
   const root = rootCommand(ctx)
   const grantCommand = (roleName: string): string =>
     `${root} role grant-permission ${quoteForLocalShell(roleName)} ${kind} ${keys}`
+  if (user === '') return { ...symptom, facts: { ...facts, grant: grantCommand('ROLE') } }
+  const role = await fetchFirstRole(user, ctx).catch(() => undefined)
   if (role !== undefined) {
     return {
       ...symptom,

@@ -34,7 +34,7 @@ export interface Observation {
 export const diagnosisTable: Readonly<Record<Symptom, DiagnosisEntry>> = entries
 
 /**
- * The texts that replace these placeholders when the observation lacks the fact. Any other
+ * The texts that replace these placeholders when the fact is missing or empty. Any other
  * placeholder without a fact is left as it is.
  */
 const placeholderDefaults: Readonly<Record<string, string>> = {
@@ -43,6 +43,7 @@ const placeholderDefaults: Readonly<Record<string, string>> = {
   voter: 'HOST:PORT',
   peers: 'see member list',
   member: 'a member',
+  user: 'of this certificate or token',
   keysHint: '`du` shows their size',
   what: 'permission for the keys that this request uses',
   whom: 'to a role of that user',
@@ -63,7 +64,7 @@ export function diagnose(
 ): DiagnosisEntry & { symptom: Symptom } {
   const entry = diagnosisTable[symptom]
   const fact = (placeholder: string, name: string): string =>
-    facts[name] ?? placeholderDefaults[name] ?? placeholder
+    facts[name] || (placeholderDefaults[name] ?? facts[name] ?? placeholder)
   const cause = entry.cause.replace(placeholderPattern, fact)
   const remedy = entry.remedy.replace(placeholderPattern, (placeholder, name: string) =>
     argumentFacts.has(name) && facts[name] !== undefined

@@ -33,6 +33,15 @@ test('the text with which etcd 3.4 and 3.5 deny a maintenance call', async () =>
   expect((await run(['defrag', '--user=shop:pw'], { connection })).stderr).toMatch(explanation)
 })
 
+test('doctor explains a denial to a user whose name it does not know', async () => {
+  await using denying = await startServer()
+  const denial = { code: 'PermissionDenied', message: 'etcdserver: permission denied' } as const
+  denying.faults.fail('Maintenance/Status', { ...denial, times: Number.POSITIVE_INFINITY })
+  const args = ['doctor', '--timeout=30s', `--endpoints=${denying.endpoint}`]
+  const { stdout } = await run(args, { connection: 'real' })
+  expect(`${stdout}`).toContain('which user of this certificate or token does not have')
+})
+
 test('compaction --keep explains that it does not take a duration', async () => {
   const { code, stderr } = await run(['compaction', '--keep', '1h'])
   expect([code, stderr]).toEqual([1, expect.stringContaining('must be a number of revisions')])

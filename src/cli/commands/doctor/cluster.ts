@@ -21,6 +21,7 @@ import {
 } from '../../../connection/diagnosis/database-space.js'
 import type { DiagnosisStep, Observation } from '../../../connection/diagnosis/diagnosis.js'
 import type { CommandContext } from '../../framework/command.js'
+import { userNameOf } from '../../framework/connect-options.js'
 import { DatabaseRemedies } from '../../framework/database-remedies.js'
 import type { EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
@@ -65,7 +66,7 @@ export async function checkCluster(
     findings.push(okFinding('quorum', `${responding}; the cluster ${tolerance}`))
   }
   if (leaderName !== undefined) findings.push(okFinding('leader', leaderName))
-  const user = ctx.globals.user.replace(/:.*/s, '')
+  const user = userNameOf(ctx.globals)
   const facts = { where: reports.map(({ endpoint }) => endpoint).join(', '), user }
   findings.push(...symptoms.map((symptom) => problemFinding(withDefaultFacts(symptom, facts))))
   // Without a quorum or a leader, the remaining checks cannot succeed.

@@ -17,7 +17,7 @@ import {
 } from '../../../connection/diagnosis/diagnosis.js'
 import { inspectEndpoint, type PortInfo } from '../../../connection/diagnosis/http-probe.js'
 import type { CommandContext } from '../../framework/command.js'
-import { tlsSettingsFromFlags } from '../../framework/connect-options.js'
+import { tlsSettingsFromFlags, userNameOf } from '../../framework/connect-options.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 
 export interface EndpointReport {
@@ -43,7 +43,7 @@ export async function checkEndpoint(
   probeDeps: StatusQueryDeps,
 ): Promise<EndpointReport> {
   const view = await queryEndpoint(endpoint, probeDeps)
-  const user = ctx.globals.user.replace(/:.*/s, '')
+  const user = userNameOf(ctx.globals)
   const settings = tlsSettingsFromFlags(ctx.globals)
   const diagnosisDeps = { clock: ctx.clock, lookup: ctx.lookup, settings }
   const symptoms = await Promise.all(

@@ -67,7 +67,7 @@ test('a full database has one remedy, which says what the context and the user l
 })
 
 describeWithEtcd('etcd', () => {
-  test('a user with a certificate is told that the remedy needs root', async () => {
+  test('a user with a certificate gets remedies for root and for its own name', async () => {
     const files = (flags: Record<string, string>): string[] =>
       Object.entries(flags).map(([flag, name]) => `--${flag}=${tlsFixture(name)}`)
     const serverFiles = {
@@ -89,5 +89,8 @@ describeWithEtcd('etcd', () => {
         ?.remedy
     expect(await remedyFor('server')).toMatch(/need the role root.* --user root alarm disarm$/)
     expect(await remedyFor('client')).not.toContain('--user')
+    expect((await runAs('server', ['get', 'k'])).stderr).toMatch(
+      /^user localhost has no read permission .* user grant-role localhost localhost /,
+    )
   })
 })
