@@ -165,7 +165,7 @@ describe('a backup in a bucket', () => {
     }
     expect((await cli(`backup status ${url}`)).code).toBe(0)
     expect((await cli(`snapshot status ${url}`)).code).toBe(0)
-    await follow(/is also the name of an object.*read the backup as s3:\/\/backups\/prod\//)
+    await follow(/has the same name as the backup.*add a slash.*s3:\/\/backups\/prod/)
   })
 
   test('is not hidden by such a snapshot if the server, like MinIO, no longer lists it', async () => {
