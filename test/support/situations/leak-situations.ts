@@ -215,6 +215,8 @@ const withMassDeletion =
 
 const stallEffects = ['longApply', 'slowCommit', 'behind', 'metricsInterrupted', 'failedProposals']
 
+const deletionSubjects = { lease: 'an expired or revoked lease', range: 'a range deletion' }
+
 const stallSituations: readonly Situation[] = [
   ...(['lease', 'range'] as const).map(
     (cause): Situation => ({
@@ -222,7 +224,7 @@ const stallSituations: readonly Situation[] = [
       args: ['top', '--for=10s'],
       finding: {
         problem: 'massDeletion',
-        message: new RegExp(`^(the end of )?a ${cause}( deletion)? removed 30,000 .* /events/ in`),
+        message: new RegExp(`^${deletionSubjects[cause]} removed 30,000 .* /events/ in`),
       },
       alsoAllowed: stallEffects,
       create: withMassDeletion(cause, 30_000),
