@@ -16,9 +16,13 @@ const codesByWireText = new Map<string, 'noPasswordUser' | 'permissionDenied' | 
 export const unnamedErrorCode = (error: unknown) =>
   error instanceof RpcError ? codesByWireText.get(error.details) : undefined
 
+/** Older releases of kine put the request or its field into the text, with the status Unknown. */
+const olderKinePattern = /^unsupported transaction: |^\w+ is unsupported$/
+
 /** Returns whether the server does not implement the request. */
 export const isUnsupported = (error: unknown): boolean =>
-  (error instanceof RpcError && error.code === Status.unimplemented) ||
+  (error instanceof RpcError &&
+    (error.code === Status.unimplemented || olderKinePattern.test(error.details))) ||
   unnamedErrorCode(error) === 'unsupported'
 
 /** Returns whether a login failed because the user does not exist or has another or no password. */
