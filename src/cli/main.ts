@@ -1,25 +1,13 @@
 // This module runs one invocation of tsctl: it finds the command, builds its context and runs it.
-// It is also where an error becomes a message and an exit code:
-//
-//   code  meaning
-//      0  success, or help
-//      1  general error
-//      2  no connection
-//      3  bad txn or watch input
-//      4  unsupported value, such as an output format
-//      5  interrupted, or no snapshot saved
-//      6  I/O error
-//      7  a condition was not met, or a change was declined or forbidden
-//    128  invalid arguments
-//
-// An error carries its code as `exitCode`; errors without one exit with 1. A command that runs a
-// child process may exit with the child's code.
+// It is also where an error becomes a message and an exit code.
+
 import { fstatSync } from 'node:fs'
 import { constants } from 'node:os'
 import { Readable } from 'node:stream'
 import { isatty } from 'node:tty'
 import { systemClock } from '../platform/clock.js'
 import { DescriptorOutput, type OutputStream } from '../platform/descriptor-output.js'
+import { ExitCode, exitCodeOfError } from '../platform/exit-codes.js'
 import { blockingFiles } from '../platform/files.js'
 import { systemRandom } from '../platform/random.js'
 import { formatFileError, originalError } from '../platform/system-error.js'
@@ -90,21 +78,21 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
   try {
     await runCommandLine(argv, program, io, output)
     await flush()
-    return 0
+    return ExitCode.success
   } catch (thrown) {
     const error = findGuardError(thrown) ?? thrown
     // If the reader closed the pipe (`| head`), exit successfully, whatever error that caused in
     // the command.
     if (error instanceof OutputClosed || output.writer.isReaderGone()) {
       if (output.isPaged) await flush()
-      return 0
+      return ExitCode.success
     }
     await flush().catch(() => undefined)
     const isInteractive = io.stderr.isTTY === true && program.name === 'tsctl'
     const text = await formatError(error, argv, program, { ...output, isInteractive })
     if (isInteractive) writeToStderr(await colorizeError(escapeForTerminal(text), io, output))
     else warn(text)
-    return exitCode(error)
+    return exitCodeOfError(error)
   }
 }
 
@@ -257,10 +245,6 @@ const formatHint = (error: unknown): string =>
 
 const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null
-
-function exitCode(error: unknown): number {
-  return isObject(error) && typeof error.exitCode === 'number' ? error.exitCode : 1
-}
 
 /**
  * Returns the arguments of this process with their exact bytes. If they may contain a password,

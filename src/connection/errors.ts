@@ -2,6 +2,7 @@
 // into them. An error text that etcd defines becomes an EtcdError, whatever its status code, except
 // for the two in `codesUnknownToGo`. A call that timed out or was canceled locally becomes a
 // ContextError with Go's wording, which scripts match on. Anything else stays an RpcError.
+import { ExitCode } from '../platform/exit-codes.js'
 import type { WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
@@ -31,7 +32,7 @@ export class ConnectionError extends Error {
   ) {
     super(message, options)
     this.code = options?.code ?? 'notConnected'
-    this.exitCode = options?.exitCode ?? 2
+    this.exitCode = options?.exitCode ?? ExitCode.noConnection
   }
 }
 

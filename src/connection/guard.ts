@@ -2,6 +2,7 @@
 // point through which all requests pass. A read-only context sends only requests that are known to
 // change nothing. Protected keys cannot be deleted, whether by an overlapping range, in a branch of
 // a transaction, or by revoking their lease.
+import { ExitCode } from '../platform/exit-codes.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import type { CallEffect, Calls } from './calls.js'
 import { type KeyRange, openEnd } from './key-range.js'
@@ -31,7 +32,7 @@ interface ProtectedKeys {
 /** Thrown when a request is blocked by the rules of the context, before it is sent. */
 export class GuardError extends Error {
   override readonly name = 'GuardError'
-  readonly exitCode = 7
+  readonly exitCode = ExitCode.conditionNotMet
   /** Describes how to lift the restriction. */
   readonly hint: string
 

@@ -1,8 +1,10 @@
 // This module reads and validates the PEM files of --cert, --key and --cacert before dialing, and
 // reports problems with etcdctl's error texts. It is loaded only when TLS is used.
+
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
+import { ExitCode } from '../platform/exit-codes.js'
 import { formatSystemError } from '../platform/system-error.js'
 import type { TlsOptions } from '../protocol/grpc/client/channel.js'
 import { normalizePem, parseCertificates } from '../protocol/grpc/tls/pem.js'
@@ -134,7 +136,10 @@ function wrongPemError(pem: string, kind: PemKind, file: string): ConnectionErro
 }
 
 const tlsError = (message: string, cause?: unknown): ConnectionError =>
-  new ConnectionError(message, { exitCode: 128, ...(cause !== undefined && { cause }) })
+  new ConnectionError(message, {
+    exitCode: ExitCode.invalidArguments,
+    ...(cause !== undefined && { cause }),
+  })
 
 export interface TlsReloader {
   /**

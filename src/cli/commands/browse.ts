@@ -1,6 +1,7 @@
 // `browse [key|prefix]` opens the terminal UI for viewing, editing and restoring keys and their
 // history. Every change is previewed first and can be undone.
 
+import { ExitCode } from '../../platform/exit-codes.js'
 import {
   argToBytes,
   type CommandContext,
@@ -38,7 +39,7 @@ export const browseCommand = defineCommand({
   async run(ctx, options) {
     if (!ctx.isInteractive) {
       const message = 'browse needs a terminal; in scripts use ls, get and find'
-      throw new CommandError(message, { exitCode: 1 })
+      throw new CommandError(message, { exitCode: ExitCode.failure })
     }
     ctx.catchInterrupts()
     // The terminal UI occupies the screen, so messages for standard error, such as the command that

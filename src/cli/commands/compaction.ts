@@ -1,6 +1,7 @@
 // `compaction <revision>` discards the history of all keys before a revision.
 
 import type { Connection } from '../../connection/connect.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { parseDecimalInt64, parseInt64, ValueError } from '../framework/flag-values.js'
@@ -70,7 +71,7 @@ export function parseCompactionOptions(
     return { revision: parseDecimalInt64(text), physical }
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
-    throw new UsageError(error.message, 1)
+    throw new UsageError(error.message, ExitCode.failure)
   }
 }
 

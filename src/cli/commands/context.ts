@@ -1,7 +1,9 @@
 // `context set|use|list|show|remove|import` manages contexts, which are cluster configurations
 // saved under a name.
+
 import path from 'node:path'
 import { parseS3Location } from '../../data/s3/location.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import {
   type CommandContext,
   defineGroup,
@@ -212,7 +214,7 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
   const contexts = await loadContexts(ctx)
   const contextName = name ?? ctx.settings.context?.name
   if (contextName === undefined)
-    throw new UsageError('no context is in use; specify a context name', 1)
+    throw new UsageError('no context is in use; specify a context name', ExitCode.failure)
   const context = contexts.getContext(contextName, true)
   const rows = [
     { setting: 'name', value: contextName },
@@ -346,7 +348,8 @@ export const contextCommand = defineGroup({
     formats: 'any',
     async run(ctx, { name }) {
       const { names, currentName, file } = await loadContexts(ctx)
-      if (!names.includes(name)) throw new UsageError(`no context ${name} in ${file}`, 1)
+      if (!names.includes(name))
+        throw new UsageError(`no context ${name} in ${file}`, ExitCode.failure)
       await updateContextsFile(locateContextsFile(ctx.env), { kind: 'remove', name })
       await ctx.write(`context ${name} removed\n`)
       if (currentName === name && ctx.stderr.isTTY) ctx.warn('no context is in use now\n')

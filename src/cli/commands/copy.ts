@@ -12,6 +12,7 @@ import { planSync, withReplacedPrefix } from '../../data/keyspace/plan.js'
 import { planMove } from '../../data/keyspace/plan-move.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { otherClusterOf, type SourceSpec } from '../../data/keyspace/source-spec.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import {
   declarePlanFlags,
@@ -96,7 +97,8 @@ export const copyCommand = defineCommand({
     if (options.move) return moveKeys(ctx, options)
     const { from, onlyNew, prune, leases } = options
     const to = await resolveSourceSpec(ctx, options.to)
-    if (to?.kind === 'path') throw new UsageError(`--to: there is no context ${to.path}`, 1)
+    if (to?.kind === 'path')
+      throw new UsageError(`--to: there is no context ${to.path}`, ExitCode.failure)
     const connection = await connectToSource(ctx, to)
     await withSource(ctx, from, (origin) =>
       withSource(ctx, to, async (target) => {

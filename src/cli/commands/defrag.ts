@@ -1,6 +1,7 @@
 // `defrag` shrinks the database file of each endpoint to the size of its contents. A member serves
 // no other requests while it is being defragmented, so endpoints are processed one at a time. With
 // --data-dir, the command defragments the file of a stopped member.
+import { ExitCode } from '../../platform/exit-codes.js'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { CommandError, defineCommand, UsageError } from '../framework/command.js'
 import {
@@ -76,6 +77,6 @@ export const defragCommand = defineCommand({
         ctx.warn(`Failed to defragment etcd member[${endpoint}]. ${took}. (${reason})\n`)
       }
     }
-    if (failureCount > 0) throw new CommandError('', { exitCode: 1 })
+    if (failureCount > 0) throw new CommandError('', { exitCode: ExitCode.failure })
   },
 })

@@ -2,6 +2,7 @@
 // two keys, so a range without --range is deleted only after a warning and a two-second delay.
 
 import type { KeyRange } from '../../connection/key-range.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import {
   type CommandContext,
   CommandError,
@@ -42,7 +43,7 @@ export const delCommand = defineCommand({
     if (ctx.isInteractive && ctx.program === 'tsctl' && !isConfirmed) {
       const { confirmDeletion } = await import('./del/many-keys.js')
       if (!(await confirmDeletion(ctx, range)))
-        throw new CommandError('nothing deleted', { exitCode: 7 })
+        throw new CommandError('nothing deleted', { exitCode: ExitCode.conditionNotMet })
     }
     await warnAndDelay(ctx, options)
     const budget = ctx.startCommandTimeout()

@@ -13,6 +13,7 @@ import { KeySample } from '../../data/keyspace/key-sample.js'
 import { withReplacedPrefix } from '../../data/keyspace/plan.js'
 import type { Source } from '../../data/keyspace/source.js'
 import type { SourceSpec } from '../../data/keyspace/source-spec.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
 import {
   type DecodeOptions,
@@ -139,7 +140,8 @@ export const diffCommand = defineCommand({
           ctx.warn(`keys of ignored files are not compared: ${ignored.format(displayText)}\n`)
       }),
     )
-    if (count > 0 && failsOnDifference) throw new CommandError('', { exitCode: 7 })
+    if (count > 0 && failsOnDifference)
+      throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
   },
 })
 

@@ -1,7 +1,9 @@
 // `edit <key>` opens a value in the user's editor and stores the result, unless the key was
 // modified concurrently. An edit that cannot be stored is kept in its temporary file.
+
 import { isUtf8 } from 'node:buffer'
 import { startChild } from '../../platform/child-process.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { describeChildFailure } from '../framework/child-process.js'
 import {
   argToBytes,
@@ -110,7 +112,7 @@ const waitHint =
   'The editor exited immediately. If it opens its own window, it needs a flag to wait: ' +
   'EDITOR="code --wait"\n'
 
-const generalFailure = { exitCode: 1 } as const
+const generalFailure = { exitCode: ExitCode.failure } as const
 
 /**
  * Throws for binary values, which an editor would corrupt, and for Kubernetes objects, which the
@@ -167,7 +169,7 @@ function resolveEditorCommand({
   throw new CommandError(
     `${message}; set EDITOR to an editor that needs no terminal, or use \`tsctl put\``,
     {
-      exitCode: 1,
+      exitCode: ExitCode.failure,
     },
   )
 }
@@ -191,5 +193,5 @@ async function runEditor(
   const failure = describeChildFailure(await child.exited.finally(stopCatching))
   if (failure === undefined) return
   const message = `nothing written: the editor \`${editor}\` failed`
-  throw new CommandError(`${message} (${failure})`, { exitCode: 1 })
+  throw new CommandError(`${message} (${failure})`, { exitCode: ExitCode.failure })
 }

@@ -14,6 +14,7 @@ import {
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import {
   argToBytes,
   type CommandContext,
@@ -101,7 +102,7 @@ async function runCampaign(
 }
 
 const sessionExpiredError = (): CommandError =>
-  new CommandError('elect: session expired', { exitCode: 1 })
+  new CommandError('elect: session expired', { exitCode: ExitCode.failure })
 
 async function runListen(ctx: CommandContext, connection: Connection, name: Buffer): Promise<void> {
   const interrupts = catchInterrupts(ctx)
@@ -111,7 +112,7 @@ async function runListen(ctx: CommandContext, connection: Connection, name: Buff
     }
   } catch (cause) {
     if (interrupts.signal.aborted) return
-    throw new CommandError('elect: observer lost', { exitCode: 1, cause })
+    throw new CommandError('elect: observer lost', { exitCode: ExitCode.failure, cause })
   } finally {
     interrupts.stop()
   }

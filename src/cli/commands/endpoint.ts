@@ -3,6 +3,7 @@
 
 import type { Connection } from '../../connection/connect.js'
 import { ConnectionError } from '../../connection/errors.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import type { AlarmMember, HashKVResponse, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import {
@@ -54,7 +55,8 @@ async function checkHealth(
   } catch (error) {
     // Only connection errors indicate an unhealthy endpoint. Usage errors (exit code 128) end the
     // command.
-    if (!(error instanceof ConnectionError) || error.exitCode === 128) throw error
+    if (!(error instanceof ConnectionError) || error.exitCode === ExitCode.invalidArguments)
+      throw error
     onFailure(error)
     return { endpoint, health: false, tookNs: undefined, error: error.message }
   }
@@ -165,7 +167,7 @@ export const endpointCommand = defineGroup(
         await ctx.print({ kind: 'endpointHealth', rows })
         if (rows.every((row) => row.health)) return
         const cause = new AggregateError(failures)
-        throw new CommandError('unhealthy cluster', { exitCode: 1, cause })
+        throw new CommandError('unhealthy cluster', { exitCode: ExitCode.failure, cause })
       },
     }),
     status: subcommand('Prints version, size, leader and log position of each endpoint', {
@@ -177,7 +179,10 @@ export const endpointCommand = defineGroup(
         })
         await ctx.print({ kind: 'endpointStatus', rows })
         if (failures.length === 0) return
-        throw new CommandError('', { exitCode: 1, cause: new AggregateError(failures) })
+        throw new CommandError('', {
+          exitCode: ExitCode.failure,
+          cause: new AggregateError(failures),
+        })
       },
     }),
     hashkv: subcommand('Prints the hash of the key-value history of each endpoint', {

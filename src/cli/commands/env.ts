@@ -3,6 +3,7 @@
 
 import { type EnvVariable, readEnvVariables } from '../../data/keyspace/env-variables.js'
 import { coveredDirectory } from '../../data/keyspace/key-directory.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { runInForeground, throwIfFailed } from '../framework/child-process.js'
 import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
@@ -38,7 +39,7 @@ export const envCommand = defineCommand({
       // Fail rather than start the program without its configuration.
       if (found.length === 0) {
         const subject = only === undefined ? 'keys' : `keys for ${only.join(', ')}`
-        throw new CommandError(`no ${subject} ${location}`, { exitCode: 1 })
+        throw new CommandError(`no ${subject} ${location}`, { exitCode: ExitCode.failure })
       }
       const missing = only?.filter((name) => !found.some((each) => each.name === name)) ?? []
       if (missing.length > 0) ctx.warn(`Warning: no keys for ${missing.join(', ')} ${location}\n`)
@@ -72,5 +73,5 @@ function tooLargeError(variables: readonly EnvVariable[]): CommandError {
   const message =
     `the variables are too large for this system; the largest is ${largest.name}, with ` +
     `${sizeOf(largest)} bytes from ${quoteGoString(largest.key)}: use --only to leave it out`
-  return new CommandError(message, { exitCode: 1 })
+  return new CommandError(message, { exitCode: ExitCode.failure })
 }

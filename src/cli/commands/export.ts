@@ -13,6 +13,7 @@ import {
 import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-directory.js'
 import { fetchTtls, type LeaseTtls } from '../../data/keyspace/lease-ttls.js'
 import type { Source } from '../../data/keyspace/source.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/deleted-flags.js'
 import { parseLocalPath, ValueError } from '../framework/flag-values.js'
@@ -126,7 +127,10 @@ export const exportCommand = defineCommand({
         if (!directory.prefix.equals(options.directory.prefix)) {
           // The file has no header that could record the narrower prefix.
           const covered = displayText(directory.prefix)
-          throw new UsageError(`${source.name} is an export of only ${covered}; use that prefix`, 1)
+          throw new UsageError(
+            `${source.name} is an export of only ${covered}; use that prefix`,
+            ExitCode.failure,
+          )
         }
         return exportNested(ctx, source, options.directory)
       }

@@ -11,6 +11,7 @@ import {
   sortResults,
 } from '../../data/keyspace/sort-results.js'
 import type { ReadDetail, Source } from '../../data/keyspace/source.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import {
   argToBytes,
@@ -135,10 +136,16 @@ export const findCommand = defineCommand({
     const listing = { directory, matches, order, isLong, columns: outputColumns, writeKey }
     await withSource(ctx, options.from, async (source) => {
       if (source.directory !== undefined && search.newerThan !== undefined) {
-        throw new UsageError(`${source.name} is an export: it has no revisions for --newer-than`, 1)
+        throw new UsageError(
+          `${source.name} is an export: it has no revisions for --newer-than`,
+          ExitCode.failure,
+        )
       }
       if (source.directory !== undefined && order === 'version') {
-        throw new UsageError(`${source.name} is an export: it has no versions to sort by`, 1)
+        throw new UsageError(
+          `${source.name} is an export: it has no versions to sort by`,
+          ExitCode.failure,
+        )
       }
       if (options.deleted === undefined) {
         return printKeys(ctx, source, { ...listing, detail, keepsValues: decoding !== undefined })

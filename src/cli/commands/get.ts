@@ -5,6 +5,7 @@
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
 import type { SourceSpec } from '../../data/keyspace/source-spec.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { type DeepPartial, type RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
 import { locateField, rangeTag } from '../../protocol/etcd/wire.js'
 import {
@@ -153,7 +154,7 @@ export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOp
 function isSerializable(consistency: string): boolean {
   if (consistency === 's') return true
   if (consistency === 'l') return false
-  throw new UsageError(`unknown consistency flag "${consistency}"`, 4)
+  throw new UsageError(`unknown consistency flag "${consistency}"`, ExitCode.unsupportedValue)
 }
 
 /** The values of --order, mapped to the protobuf enum RangeRequest.SortOrder. */
@@ -178,9 +179,11 @@ function parseSortFields({
   sortBy,
 }: GetFlags): Pick<RangeRequest, 'sort_order' | 'sort_target'> {
   const sortOrder = lookup(sortOrders, order)
-  if (sortOrder === undefined) throw new UsageError(`bad sort order ${order}`, 4)
+  if (sortOrder === undefined)
+    throw new UsageError(`bad sort order ${order}`, ExitCode.unsupportedValue)
   const target = lookup(sortTargets, sortBy)
-  if (target === undefined) throw new UsageError(`bad sort target ${sortBy}`, 4)
+  if (target === undefined)
+    throw new UsageError(`bad sort target ${sortBy}`, ExitCode.unsupportedValue)
   // Ascending key order is the default, and requesting it would only make the server sort again.
   return { sort_target: target, sort_order: target === 0 && sortOrder === 1 ? 0 : sortOrder }
 }
@@ -203,7 +206,10 @@ function parseRevisionFilters(flags: GetFlags): DeepPartial<RangeRequest> {
 
 function checkRevisionBounds(name: string, min: bigint, max: bigint): void {
   if (max > 0n && min > max) {
-    throw new UsageError(`getMin${name}(=${min}) > getMax${name}(=${max})`, 4)
+    throw new UsageError(
+      `getMin${name}(=${min}) > getMax${name}(=${max})`,
+      ExitCode.unsupportedValue,
+    )
   }
 }
 

@@ -3,6 +3,7 @@
 
 import { prefixRange } from '../../connection/key-range.js'
 import { formatChangeTime } from '../../data/keyspace/time-spec.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import {
@@ -260,7 +261,7 @@ class PreviousValues {
     this.#sizeBytes += (kv?.valueSize ?? 0) - (previous?.value.length ?? 0)
     if (this.#sizeBytes <= previousValuesBytesMax) return previous
     throw new CommandError('too many values for --diff: specify a key or a longer prefix', {
-      exitCode: 1,
+      exitCode: ExitCode.failure,
     })
   }
 }

@@ -2,6 +2,7 @@
 // command line and decimal in API messages.
 
 import type { Connection } from '../../connection/connect.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import {
   type CommandContext,
   CommandError,
@@ -71,7 +72,10 @@ async function withErrorPrefix<T>(prefix: string, call: () => Promise<T>): Promi
   try {
     return await call()
   } catch (error) {
-    throw new CommandError(`${prefix} (${(error as Error).message})`, { exitCode: 1, cause: error })
+    throw new CommandError(`${prefix} (${(error as Error).message})`, {
+      exitCode: ExitCode.failure,
+      cause: error,
+    })
   }
 }
 
@@ -109,7 +113,10 @@ async function connectAndCall<T>(
   try {
     return await call(connection, ctx.startCommandTimeout()())
   } catch (error) {
-    throw new CommandError((error as Error).message, { exitCode: 2, cause: error })
+    throw new CommandError((error as Error).message, {
+      exitCode: ExitCode.noConnection,
+      cause: error,
+    })
   }
 }
 

@@ -10,6 +10,7 @@ import {
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
 import type { Child, ChildExit } from '../../platform/child-process.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { describeChildFailure, startWithSignals } from '../framework/child-process.js'
 import {
   argToBytes,
@@ -135,7 +136,8 @@ async function holdLock(ctx: CommandContext, lockState: LockState): Promise<void
   const { connection, session, mutex, interrupts } = lockState
   await unlockOnFailure(ctx, lockState, async () => {
     const response = await connection.kv.range({ key: mutex.key })
-    if (response.kvs.length === 0) throw new CommandError('lock lost on init', { exitCode: 1 })
+    if (response.kvs.length === 0)
+      throw new CommandError('lock lost on init', { exitCode: ExitCode.failure })
     await ctx.print({ kind: 'get', response })
   })
   await waitForAbort(interrupts.signal, session.lost)
@@ -184,7 +186,8 @@ async function waitForChild(
  */
 function exitCodeOf(exitStatus: ChildExit): number {
   if (exitStatus.kind === 'exit') return exitStatus.code
-  return exitStatus.kind === 'signal' ? 255 : 1
+  return exitStatus.kind === 'signal' ? 255 : ExitCode.failure
 }
 
-const sessionExpiredError = (): CommandError => new CommandError('session expired', { exitCode: 1 })
+const sessionExpiredError = (): CommandError =>
+  new CommandError('session expired', { exitCode: ExitCode.failure })

@@ -4,8 +4,10 @@
 // Events, including the reason why the server exits, are logged to standard error as JSON lines, or
 // in a short form on a terminal. The client endpoints are printed to standard output once the
 // server is ready, unless that would mix with the log.
+
 import { startChild } from '../../platform/child-process.js'
 import { systemClock } from '../../platform/clock.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { systemFiles } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
 import { systemRandom } from '../../platform/random.js'
@@ -95,7 +97,7 @@ export function resolveServerAction(
   args: readonly string[],
   { env }: Pick<CommandLine, 'env'>,
 ): ServerAction {
-  if (args.length > 0) throw new UsageError(`'${args[0]}' is not a valid flag`, 1)
+  if (args.length > 0) throw new UsageError(`'${args[0]}' is not a valid flag`, ExitCode.failure)
   if (flags.version === true) return { kind: 'version' }
   const flagLookup = createFlagLookup(flags, env)
   const configFile = flagLookup('config-file')
@@ -122,7 +124,7 @@ async function readConfigFileOptions(
   configFile: string,
 ): Promise<ServerOptions> {
   const content = await ctx.files.readFile(configFile).catch((error: unknown) => {
-    throw new UsageError(formatSystemError('open', configFile, error), 1)
+    throw new UsageError(formatSystemError('open', configFile, error), ExitCode.failure)
   })
   const { decodeTextFile } = await import('../../data/documents/file-text.js')
   const { parseConfigFile } = await import('./server/config-file.js')
@@ -136,11 +138,11 @@ async function readConfigFileOptions(
  * every error is plain text.
  */
 function reportInvalidSettings(ctx: CommandContext, error: Error): Error {
-  const isParseError = error instanceof UsageError && error.exitCode === 2
+  const isParseError = error instanceof UsageError && error.exitCode === ExitCode.invalidServerFlag
   if (isParseError || ctx.stderr.isTTY) return error
   const { log } = createSystemPlatform('info', (line) => ctx.warn(line), 'json')
   log.fatal('failed to verify flags', { error: error.message })
-  return new CommandError('', { exitCode: 1, cause: error })
+  return new CommandError('', { exitCode: ExitCode.failure, cause: error })
 }
 
 async function serve(ctx: CommandContext, options: ServerOptions): Promise<void> {
@@ -154,7 +156,10 @@ async function serve(ctx: CommandContext, options: ServerOptions): Promise<void>
       error: message,
     })
     // Repeat the message on standard error only if the log goes somewhere else.
-    throw new CommandError(opened.reachesStderr ? '' : message, { exitCode: 1, cause: error })
+    throw new CommandError(opened.reachesStderr ? '' : message, {
+      exitCode: ExitCode.failure,
+      cause: error,
+    })
   }
 }
 

@@ -7,6 +7,7 @@ import { findDigestProblem } from '../../data/snapshot/digest.js'
 import { snapshotHashKv } from '../../data/snapshot/hashkv.js'
 import { snapshotStatus } from '../../data/snapshot/status.js'
 import { verifySnapshot } from '../../data/snapshot/verify.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { CommandError, defineCommand, defineGroup, UsageError } from '../framework/command.js'
 import { parseInt64 } from '../framework/flag-values.js'
 import { withSpinner } from '../framework/progress-line.js'
@@ -33,7 +34,7 @@ export const snapshotStatusCommand = defineCommand({
     await ctx.print({ kind: 'snapshotStatus', status })
     // The file's SHA-256 digest can reveal a corrupt value even if all database pages are valid.
     // The status has been printed regardless; now report the mismatch.
-    if (problem !== undefined) throw new CommandError(problem, { exitCode: 1 })
+    if (problem !== undefined) throw new CommandError(problem, { exitCode: ExitCode.failure })
   },
 })
 
@@ -47,7 +48,7 @@ const verifyCommand = defineCommand({
     await ctx.print({ kind: 'snapshotVerify', report })
     if (report.findingCount > 0) {
       const problem = `snapshot file verification failed. ${report.findingCount} problems found.`
-      throw new CommandError(problem, { exitCode: 1 })
+      throw new CommandError(problem, { exitCode: ExitCode.failure })
     }
   },
 })
@@ -60,7 +61,7 @@ export const hashKvCommand = defineCommand({
   options({ rev }, args) {
     const [file] = args
     if (file === undefined || args.length > 1) {
-      throw new UsageError(`accepts 1 arg(s), received ${args.length}`, 1)
+      throw new UsageError(`accepts 1 arg(s), received ${args.length}`, ExitCode.failure)
     }
     return { file, revision: Number(rev) }
   },

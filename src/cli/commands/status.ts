@@ -5,6 +5,7 @@ import { assessHealth, isLeader } from '../../connection/diagnosis/cluster-healt
 import type { MemberView } from '../../connection/diagnosis/cluster-view.js'
 import { pause } from '../../connection/retry.js'
 import type { BackupHealth } from '../../data/keyspace/backup-health.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError, defineCommand } from '../framework/command.js'
 import { readContextBackupHealth } from '../framework/context-backup.js'
@@ -34,7 +35,8 @@ export const statusCommand = defineCommand({
     await printStatus(ctx, reports)
     await printBackupHealth(ctx, await readBackup(ctx, reports))
     const { text, isHealthy } = assessHealth(reports)
-    if (!isHealthy) throw new CommandError(printsHealthSummary(ctx) ? '' : text, { exitCode: 1 })
+    if (!isHealthy)
+      throw new CommandError(printsHealthSummary(ctx) ? '' : text, { exitCode: ExitCode.failure })
   },
 })
 

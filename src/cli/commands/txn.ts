@@ -8,6 +8,7 @@
 //
 //   put key1 "created-key1"
 //   put key2 "some extra key"
+import { ExitCode } from '../../platform/exit-codes.js'
 import {
   type CommandContext,
   CommandError,
@@ -112,7 +113,8 @@ async function runFromFlags(
   const { kv } = await ctx.connect()
   const response = await kv.txn(request, ctx.startCommandTimeout()())
   await ctx.print({ kind: 'txn', response })
-  if (!response.succeeded && failure.length === 0) throw new CommandError('', { exitCode: 7 })
+  if (!response.succeeded && failure.length === 0)
+    throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
 }
 
 const toOperationContext = ({ warn, clock }: CommandContext) => ({ warn, clock })
@@ -151,7 +153,7 @@ async function readSection<T>(input: LineReader, parseLine: (line: string) => T 
     const next = await input.next()
     if (next.done) {
       const hint = 'a transaction has three sections, each ended by an empty line'
-      throw Object.assign(new CommandError('EOF', { exitCode: 3 }), { hint })
+      throw Object.assign(new CommandError('EOF', { exitCode: ExitCode.invalidInput }), { hint })
     }
     const line = next.value.replace(surroundingWhitespace, '')
     if (line === '') return items

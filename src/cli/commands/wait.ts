@@ -5,6 +5,7 @@ import type { Connection } from '../../connection/connection.js'
 import { ContextError, needsReread } from '../../connection/errors.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import type { Timer } from '../../platform/clock.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import {
   argToBytes,
@@ -78,7 +79,7 @@ export const waitCommand = defineCommand({
       const cause = connection.lastConnectError ?? new ContextError('deadlineExceeded')
       const timeout = `${timeoutMs / 1000}s`
       const problem = `no server reported whether ${goQuote(key)} exists within ${timeout}`
-      throw new CommandError(problem, { exitCode: 2, cause })
+      throw new CommandError(problem, { exitCode: ExitCode.noConnection, cause })
     }
     const keyState =
       until === 'deleted'
@@ -87,7 +88,7 @@ export const waitCommand = defineCommand({
           ? 'does not exist'
           : `does not have the value ${goQuote(until.value)}`
     throw new CommandError(`${goQuote(key)} ${keyState} after ${timeoutMs / 1000}s`, {
-      exitCode: 7,
+      exitCode: ExitCode.conditionNotMet,
     })
   },
 })

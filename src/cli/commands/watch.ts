@@ -4,6 +4,7 @@
 //
 //   watch [flags] <key> [range_end] [-- command args…]
 
+import { ExitCode } from '../../platform/exit-codes.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { CommandError, defineCommand, UsageError } from '../framework/command.js'
 import { reportOutages, scheduleWaitingNotice } from '../framework/waiting-notice.js'
@@ -60,7 +61,7 @@ export const watchCommand = defineCommand({
     // A watch with --count or --timeout can finish normally. A simple watch, which has none of the
     // `resumable` options, ends only if it is interrupted or the server cancels it.
     if (ctx.signal.aborted || !(isSimpleWatch || isCanceled)) return
-    throw new CommandError('watch is canceled by the server', { exitCode: 5 })
+    throw new CommandError('watch is canceled by the server', { exitCode: ExitCode.interrupted })
   },
 })
 

@@ -1,12 +1,14 @@
 // This module defines what a command is. A command declares its arguments and flags, validates them
 // in a pure `options()`, and does its work in `run()`. `run()` reaches connections, streams and the
 // clock only through a `CommandContext`, so tests can supply their own.
+
 import type { LookupFunction } from 'node:net'
 import type { Readable } from 'node:stream'
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import type { Bucket } from '../../data/s3/bucket.js'
 import type { Clock } from '../../platform/clock.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import type { Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
 import type { Paint } from '../output/colors.js'
@@ -208,7 +210,7 @@ export class UsageError extends Error {
   override readonly name = 'UsageError'
   readonly exitCode: number
 
-  constructor(message: string, exitCode = 128) {
+  constructor(message: string, exitCode: number = ExitCode.invalidArguments) {
     super(message)
     this.exitCode = exitCode
   }

@@ -6,6 +6,7 @@
 //   _etcd-client._tcp.example.com       http://host:port (ignored with --insecure-discovery=false)
 //
 // With --discovery-srv-name N, the services are _etcd-client-ssl-N and _etcd-client-N.
+import { ExitCode } from '../../platform/exit-codes.js'
 import { CommandError } from './command.js'
 import type { GlobalOptions } from './global-flags.js'
 
@@ -46,7 +47,7 @@ export async function discoverEndpoints(
   if (secure.status === 'rejected' && insecure.status === 'rejected') {
     const reasons = `${errorMessage(secure.reason)} and ${errorMessage(insecure.reason)}`
     const message = `dns lookup errors: ${reasons}`
-    throw new CommandError(message, { exitCode: 1, cause: insecure.reason })
+    throw new CommandError(message, { exitCode: ExitCode.failure, cause: insecure.reason })
   }
   const endpoints = secure.status === 'fulfilled' ? [...secure.value] : []
   for (const endpoint of insecure.status === 'fulfilled' ? insecure.value : []) {

@@ -4,6 +4,7 @@
 
 import { decodeTextFile } from '../../data/documents/file-text.js'
 import { type EncryptionKeys, parseEncryptionKeys } from '../../data/kubernetes/encryption.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import type { Files } from '../../platform/files.js'
 import { UsageError } from './command.js'
 
@@ -17,6 +18,6 @@ export async function readEncryptionKeys(files: Files, file: string): Promise<En
     return parseEncryptionKeys(parse(decodeTextFile(await files.readFile(file), file)))
   } catch (error) {
     if (!(error instanceof RangeError) && (error as Error).name !== 'YAMLParseError') throw error
-    throw new UsageError(`${file}: ${(error as Error).message.split('\n')[0]}`, 1)
+    throw new UsageError(`${file}: ${(error as Error).message.split('\n')[0]}`, ExitCode.failure)
   }
 }

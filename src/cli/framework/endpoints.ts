@@ -2,6 +2,7 @@
 
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import { ConnectionError } from '../../connection/errors.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from './command.js'
 
 /** Returns the endpoints from --endpoints or, with --cluster, every client URL of every member. */
@@ -13,7 +14,7 @@ export async function listEndpoints(
   const connection = await ctx.connect().catch((error) => {
     if (!(error instanceof ConnectionError)) throw error
     // etcdctl exits with 1 here, although it exits with 2 for other connection failures.
-    throw new CommandError(error.message, { exitCode: 1, cause: error })
+    throw new CommandError(error.message, { exitCode: ExitCode.failure, cause: error })
   })
   try {
     const request = { linearizable: true }
@@ -22,7 +23,7 @@ export async function listEndpoints(
   } catch (error) {
     const reason = errorMessage(error)
     const message = `failed to fetch endpoints from etcd cluster member list: ${reason}`
-    throw new CommandError(message, { exitCode: 1, cause: error })
+    throw new CommandError(message, { exitCode: ExitCode.failure, cause: error })
   }
 }
 

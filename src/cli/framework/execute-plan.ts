@@ -23,6 +23,7 @@ import type { Source } from '../../data/keyspace/source.js'
 import { requireIntendedSource } from '../../data/keyspace/source.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import { belongsToKubernetes } from '../../data/kubernetes/recognize.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { changeColumns, createChangeWriter } from '../output/change-rows.js'
 import { displayText } from '../output/display-text.js'
 import type { ValueChange } from '../output/value-diff.js'
@@ -144,7 +145,8 @@ export async function executePlan(
   reportSkipped(ctx, summary)
   if (summary.kubernetesKeys) ctx.warn(formatKubernetesWarning(summary.kubernetesKeys))
   const { written, replaced, deleted } = summary
-  if (flags.exitCode && written + deleted > 0) throw new CommandError('', { exitCode: 7 })
+  if (flags.exitCode && written + deleted > 0)
+    throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
   if (flags.dryRun) return
   if (written + deleted === 0) return ctx.write('nothing to change\n')
   const { overwrites = 'report' } = plan
@@ -255,7 +257,7 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
       const size = `${key.length + value.length} bytes, but the request limit is ${limit}`
       const hint = 'raise --max-request-bytes on the client and the server'
       throw new CommandError(`nothing written: ${displayText(key)} has ${size} (${hint})`, {
-        exitCode: 1,
+        exitCode: ExitCode.failure,
       })
     }
   }
@@ -263,7 +265,9 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
   for (const [lease, key] of leases) {
     if (ttls === undefined || ttls.get(lease) !== undefined) continue
     const message = `nothing written: the TTL of the lease on ${displayText(key)} is unknown`
-    throw new CommandError(`${message}; choose --leases skip or drop`, { exitCode: 1 })
+    throw new CommandError(`${message}; choose --leases skip or drop`, {
+      exitCode: ExitCode.failure,
+    })
   }
   return summary
 }
@@ -282,7 +286,7 @@ async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<
   const deniedKey = await findDeniedKey(plan.connection, effectiveChanges(plan), callOptions)
   if (deniedKey === undefined) return
   const message = `nothing written: this user has no write permission for ${displayText(deniedKey)}`
-  throw new CommandError(message, { exitCode: 1 })
+  throw new CommandError(message, { exitCode: ExitCode.failure })
 }
 
 /**
@@ -310,7 +314,9 @@ export async function requireNonEmptySource(
   if (counts.some((count) => count > 0)) return
   const location = directory.prefix.length === 0 ? '' : ` below ${displayText(directory.prefix)}`
   const message = `nothing written: ${source.name} has no keys${location}`
-  throw new CommandError(`${message}; to delete them all use \`tsctl del\``, { exitCode: 1 })
+  throw new CommandError(`${message}; to delete them all use \`tsctl del\``, {
+    exitCode: ExitCode.failure,
+  })
 }
 
 /** The singular and plural forms of a message about keys. */
@@ -398,10 +404,12 @@ export async function confirmAction(
 ): Promise<void> {
   if (!ctx.isInteractive) {
     const advice = 'use --yes to confirm or --dry-run to preview'
-    throw new CommandError(`nothing written: this would ${action}; ${advice}`, { exitCode: 7 })
+    throw new CommandError(`nothing written: this would ${action}; ${advice}`, {
+      exitCode: ExitCode.conditionNotMet,
+    })
   }
   if (await ctx.confirm(`This will ${action} in ${targetName}. Continue?`)) return
-  throw new CommandError('nothing written', { exitCode: 7 })
+  throw new CommandError('nothing written', { exitCode: ExitCode.conditionNotMet })
 }
 
 async function applyPlan(
@@ -430,7 +438,9 @@ async function applyPlan(
     ctx.onInterrupt(() => {
       stopCatching?.()
       interruption.abort(
-        new CommandError('interrupted: some keys were not written', { exitCode: 5 }),
+        new CommandError('interrupted: some keys were not written', {
+          exitCode: ExitCode.interrupted,
+        }),
       )
     })
   const pendingResult = applyChanges(connection, effectiveChanges(plan), {
@@ -474,10 +484,12 @@ async function applyPlan(
     keys.slice(0, listedKeysMax).map(displayText).join(', ')
   if (deniedKeys.length > 0) {
     const message = formatKeyCount(deniedKeys.length, deniedMessage)
-    throw new CommandError(`${message}: ${formatKeys(deniedKeys)}`, { exitCode: 1 })
+    throw new CommandError(`${message}: ${formatKeys(deniedKeys)}`, { exitCode: ExitCode.failure })
   }
   if (conflictingKeys.length > 0) {
     const message = formatKeyCount(conflictingKeys.length, conflictMessage)
-    throw new CommandError(`${message}: ${formatKeys(conflictingKeys)}`, { exitCode: 7 })
+    throw new CommandError(`${message}: ${formatKeys(conflictingKeys)}`, {
+      exitCode: ExitCode.conditionNotMet,
+    })
   }
 }

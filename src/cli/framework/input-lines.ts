@@ -7,6 +7,7 @@
 // Double quotes allow Go's escapes, and single quotes are literal. An unquoted token ends at the
 // next white space and may contain quotes. Tokens are encoded like command-line arguments, so
 // `argToBytes` returns their bytes.
+import { ExitCode } from '../../platform/exit-codes.js'
 import { argToBytes, bytesToArg, CommandError } from './command.js'
 
 /** The error for a line that cannot be tokenized. Its message is that of Go's strconv.Unquote. */
@@ -112,7 +113,9 @@ export async function* readLines(input: AsyncIterable<Uint8Array>): AsyncGenerat
       if (buffered.subarray(0, byteOrderMark.length).equals(byteOrderMark))
         buffered = buffered.subarray(byteOrderMark.length)
       if (/^(\xff\xfe|\xfe\xff)/.test(buffered.toString('latin1', 0, 2))) {
-        throw new CommandError('standard input is UTF-16; save it as UTF-8', { exitCode: 3 })
+        throw new CommandError('standard input is UTF-16; save it as UTF-8', {
+          exitCode: ExitCode.invalidInput,
+        })
       }
     }
     for (let end = buffered.indexOf(10); end >= 0; end = buffered.indexOf(10)) {
@@ -127,6 +130,9 @@ async function* withReadErrors(input: AsyncIterable<Uint8Array>): AsyncGenerator
   try {
     yield* input
   } catch (error) {
-    throw new CommandError((error as Error).message, { exitCode: 3, cause: error })
+    throw new CommandError((error as Error).message, {
+      exitCode: ExitCode.invalidInput,
+      cause: error,
+    })
   }
 }

@@ -8,6 +8,7 @@ import {
   queryMembers,
 } from '../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../connection/diagnosis/diagnosis.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from './command.js'
@@ -32,7 +33,7 @@ export async function surveyMembers(
   const views = await queryMembers(await listMembers(ctx, options), endpointProbes, probeDeps)
   const clusterMismatch = detectMixedClusters(await Promise.all(endpointProbes.values()))
   if (clusterMismatch !== undefined)
-    throw new CommandError(diagnose(clusterMismatch).cause, { exitCode: 1 })
+    throw new CommandError(diagnose(clusterMismatch).cause, { exitCode: ExitCode.failure })
   return views
 }
 

@@ -2,10 +2,12 @@
 // second cluster, as in `--from staging` or `copy --to https://10.0.0.7:2379`. A second cluster
 // that is given as a context uses the credentials of that context. One that is given as a URL uses
 // the command's connection flags and environment variables, and nothing from the current context.
+
 import { spawn } from 'node:child_process'
 import type { ConnectOptions } from '../../connection/connect.js'
 import type { GuardRules } from '../../connection/guard.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { type CommandContext, CommandError, type Environment } from './command.js'
 import { type ConnectOptionsDeps, resolveConnectOptions } from './connect-options.js'
 import { hasContextsFile, locateContextsFile } from './contexts/location.js'
@@ -114,7 +116,9 @@ async function runPasswordCommand(
   { context, env }: { context: string; env: Environment },
 ): Promise<string> {
   const failure = (reason: string): CommandError =>
-    new CommandError(`the passwordCommand of the context ${context} ${reason}`, { exitCode: 1 })
+    new CommandError(`the passwordCommand of the context ${context} ${reason}`, {
+      exitCode: ExitCode.failure,
+    })
   if (env[passwordCommandVariable] !== undefined)
     throw failure('runs tsctl with a context, which would run the command again')
   const child = spawn(command, {

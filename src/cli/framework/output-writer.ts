@@ -1,7 +1,9 @@
 // This module writes to standard output with backpressure: a write waits until the stream can
 // accept more, so data is neither dropped nor buffered without limit. Once the reader goes away (`|
 // head -1`), every write throws `OutputClosed`, which ends the command silently.
+
 import type { OutputStream } from '../../platform/descriptor-output.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { systemErrorText } from '../../platform/system-error.js'
 import { argToBytes, CommandError } from './command.js'
 
@@ -52,7 +54,7 @@ export function createOutputWriter(stream: OutputStream): OutputWriter {
     if (failure === undefined) return
     if (failure.code === 'EPIPE') throw new OutputClosed('standard output is closed')
     const message = `write to standard output: ${systemErrorText(failure) ?? failure.message}`
-    throw new CommandError(message, { exitCode: 6, cause: failure })
+    throw new CommandError(message, { exitCode: ExitCode.ioFailure, cause: failure })
   }
 
   /**

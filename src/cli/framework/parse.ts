@@ -3,7 +3,9 @@
 // arguments in any order, the error texts), so this parser reads commander's declarations instead.
 // The etcd server uses Go's standard flag package, in which `-name` means `--name`;
 // `parseServerArgs` accepts that form too.
+
 import { Command, type Option } from 'commander'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { goQuote } from './argument.js'
 import { parseBool, ValueError } from './flag-values.js'
 
@@ -42,7 +44,7 @@ export class ParseError extends Error {
   constructor(
     message: string,
     {
-      exitCode = 1,
+      exitCode = ExitCode.failure,
       ...rest
     }: { exitCode?: number; unknownFlag?: string | undefined; cause?: unknown } = {},
   ) {
@@ -61,7 +63,7 @@ export function parseServerArgs(args: readonly string[], flags: readonly Flag[])
     return parseCommandLine(args, flags, { isServer: true })
   } catch (error) {
     if (!(error instanceof ParseError)) throw error
-    throw new ParseError(error.message, { ...error, exitCode: 2 })
+    throw new ParseError(error.message, { ...error, exitCode: ExitCode.invalidServerFlag })
   }
 }
 

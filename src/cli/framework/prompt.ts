@@ -2,6 +2,7 @@
 // caller's `write` decides where the prompt goes. A terminal does not echo the password. SIGINT,
 // SIGTERM and Ctrl-C restore the terminal and end the command, with exit code 255 at a password
 // prompt (as in etcdctl) and 5 at a confirmation.
+import { ExitCode } from '../../platform/exit-codes.js'
 import { bytesToArg } from './argument.js'
 import { CommandError } from './command.js'
 
@@ -57,7 +58,9 @@ export async function promptYesNo(
     return /^y(es)?$/i.test((await readLine(stdin, interrupted.signal)).trim())
   } catch (error) {
     await write('\n')
-    throw interrupted.signal.aborted ? new CommandError('', { exitCode: 5 }) : error
+    throw interrupted.signal.aborted
+      ? new CommandError('', { exitCode: ExitCode.interrupted })
+      : error
   } finally {
     stopCatching()
   }

@@ -1,6 +1,7 @@
 // This module determines which command a command line refers to. The command names are the first
 // positional arguments. Flags may appear between them, so the search must know which flags take a
 // value. The name of a command that etcdctl also has may be abbreviated to an unambiguous prefix.
+import { ExitCode } from '../../platform/exit-codes.js'
 import type { CommandNode, DefinedCommand, DefinedGroup } from './command.js'
 import { parseBool } from './flag-values.js'
 import { globalFlags } from './global-flags.js'
@@ -43,7 +44,7 @@ export interface Program {
 /** An argument is not the name of a command, or of a subcommand of the group. */
 export class UnknownCommandError extends Error {
   override readonly name = 'UnknownCommandError'
-  readonly exitCode = 1
+  readonly exitCode = ExitCode.failure
   readonly commandName: string
   /** The group that was searched, or undefined for a top-level command. */
   readonly group: Pick<ResolvedCommand, 'path' | 'node'> | undefined

@@ -17,6 +17,7 @@
 // Unlike in etcdctl, a variable that cannot be parsed is an error, so that a timeout set by a
 // script is never silently dropped. Unknown ETCDCTL_ variables are common (ETCDCTL_API is in every
 // tutorial), so only --debug mentions them.
+import { ExitCode } from '../../platform/exit-codes.js'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { type Environment, goQuote, UsageError } from './command.js'
 import { envSelectsCluster } from './contexts/location.js'
@@ -168,7 +169,7 @@ export function parseEnvVariable(flag: Pick<Flag, 'name' | 'parse'>, env: Enviro
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
     const message = `invalid value ${goQuote(text)} of environment variable ${variable}`
-    throw new UsageError(`${message}: ${error.message}`, 1)
+    throw new UsageError(`${message}: ${error.message}`, ExitCode.failure)
   }
 }
 

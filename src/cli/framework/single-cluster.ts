@@ -1,8 +1,10 @@
 // This module checks that all endpoints belong to one cluster before a multi-request change starts.
 // If --endpoints names two clusters by mistake, the requests could be split between them. A single
 // put, del or txn is one RPC and does not need this check.
+
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from './command.js'
 
 /**
@@ -37,5 +39,5 @@ export async function requireSingleCluster(
   const { cause } = (await import('../../connection/diagnosis/diagnosis.js')).diagnose(
     clusterMismatch,
   )
-  throw new CommandError(`nothing was changed: ${cause}`, { exitCode: 1 })
+  throw new CommandError(`nothing was changed: ${cause}`, { exitCode: ExitCode.failure })
 }

@@ -9,6 +9,7 @@ import type {
   SnapshotReport,
   SnapshotStatus,
 } from '../../data/snapshot/public-api.js'
+import { ExitCode } from '../../platform/exit-codes.js'
 import type * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import type { Paint } from './colors.js'
@@ -255,7 +256,7 @@ export type RowFormat = <Row>(columns: readonly Column<Row>[]) => RowWriter<Row>
  */
 export class UnsupportedFormatError extends Error {
   override readonly name = 'UnsupportedFormatError'
-  readonly exitCode = 4
+  readonly exitCode = ExitCode.unsupportedValue
   /**
    * An explanation to print above the error. It is separate from the error's message, because that
    * message must match etcdctl's.

@@ -2,6 +2,7 @@
 // the facts for its texts. Often the error itself is enough; if it is ambiguous, the port is
 // probed. The module is loaded only after a failure.
 
+import { ExitCode } from '../../platform/exit-codes.js'
 import {
   DeleteRangeRequest,
   PutRequest,
@@ -325,7 +326,7 @@ function diagnoseSingleError(error: Error, facts: Observation['facts']): readonl
   if (error instanceof NoAddressError) {
     return [{ symptom: 'badEndpoint', facts: { ...facts, detail: error.message } }]
   }
-  if (error instanceof ConnectionError && error.exitCode === 128)
+  if (error instanceof ConnectionError && error.exitCode === ExitCode.invalidArguments)
     return diagnoseTlsFiles(error, facts)
   const message = 'details' in error ? String(error.details) : error.message
   const code = error instanceof EtcdError ? error.code : etcdErrorCode(message)

@@ -6,6 +6,7 @@
 // checks the permissions of both branches first.
 
 import type { KeyRange } from '../../../connection/key-range.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import {
   type CommandContext,
@@ -82,6 +83,6 @@ export const canICommand = defineCommand({
     await ctx.printRows(columns, [[{ ...options, isAllowed }]], (out) =>
       out.text(isAllowed ? 'yes\n' : 'no\n'),
     )
-    if (!isAllowed) throw new CommandError('', { exitCode: 7 })
+    if (!isAllowed) throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
   },
 })

@@ -1,5 +1,6 @@
 // `auth import FILE` makes the users, roles and permissions of a cluster match an access file. It
 // checks the file, the plan and the passwords before the first change, and sends only differences.
+
 import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
 import { isPasswordRejected } from '../../../connection/unnamed-errors.js'
@@ -7,6 +8,7 @@ import { parseAccessFile } from '../../../data/access/access-file.js'
 import { type AccessChange, planAccess } from '../../../data/access/access-plan.js'
 import { applyAccessChange, readClusterAccess } from '../../../data/access/cluster-access.js'
 import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { findCaller, readCertificateUser } from '../../framework/caller.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { confirmAction } from '../../framework/execute-plan.js'
@@ -27,7 +29,7 @@ export interface AuthImportOptions {
 export async function importAccess(ctx: CommandContext, options: AuthImportOptions): Promise<void> {
   const onMistake = (message: string): void => {
     // A misread name would make --prune delete the intended user or role.
-    if (options.prune) throw new CommandError(message, { exitCode: 1 })
+    if (options.prune) throw new CommandError(message, { exitCode: ExitCode.failure })
     ctx.warn(`Warning: ${message}\n`)
   }
   const file =
@@ -56,7 +58,8 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
   if (options.dryRun) {
     await printChanges(ctx, changes)
     printNotices(ctx, notices)
-    if (options.exitCode && changes.length > 0) throw new CommandError('', { exitCode: 7 })
+    if (options.exitCode && changes.length > 0)
+      throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
     return
   }
   printNotices(ctx, notices)
@@ -111,7 +114,7 @@ async function verifyPasswords(
   if (user === undefined) return
   const problem = `user ${displayName(user)} cannot log in with its new password`
   const advice = 'if it was created for certificates only, delete it and import the file again'
-  throw new CommandError(`${problem}; ${advice}`, { exitCode: 1 })
+  throw new CommandError(`${problem}; ${advice}`, { exitCode: ExitCode.failure })
 }
 
 /**

@@ -4,6 +4,7 @@
 import { createServer, type Server } from 'node:http'
 import { lastSegment } from '../../../data/backup/chain/chain.js'
 import type { BackupStatus } from '../../../data/backup/maintenance/status.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { CommandError, UsageError } from '../../framework/command.js'
 
 interface Metric {
@@ -98,7 +99,7 @@ export async function serveMetrics(
     server.once('error', reject).listen(port, host, resolve)
   }).catch((error) => {
     const message = `--metrics ${host}:${port}: ${error.message}`
-    throw new CommandError(message, { exitCode: 1, cause: error })
+    throw new CommandError(message, { exitCode: ExitCode.failure, cause: error })
   })
   return server
 }

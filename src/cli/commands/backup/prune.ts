@@ -1,5 +1,6 @@
 // `backup prune [folder]` removes the snapshots and changes that only states before the retention
 // period need, and says why it keeps the rest.
+
 import path from 'node:path'
 import { readChain } from '../../../data/backup/chain/chain.js'
 import {
@@ -8,6 +9,7 @@ import {
   removePrunedFiles,
 } from '../../../data/backup/maintenance/prune.js'
 import { parseS3Location } from '../../../data/s3/location.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import {
   type CommandContext,
   CommandError,
@@ -60,7 +62,7 @@ export const pruneCommand = defineCommand({
       await ctx.write(`${count} ${outcome}, ${size}\n`)
     }
     if (versionsNote !== undefined && removed.length > 0) ctx.warn(`${versionsNote}\n`)
-    if (refusal !== undefined) throw new CommandError(refusal, { exitCode: 1 })
+    if (refusal !== undefined) throw new CommandError(refusal, { exitCode: ExitCode.failure })
   },
 })
 

@@ -6,6 +6,7 @@ import { type History, isAfterDamage } from '../../../data/backup/chain/ranges.j
 import { readVerification } from '../../../data/backup/format/verification-record.js'
 import { type BackupStatus, summarizeChain } from '../../../data/backup/maintenance/status.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { CommandError, defineCommand } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
 import type { Column } from '../../output/column.js'
@@ -43,7 +44,7 @@ export const backupStatusCommand = defineCommand({
     if (status === undefined) {
       const [problem] = chain.problems
       const state = problem === undefined ? 'has no changes yet' : `cannot be read: ${problem}`
-      throw new CommandError(`${folder} ${state}`, { exitCode: 1 })
+      throw new CommandError(`${folder} ${state}`, { exitCode: ExitCode.failure })
     }
     const lagMs = status.reachedSample && now - status.reachedSample.time
     if (listsRanges) await printRanges(ctx, chain)
@@ -56,7 +57,7 @@ export const backupStatusCommand = defineCommand({
         await ctx.write(`\n${formatRangesTable(chain, now)}`)
     }
     const problem = maxLagMs === undefined ? undefined : findLagProblem(status, { now, maxLagMs })
-    if (problem !== undefined) throw new CommandError(problem, { exitCode: 1 })
+    if (problem !== undefined) throw new CommandError(problem, { exitCode: ExitCode.failure })
   },
 })
 

@@ -1,10 +1,12 @@
 // `backup verify [folder]` reads a whole backup, and checks each snapshot by rebuilding it from the
 // previous one and the recorded changes. With --live, it also compares the backup with the cluster.
+
 import { pause } from '../../../connection/retry.js'
 import { findUnnamedSnapshots } from '../../../data/backup/chain/unnamed-snapshots.js'
 import { writeVerification } from '../../../data/backup/format/verification-record.js'
 import { compareWithCluster, verifyBackup } from '../../../data/backup/maintenance/verify.js'
 import type { Store } from '../../../data/backup/store/store.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import {
   type CommandContext,
   CommandError,
@@ -64,7 +66,7 @@ export const verifyCommand = defineCommand({
       if (printsRow) await ctx.printRows(columns, [[row]], () => undefined)
     }
     if (problems.length === 0) return
-    throw new CommandError(`${problemCount} found in ${folder}`, { exitCode: 1 })
+    throw new CommandError(`${problemCount} found in ${folder}`, { exitCode: ExitCode.failure })
   },
 })
 
@@ -104,14 +106,19 @@ async function compareWithLiveCluster(
     pause: () => pause(ctx, pollIntervalMs),
   })
   const { revision } = comparison
-  if (comparison.kind === 'different') throw new CommandError(comparison.problem, { exitCode: 1 })
+  if (comparison.kind === 'different')
+    throw new CommandError(comparison.problem, { exitCode: ExitCode.failure })
   if (comparison.kind === 'behind') {
     const lagText = `the backup ends at revision ${comparison.last}, the cluster is at ${revision}`
-    throw new CommandError(`${lagText}: is \`backup follow\` running?`, { exitCode: 1 })
+    throw new CommandError(`${lagText}: is \`backup follow\` running?`, {
+      exitCode: ExitCode.failure,
+    })
   }
   if (comparison.kind === 'unrestorable') {
     const problem = `the backup cannot restore the cluster's revision ${revision}`
-    throw new CommandError(`${problem}: \`backup status --ranges\` shows why`, { exitCode: 1 })
+    throw new CommandError(`${problem}: \`backup status --ranges\` shows why`, {
+      exitCode: ExitCode.failure,
+    })
   }
   await writeText(`the cluster has the same hash at revision ${revision}\n`)
   // A monitor may be allowed only to read the backup, and the comparison holds without a record.

@@ -3,6 +3,7 @@
 
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { ConnectionError } from '../../../connection/errors.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { tlsSettingsFromFlags } from '../../framework/connect-options.js'
 import { catchInterrupts } from '../../framework/interrupts.js'
@@ -53,7 +54,7 @@ export async function runDatascale(ctx: CommandContext, options: DatascaleOption
         .map((line) => `${line}\n`)
         .join(''),
     )
-    throw new CommandError('', { exitCode: 1 })
+    throw new CommandError('', { exitCode: ExitCode.failure })
   }
   const megabytes = ((bytesAfter - bytesBefore) / (1024 * 1024)).toFixed(2)
   await ctx.write(`PASS: Approximate system memory used : ${megabytes} MB.\n`)
@@ -84,7 +85,7 @@ async function measureMemory(ctx: CommandContext, when: 'before' | 'after'): Pro
   await ctx.write(
     `FAIL: Could not read process_resident_memory_bytes ${when} the put operations.\n`,
   )
-  throw new CommandError('', { exitCode: 1 })
+  throw new CommandError('', { exitCode: ExitCode.failure })
 }
 
 const memoryMetric = 'process_resident_memory_bytes'

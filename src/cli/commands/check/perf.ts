@@ -1,5 +1,6 @@
 // `check perf` writes at a steady rate for one minute, and passes if the throughput, the slowest
 // request and the standard deviation of the latency are within limits.
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { errorMessage } from '../../framework/endpoints.js'
 import { catchInterrupts } from '../../framework/interrupts.js'
@@ -45,7 +46,7 @@ export async function runPerf(ctx: CommandContext, options: PerfOptions): Promis
   }
   const { lines, isPassed } = evaluatePerfReport(report, options.perSecond)
   await ctx.write(lines.map((line) => `${line}\n`).join(''))
-  if (!isPassed) throw new CommandError('', { exitCode: 1 })
+  if (!isPassed) throw new CommandError('', { exitCode: ExitCode.failure })
 }
 
 async function runTimedLoad(

@@ -3,6 +3,7 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import { prefixRange } from '../../../connection/key-range.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import type { PutResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { argToBytes, type CommandContext, goQuote, UsageError } from '../../framework/command.js'
 import { withEndpoint } from '../../framework/endpoints.js'
@@ -36,7 +37,10 @@ export async function setUpCheck(
   const request = { ...prefixRange(argToBytes(prefix)), limit: '1', keys_only: true }
   const responses = await Promise.all(connections.map(({ kv }) => kv.range(request)))
   if (responses.some(({ kvs }) => kvs.length > 0)) {
-    throw new UsageError(`prefix ${goQuote(prefix)} has keys. Delete with ${hint} first`, 3)
+    throw new UsageError(
+      `prefix ${goQuote(prefix)} has keys. Delete with ${hint} first`,
+      ExitCode.invalidInput,
+    )
   }
   return connections
 }

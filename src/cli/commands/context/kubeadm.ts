@@ -9,6 +9,7 @@
 
 import path from 'node:path'
 import { parse } from 'yaml'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Files } from '../../../platform/files.js'
 import { UsageError } from '../../framework/command.js'
 import type { ContextFields } from '../../framework/contexts/edit.js'
@@ -49,11 +50,14 @@ export async function readKubeadmFields(location: string, files: Files): Promise
     files,
   )
   if (manifest !== undefined) return readManifestFields(manifest, files)
-  if (stat === undefined) throw new UsageError(`${location} does not exist`, 1)
+  if (stat === undefined) throw new UsageError(`${location} does not exist`, ExitCode.failure)
   const missingFiles =
     `no ca.crt with a client certificate beside it, ` +
     `no ${etcdManifest} and no ${apiServerManifest}`
-  throw new UsageError(`${location} has ${missingFiles}: is this a kubeadm control plane node?`, 1)
+  throw new UsageError(
+    `${location} has ${missingFiles}: is this a kubeadm control plane node?`,
+    ExitCode.failure,
+  )
 }
 
 const etcdManifest = 'etcd.yaml'
@@ -103,7 +107,10 @@ async function readPod(manifest: string, files: Files): Promise<Pod> {
   const etcd = findContainer('etcd')
   const container = etcd ?? findContainer('kube-apiserver')
   if (container === undefined) {
-    throw new UsageError(`${manifest} is not a pod that runs etcd or kube-apiserver`, 1)
+    throw new UsageError(
+      `${manifest} is not a pod that runs etcd or kube-apiserver`,
+      ExitCode.failure,
+    )
   }
   const flags = new Map(
     container.argv.flatMap((arg) => {
@@ -152,7 +159,7 @@ async function readManifest(manifest: string, files: Files): Promise<unknown> {
     return parse((await files.readFile(manifest)).toString())
   } catch (error) {
     const [line] = String(error instanceof Error ? error.message : error).split('\n')
-    throw new UsageError(`${manifest} cannot be read: ${line}`, 1)
+    throw new UsageError(`${manifest} cannot be read: ${line}`, ExitCode.failure)
   }
 }
 

@@ -7,6 +7,7 @@ import {
   type StoppedMemberDeps,
   UnknownUseError,
 } from '../../../data/snapshot/stopped-member.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
 import { parseLocalPath } from '../../framework/flag-values.js'
 import { type ArgsDeclaration, ParseError } from '../../framework/parse.js'
@@ -73,7 +74,10 @@ export async function withStoppedMember<T>(
     })
   } catch (error) {
     if (!signal.aborted) throw error
-    throw new CommandError('interrupted, nothing was changed', { exitCode: 5, cause: error })
+    throw new CommandError('interrupted, nothing was changed', {
+      exitCode: ExitCode.interrupted,
+      cause: error,
+    })
   }
 }
 
@@ -81,11 +85,11 @@ export async function withStoppedMember<T>(
 async function confirmStopped(ctx: CommandContext, { message }: UnknownUseError): Promise<void> {
   if (!ctx.isInteractive) {
     const advice = 'stop etcd, then repeat the command with TSCTL_ASSUME_STOPPED=1'
-    throw new CommandError(`${message}: ${advice}`, { exitCode: 1 })
+    throw new CommandError(`${message}: ${advice}`, { exitCode: ExitCode.failure })
   }
   ctx.warn(`Warning: ${message}. A running etcd would lose all later writes.\n`)
   if (!(await ctx.confirm('Is etcd stopped?'))) {
-    throw new CommandError('nothing was changed', { exitCode: 7 })
+    throw new CommandError('nothing was changed', { exitCode: ExitCode.conditionNotMet })
   }
 }
 
@@ -108,7 +112,7 @@ export async function runOfflineDefrag(ctx: CommandContext, options: OfflineOpti
   } catch (error) {
     if (error instanceof CommandError) throw error
     const message = `Failed to defragment etcd data[${dataDir}] (${(error as Error).message})`
-    throw new CommandError(message, { exitCode: 1, cause: error })
+    throw new CommandError(message, { exitCode: ExitCode.failure, cause: error })
   }
 }
 

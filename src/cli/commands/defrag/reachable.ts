@@ -1,6 +1,7 @@
 // This module selects the members for `defrag --cluster --skip-unreachable`.
 
 import { memberLabel } from '../../../connection/diagnosis/cluster-health.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { surveyMembers } from '../../framework/member-survey.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
@@ -20,6 +21,7 @@ export async function listReachableEndpoints(ctx: CommandContext): Promise<reado
       ctx.warn(`${escapeControlCharacters(notice)}\n`)
     }
   }
-  if (endpoints.length === 0) throw new CommandError('no member responds', { exitCode: 1 })
+  if (endpoints.length === 0)
+    throw new CommandError('no member responds', { exitCode: ExitCode.failure })
   return endpoints
 }

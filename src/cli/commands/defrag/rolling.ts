@@ -9,6 +9,7 @@
 
 import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { errorMessage, withEndpoint } from '../../framework/endpoints.js'
@@ -187,5 +188,5 @@ function stoppedError(
 ) {
   const remaining = views.filter(({ member }) => pendingIds.has(member.ID)).map(memberName)
   const message = `stopped: ${errorMessage(error)}; remaining members: ${remaining.join(', ')}`
-  return new CommandError(message, { exitCode: 1, cause: error })
+  return new CommandError(message, { exitCode: ExitCode.failure, cause: error })
 }

@@ -1,5 +1,6 @@
 // This module prints the findings of `doctor` and its verdict, and decides the exit code.
 
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 import type { Column } from '../../output/column.js'
@@ -60,7 +61,9 @@ export async function reportFindings(
       formatNonZero(failures.length, 'failure'),
       formatNonZero(warnings.length, 'warning'),
     ]
-    throw new CommandError(parts.filter((part) => part !== '').join(', '), { exitCode: 1 })
+    throw new CommandError(parts.filter((part) => part !== '').join(', '), {
+      exitCode: ExitCode.failure,
+    })
   }
   if (
     strict &&
@@ -69,7 +72,7 @@ export async function reportFindings(
   ) {
     const remedy = 'give the URLs that serve them with --metrics-endpoints'
     const message = `a disk was not measured, because its member's metrics are missing`
-    throw new CommandError(`${message}; ${remedy}`, { exitCode: 1 })
+    throw new CommandError(`${message}; ${remedy}`, { exitCode: ExitCode.failure })
   }
   if (isForReader) await printVerdict(ctx, findings, { isBrief, isOfCluster })
 }

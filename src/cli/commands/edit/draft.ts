@@ -1,7 +1,9 @@
 // This module manages the temporary file in which a value is edited. Only its owner can read it.
 // The file has its own directory, so that an editor's swap and backup files are removed with it.
+
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
 export interface Draft {
@@ -35,7 +37,9 @@ export async function createDraft(
   }
   const read = async (): Promise<Buffer> => {
     if (!(await files.exists(file))) {
-      throw new CommandError('nothing written: the editor has removed the file', { exitCode: 1 })
+      throw new CommandError('nothing written: the editor has removed the file', {
+        exitCode: ExitCode.failure,
+      })
     }
     const content = await files.readFile(file)
     return endsWithNewline(value) ? content : stripTrailingNewline(content)

@@ -3,6 +3,7 @@
 // when quorum is lost would make the outage worse.
 
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { tlsSettingsFromFlags } from '../../framework/connect-options.js'
@@ -24,7 +25,7 @@ export async function runLocalHealth(ctx: CommandContext): Promise<void> {
     }
   } else await ctx.print({ kind: 'endpointHealth', rows })
   if (rows.every(({ health }) => health)) return
-  throw new CommandError('unhealthy member', { exitCode: 1 })
+  throw new CommandError('unhealthy member', { exitCode: ExitCode.failure })
 }
 
 async function checkLiveness(ctx: CommandContext, endpoint: string): Promise<EndpointHealth> {

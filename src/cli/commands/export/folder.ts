@@ -4,6 +4,7 @@
 // The files are written to a staging directory inside the target, and replace any earlier export
 // once they are complete. The metadata file, which holds the export header and details such as each
 // key's lease, is moved last, so a directory without it is an interrupted export.
+
 import path from 'node:path'
 import type {
   StoredExportEnd,
@@ -21,6 +22,7 @@ import {
   valueFileName,
 } from '../../../data/keyspace/file-names.js'
 import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/progress-line.js'
 import { formatJson, type Value } from '../../output/value.js'
@@ -42,7 +44,9 @@ export async function exportToFolder(
   const { files } = ctx
   if (header.count > folderKeysMax) {
     const message = `there are ${header.count} keys, but --to-dir supports at most ${folderKeysMax}`
-    throw new CommandError(`${message}: export them to a single file`, { exitCode: 1 })
+    throw new CommandError(`${message}: export them to a single file`, {
+      exitCode: ExitCode.failure,
+    })
   }
   await requireReplaceableFolder(ctx, folder)
   const stagingDir = path.join(folder, stagingName)
@@ -105,7 +109,7 @@ async function requireReplaceableFolder({ files }: CommandContext, folder: strin
   const message = stat?.isDirectory
     ? 'is not empty and is not an earlier export'
     : 'is not a folder'
-  throw new CommandError(`${folder} ${message}: choose another one`, { exitCode: 1 })
+  throw new CommandError(`${folder} ${message}: choose another one`, { exitCode: ExitCode.failure })
 }
 
 type Files = CommandContext['files']

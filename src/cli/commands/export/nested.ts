@@ -2,6 +2,7 @@
 // find no difference between that file and the keys, so whatever `import` would refuse or read
 // differently is refused here. The file has no end marker, and is therefore written only once it is
 // complete.
+
 import { isUtf8 } from 'node:buffer'
 import { nestedCharactersMax } from '../../../data/documents/parse-document.js'
 import { destinationDirectory, findWholeKey } from '../../../data/keyspace/import/destination.js'
@@ -12,6 +13,7 @@ import {
   startsWith,
 } from '../../../data/keyspace/key-directory.js'
 import type { Source } from '../../../data/keyspace/source.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
 import { isErrorMessage } from '../import/error-message.js'
@@ -42,7 +44,7 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   const [first] = entries
   if (first === undefined) {
     const problem = `there are no keys to export under ${displayText(directory.prefix)}`
-    throw new CommandError(problem, { exitCode: 1 })
+    throw new CommandError(problem, { exitCode: ExitCode.failure })
   }
   if (isErrorMessage(entries, `${directory.separator}`)) {
     const keys = entries.length === 1 ? 'this key' : 'these keys'
@@ -65,7 +67,9 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
 const tooLargeReason = 'the file would exceed the 4 MB that import reads; export a longer prefix'
 
 const cannotExport = (key: Buffer, reason: string): CommandError =>
-  new CommandError(`cannot export ${displayText(key)} with --nested: ${reason}`, { exitCode: 1 })
+  new CommandError(`cannot export ${displayText(key)} with --nested: ${reason}`, {
+    exitCode: ExitCode.failure,
+  })
 
 /** A character of the file stands for at most this many bytes of a value. */
 const bytesPerCharacterMax = 3

@@ -1,4 +1,5 @@
 // This module refuses an `import --prune` that would probably delete keys by mistake.
+
 import { prefixRange } from '../../../connection/key-range.js'
 import { keyBelow } from '../../../data/keyspace/import/destination.js'
 import { matchKeys } from '../../../data/keyspace/import/key-set.js'
@@ -8,6 +9,7 @@ import { childPrefix, directoryRanges } from '../../../data/keyspace/key-directo
 import { lookUpKeys } from '../../../data/keyspace/key-lookup.js'
 import type { PlanItem } from '../../../data/keyspace/plan.js'
 import type { Source } from '../../../data/keyspace/source.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { UsageError } from '../../framework/command.js'
 import { requireNonEmptySource } from '../../framework/execute-plan.js'
 import { displayText } from '../../output/display-text.js'
@@ -23,7 +25,7 @@ export async function requirePrunableInput(
     if (kind === 'export')
       throw new UsageError('--prune needs a prefix: without one it could delete every key')
     const reason = 'only an export can show that it is complete'
-    throw new UsageError(`${name}: --prune needs --to-prefix, because ${reason}`, 1)
+    throw new UsageError(`${name}: --prune needs --to-prefix, because ${reason}`, ExitCode.failure)
   }
   await requireNonEmptySource({ name, countKeys: async () => [keyCount] }, directory)
   if (kind === 'keyList') {
@@ -31,7 +33,10 @@ export async function requirePrunableInput(
     const [doubledCount] = await source.countKeys([prefixRange(keyBelow(directory, prefix))])
     if (doubledCount === 0) return
     const problem = `its keys already start with ${displayText(prefix)}, which would be added again`
-    throw new UsageError(`${name}: ${problem}; use the output of \`tsctl export\``, 1)
+    throw new UsageError(
+      `${name}: ${problem}; use the output of \`tsctl export\``,
+      ExitCode.failure,
+    )
   }
   if (kind === 'export' || keyCount > errorFieldsMax) return
   const settings: { name: string; value: Buffer }[] = []
@@ -40,7 +45,10 @@ export async function requirePrunableInput(
       settings.push({ name: `${key.subarray(prefix.length)}`, value })
   }
   if (isErrorMessage(settings, `${directory.separator}`))
-    throw new UsageError(`${name} holds only an error message, and may be incomplete`, 1)
+    throw new UsageError(
+      `${name} holds only an error message, and may be incomplete`,
+      ExitCode.failure,
+    )
 }
 
 interface PrunePlan {
@@ -69,7 +77,10 @@ export async function requirePrunablePrefix(plan: PrunePlan): Promise<void> {
     if (key === undefined) continue
     const problem = `--prune would delete ${displayText(key)}, and no key of the file exists yet`
     const advice = 'if the prefix is right, import once without --prune'
-    throw new UsageError(`${plan.input.source.name}: ${problem}; ${cause}; ${advice}`, 1)
+    throw new UsageError(
+      `${plan.input.source.name}: ${problem}; ${cause}; ${advice}`,
+      ExitCode.failure,
+    )
   }
 }
 

@@ -6,6 +6,7 @@
 import type { Connection } from '../../../connection/connect.js'
 import { pause } from '../../../connection/retry.js'
 import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -102,7 +103,7 @@ function printNextSteps(
 }
 
 const nothingChangedError = (reason: string): CommandError =>
-  new CommandError(`nothing was changed: ${reason}`, { exitCode: 1 })
+  new CommandError(`nothing was changed: ${reason}`, { exitCode: ExitCode.failure })
 
 /**
  * Throws if the cluster would reject the new member, which would otherwise happen only after the

@@ -3,6 +3,7 @@
 
 import { revokeLease } from '../../../connection/concurrency/session.js'
 import type { Connection } from '../../../connection/connect.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import type {
   Compare,
   DeepPartial,
@@ -59,7 +60,9 @@ export async function putConditionally(
     currentKv === undefined
       ? 'does not exist'
       : `was last modified at revision ${currentKv.mod_revision}`
-  throw new CommandError(`nothing written: ${goQuote(key)} ${state}`, { exitCode: 7 })
+  throw new CommandError(`nothing written: ${goQuote(key)} ${state}`, {
+    exitCode: ExitCode.conditionNotMet,
+  })
 }
 
 /**

@@ -14,7 +14,9 @@
 // etcd ignores unknown keys, whereas this server logs a warning for each. An unknown key in a TLS
 // section prevents the server from starting, because such a key was probably meant to restrict
 // access.
+
 import { parse } from 'yaml'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { UsageError } from '../../framework/command.js'
 import { allSettings, type FlagLookup, type SettingDescription } from './setting.js'
 
@@ -76,7 +78,7 @@ function unknownSecurityKeyError(path: readonly string[]): UsageError {
   const key = path.join('.')
   return new UsageError(
     `${key} in the configuration file is not a known TLS setting and would not be enforced`,
-    1,
+    ExitCode.failure,
   )
 }
 
@@ -86,14 +88,14 @@ function parseYaml(content: string): unknown {
     return parse(content, { version: '1.1', uniqueKeys: true, intAsBigInt: true })
   } catch (error) {
     const [line] = String(error instanceof Error ? error.message : error).split('\n')
-    throw new UsageError(`error converting YAML to JSON: ${line}`, 1)
+    throw new UsageError(`error converting YAML to JSON: ${line}`, ExitCode.failure)
   }
 }
 
 function expectMapping(value: unknown, description: string): Record<string, unknown> {
   if (value === null || value === undefined) return {}
   if (typeof value === 'object' && !Array.isArray(value)) return { ...value }
-  throw new UsageError(`invalid ${description}: not a mapping`, 1)
+  throw new UsageError(`invalid ${description}: not a mapping`, ExitCode.failure)
 }
 
 function toFlagValue(setting: SettingDescription, value: unknown): string {
@@ -119,5 +121,5 @@ const quoteListItem = (text: string): string =>
  */
 function scalarText(name: string, value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value ?? '')
-  throw new UsageError(`invalid ${name} in the configuration file: not a string`, 1)
+  throw new UsageError(`invalid ${name} in the configuration file: not a string`, ExitCode.failure)
 }

@@ -1,6 +1,7 @@
 // This module declares and parses the server flags, using etcd's flag names, ETCD_* variables and
 // error messages. `tsctl server` and `tsctl run` share it.
 
+import { ExitCode } from '../../../platform/exit-codes.js'
 import type { LogLevel } from '../../../platform/log.js'
 import { type ConfigOf, defaultsOf, type Settings } from '../../../server/setting.js'
 import { UsageError } from '../../framework/command.js'
@@ -126,7 +127,10 @@ function parseFlagValue<T>(flag: string, text: string, parse: (text: string) => 
     return parse(text)
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
-    throw new UsageError(`invalid value "${text}" for flag --${flag}: ${error.message}`, 2)
+    throw new UsageError(
+      `invalid value "${text}" for flag --${flag}: ${error.message}`,
+      ExitCode.invalidServerFlag,
+    )
   }
 }
 
@@ -143,7 +147,10 @@ function requestsUnsupportedBehavior(setting: UnsupportedSetting, flagLookup: Fl
   if (allowedValues === undefined) return true
   if (text === '' || allowedValues.includes(text)) return false
   const allowedSuffix = allowedValues.map((candidate) => `, only ${candidate}`).join('')
-  throw new UsageError(`--${flag}=${text} is not supported here${allowedSuffix}: ${about}`, 1)
+  throw new UsageError(
+    `--${flag}=${text} is not supported here${allowedSuffix}: ${about}`,
+    ExitCode.failure,
+  )
 }
 
 /**

@@ -1,4 +1,5 @@
 // This module asks before a backup is restored with other users and roles than its moment had.
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
 /** The declaration of --yes. */
@@ -18,8 +19,10 @@ export async function confirmOtherUsers(
   if (yes) return
   if (!ctx.isInteractive) {
     const problem = 'the users and roles may differ from those at the requested time'
-    throw new CommandError(`nothing written: ${problem}; use --yes to accept them`, { exitCode: 7 })
+    throw new CommandError(`nothing written: ${problem}; use --yes to accept them`, {
+      exitCode: ExitCode.conditionNotMet,
+    })
   }
   if (await ctx.confirm('Continue with these users and roles?')) return
-  throw new CommandError('nothing written', { exitCode: 7 })
+  throw new CommandError('nothing written', { exitCode: ExitCode.conditionNotMet })
 }

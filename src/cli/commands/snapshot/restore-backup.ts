@@ -1,5 +1,6 @@
 // This module prepares `snapshot restore` for a moment of a continuous backup: it saves the moment
 // as a snapshot file, describes it, and bases --bump-revision on all that the backup knows.
+
 import { isBeingWritten } from '../../../data/backup/chain/activity.js'
 import { highestRevisionOf, readChain } from '../../../data/backup/chain/chain.js'
 import { openMomentRecords } from '../../../data/backup/read/moment.js'
@@ -14,6 +15,7 @@ import { saveMomentAsSnapshot } from '../../../data/keyspace/save-source.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import { KeyReader } from '../../../data/snapshot/key-reader.js'
 import { parseInitialMembers, type RestoreOptions } from '../../../data/snapshot/restore.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/progress-line.js'
 import { confirmOtherUsers } from './confirm-users.js'
@@ -58,7 +60,7 @@ async function requireStoppedBackup(ctx: CommandContext, { path }: MomentSpec): 
   if (!(await isBeingWritten({ store, chain: await readChain(store), clock: ctx.clock }))) return
   const problem = `${path} is still being written, so --bump-revision could differ between members`
   const advice = 'stop `backup follow` until all members are restored'
-  throw new CommandError(`nothing restored: ${problem}; ${advice}`, { exitCode: 1 })
+  throw new CommandError(`nothing restored: ${problem}; ${advice}`, { exitCode: ExitCode.failure })
 }
 
 async function summarize(saved: ResolvedMoment, { path }: MomentSpec): Promise<string> {

@@ -1,5 +1,6 @@
 // `tsctl snapshot restore` creates the data directory of a new member from a snapshot file, without
 // contacting a server. Both `tsctl server` and etcd can start from the result.
+
 import path from 'node:path'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
@@ -9,6 +10,7 @@ import {
   restoreDefaults,
   restoreSnapshot,
 } from '../../../data/snapshot/restore.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import {
   type CommandContext,
   CommandError,
@@ -125,7 +127,7 @@ export const restoreCommand = defineCommand({
       }
     } catch (error) {
       if (!signal.aborted) throw error
-      const options = { exitCode: 5, cause: error }
+      const options = { exitCode: ExitCode.interrupted, cause: error }
       throw new CommandError('interrupted, nothing was restored', options)
     }
   },
@@ -159,7 +161,7 @@ async function withSnapshotFile<T>(
   }
   const tempFile = `${target}.snapshot`
   if (await ctx.files.exists(tempFile))
-    throw new CommandError(`${tempFile} already exists`, { exitCode: 1 })
+    throw new CommandError(`${tempFile} already exists`, { exitCode: ExitCode.failure })
   const { prepareRestore } = await import('./restore-backup.js')
   try {
     const prepared = await prepareRestore(ctx, backupSpec, { tempFile, restore, yes })
@@ -182,7 +184,7 @@ async function rejectContextName(ctx: CommandContext, file: string): Promise<voi
     ? `specify its backup instead: ${backup.path}${moment}`
     : 'specify a snapshot file or the location of a backup'
   const problem = `${name} is a context, which \`snapshot restore\` does not read`
-  throw new CommandError(`${problem}; ${advice}`, { exitCode: 1 })
+  throw new CommandError(`${problem}; ${advice}`, { exitCode: ExitCode.failure })
 }
 
 /**

@@ -2,6 +2,7 @@
 // or writes it to standard output (`-`). With --from, it builds the snapshot from another source,
 // such as a point in time of a backup. This module validates the arguments and shows progress;
 // `saveSnapshot` receives the stream, verifies its digest and writes the file.
+
 import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
 import { ConnectionError } from '../../../connection/errors.js'
@@ -11,6 +12,7 @@ import {
   type SnapshotTarget,
   saveSnapshot,
 } from '../../../data/snapshot/save.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import {
   type CommandContext,
@@ -84,7 +86,8 @@ export const saveCommand = defineCommand({
       if (ctx.signal.aborted) throw saveError('interrupted, nothing was saved', error)
       // Configuration errors, such as an invalid TLS file, output format or discovery domain, keep
       // their own message and exit code, as in every other command.
-      const isConnectionFailure = error instanceof ConnectionError && error.exitCode === 2
+      const isConnectionFailure =
+        error instanceof ConnectionError && error.exitCode === ExitCode.noConnection
       if (isFatalError(error) && !isConnectionFailure) throw error
       throw saveError(streamErrorMessage(error), error)
     })
@@ -137,7 +140,7 @@ function streamErrorMessage(error: Error): string {
 
 /** Creates the error for a failed save, which has exit code 5 as in etcdctl. */
 const saveError = (message: string, cause?: unknown): CommandError =>
-  new CommandError(message, { exitCode: 5, cause })
+  new CommandError(message, { exitCode: ExitCode.interrupted, cause })
 
 async function connectToOneMember(ctx: CommandContext): Promise<Connection> {
   if (ctx.globals.endpoints.length === 1) return ctx.connect()

@@ -7,6 +7,7 @@ import path from 'node:path'
 import { ignoreDenial } from '../../../data/s3/errors.js'
 import { parseS3Location, type S3Location } from '../../../data/s3/location.js'
 import type { SnapshotTarget } from '../../../data/snapshot/save.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 
 /**
@@ -36,7 +37,7 @@ export async function withUpload<T>(
   const children = (await bucket.list(`${objectName}/`).catch(ignoreDenial)) ?? []
   if (children.length > 0) {
     const problem = `${bucket.name}/${objectName} is a folder that contains ${children[0]?.name}`
-    throw new CommandError(`${problem}: choose another name`, { exitCode: 1 })
+    throw new CommandError(`${problem}: choose another name`, { exitCode: ExitCode.failure })
   }
   const upload = bucket.createUpload(objectName)
   try {

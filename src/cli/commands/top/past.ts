@@ -5,6 +5,7 @@ import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
 import { countPastWrites, type PastWritesQuery } from '../../../data/keyspace/writes/past-writes.js'
 import type { WriteGrouping } from '../../../data/keyspace/writes/write-counter.js'
 import { parseS3Location } from '../../../data/s3/location.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { contextBackupSpec } from '../../framework/context-backup.js'
 import { resolveStoredSpec } from '../../framework/sources.js'
@@ -31,7 +32,10 @@ export async function reportOnBackup(ctx: CommandContext, options: PastOptions):
   const { path } = backup
   if (parseS3Location(path) === undefined && !(await isBackup(path, ctx.files))) {
     const problem = (await ctx.files.exists(path)) ? 'is not a continuous backup' : 'does not exist'
-    throw new UsageError(`${path} ${problem}; top needs a folder written by "backup follow"`, 1)
+    throw new UsageError(
+      `${path} ${problem}; top needs a folder written by "backup follow"`,
+      ExitCode.failure,
+    )
   }
   const { tally, fromTime, toTime, notices } = await countPastWrites(ctx, backup, {
     ...grouping,

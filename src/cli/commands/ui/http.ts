@@ -16,6 +16,7 @@ import { timingSafeEqual } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { ownValue } from '../../../platform/own-value.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { ScreenError } from '../../ui/model/screen-error.js'
@@ -215,7 +216,7 @@ function listen(server: Server, port: number): Promise<void> {
       const problem = isPortInUse
         ? `port ${port} is already in use; choose another --port`
         : error.message
-      reject(new CommandError(problem, { exitCode: 1, cause: error }))
+      reject(new CommandError(problem, { exitCode: ExitCode.failure, cause: error }))
     })
     server.listen(port, '127.0.0.1', resolve)
   })

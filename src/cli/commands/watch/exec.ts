@@ -2,6 +2,7 @@
 // command receives the event in environment variables and inherits standard output and standard
 // error. As in etcdctl, it gets no standard input, except with `-w jsonl`, where it receives the
 // event's JSON line.
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { quoteGoString, quoteGoStringList } from '../../../protocol/etcd/quote.js'
@@ -37,7 +38,7 @@ export async function runForEvents(
     const failure = describeChildFailure(exit)
     if (failure === undefined) continue
     ctx.warn(`command ${quoteGoStringList(command)} error (${failure})\n`)
-    throw new CommandError('', { exitCode: 1 })
+    throw new CommandError('', { exitCode: ExitCode.failure })
   }
 }
 

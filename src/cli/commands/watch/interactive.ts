@@ -5,6 +5,7 @@
 
 import type { Watch } from '../../../connection/connect.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 import { readLines, SyntaxProblem, tokenize } from '../../framework/input-lines.js'
 import {
@@ -74,7 +75,9 @@ export async function runInteractiveWatch(ctx: CommandContext, environment: Watc
       } else await Promise.race([startWatch(request.watch), failed])
     }
     if (ctx.signal.aborted) return
-    throw new CommandError('error reading watch request line: EOF', { exitCode: 3 })
+    throw new CommandError('error reading watch request line: EOF', {
+      exitCode: ExitCode.invalidInput,
+    })
   } finally {
     sessionEnd.abort()
     await Promise.all(watchTasks)
@@ -134,7 +137,7 @@ function tokenizeLine(line: string): string[] {
     return tokenize(line)
   } catch (error) {
     if (!(error instanceof SyntaxProblem)) throw error
-    throw new CommandError(error.message, { exitCode: 3, cause: error })
+    throw new CommandError(error.message, { exitCode: ExitCode.invalidInput, cause: error })
   }
 }
 

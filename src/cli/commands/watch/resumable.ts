@@ -16,6 +16,7 @@ import {
   parseCheckpoint,
 } from '../../../connection/watch/watch-checkpoint.js'
 import type { Source } from '../../../data/keyspace/source.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchCreateRequest_FilterType, WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
@@ -87,7 +88,7 @@ export async function* startResumableWatch(
     throw new CommandError(
       `only ${eventCount - remainingCount} of ${eventCount} ${eventNoun} arrived`,
       {
-        exitCode: 7,
+        exitCode: ExitCode.conditionNotMet,
       },
     )
   }
@@ -145,7 +146,7 @@ async function* watchSteps(
     if (resumeFailure === undefined) return
     if (!initial) {
       const problem = `${resumeFailure.reason}; use --initial to restart from the current keys`
-      throw new CommandError(problem, { exitCode: 1 })
+      throw new CommandError(problem, { exitCode: ExitCode.failure })
     }
     ctx.warn(`${resumeFailure.reason}: deletions since then may be missed\n`)
     const since = resumeFailure.isRestored ? 0n : position.revision
@@ -376,7 +377,7 @@ async function readCheckpoint(ctx: CommandContext, file: string): Promise<Checkp
   const checkpoint = parseCheckpoint((await ctx.files.readFile(file)).toString().trim())
   if (checkpoint !== undefined) return checkpoint
   throw new CommandError(`${file} has no revision; was it written by \`watch --state\`?`, {
-    exitCode: 1,
+    exitCode: ExitCode.failure,
   })
 }
 

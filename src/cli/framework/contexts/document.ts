@@ -2,6 +2,7 @@
 // name. Every scalar is read as a literal string, so the password 0123 does not become the number
 // 123, or 83 as octal. Errors give the line number but never quote the file, which may contain
 // passwords.
+
 import {
   type Document,
   isMap,
@@ -12,6 +13,7 @@ import {
   type YAMLMap,
 } from 'yaml'
 import { describeYamlError, unknownAliasMessage } from '../../../data/documents/yaml-errors.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { UsageError } from '../command.js'
 
 export interface ContextsDocument {
@@ -27,7 +29,7 @@ export interface ContextsDocument {
 
 /** Creates an error that points to a line of the contexts file. */
 export const createConfigError = (file: string, line: number, message: string): UsageError =>
-  new UsageError(`${file}:${line}: ${message}`, 1)
+  new UsageError(`${file}:${line}: ${message}`, ExitCode.failure)
 
 /**
  * Parses the contexts file.
@@ -72,7 +74,7 @@ function resolveContent(
     return yaml.toJS()
   } catch {
     // The aliases expand excessively, or merge something that is not a mapping.
-    throw new UsageError(`${file}: cannot resolve its aliases (*)`, 1)
+    throw new UsageError(`${file}: cannot resolve its aliases (*)`, ExitCode.failure)
   }
 }
 

@@ -2,9 +2,11 @@
 // preserving comments, order and unknown fields. The file is written under a temporary name and
 // renamed, so readers never see a partial file. Only its owner can read it, because it may contain
 // passwords.
+
 import { mkdir, open, realpath, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { type Document, isMap, isNode, isScalar, type YAMLMap } from 'yaml'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { UsageError } from '../command.js'
 import {
@@ -113,13 +115,19 @@ export async function updateContextsFile(
   edit: ContextEdit,
 ): Promise<void> {
   if (file === undefined) {
-    throw new UsageError('cannot save contexts: neither HOME nor XDG_CONFIG_HOME is set', 1)
+    throw new UsageError(
+      'cannot save contexts: neither HOME nor XDG_CONFIG_HOME is set',
+      ExitCode.failure,
+    )
   }
   const text = applyContextEdit(await readContextsText(file), edit, file)
   try {
     await writeAtomically(file, text)
   } catch (error) {
-    throw new UsageError(`${file} cannot be written: ${systemErrorText(error) ?? error}`, 1)
+    throw new UsageError(
+      `${file} cannot be written: ${systemErrorText(error) ?? error}`,
+      ExitCode.failure,
+    )
   }
 }
 

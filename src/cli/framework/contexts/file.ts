@@ -20,6 +20,7 @@ import path from 'node:path'
 import { decodeTextFile, InputError } from '../../../data/documents/file-text.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { urlSchemeOf } from '../../../platform/url-scheme.js'
 import { argToBytes, UsageError } from '../command.js'
@@ -67,7 +68,7 @@ export async function loadContext(
   location: ContextsLocation,
   name: string | undefined,
 ): Promise<ClusterContext | undefined> {
-  if (name === '') throw new UsageError('--context needs the name of a context', 1)
+  if (name === '') throw new UsageError('--context needs the name of a context', ExitCode.failure)
   const text = await readContextsText(location.file)
   // Skip the YAML parser, which is slow to load, if the file cannot have a current context.
   if (name === undefined && !text?.includes('current')) return undefined
@@ -89,8 +90,11 @@ export async function readContextsText(file: string | undefined): Promise<string
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
-    if (error instanceof InputError) throw new UsageError(error.message, 1)
-    throw new UsageError(`${file} cannot be read: ${systemErrorText(error) ?? error}`, 1)
+    if (error instanceof InputError) throw new UsageError(error.message, ExitCode.failure)
+    throw new UsageError(
+      `${file} cannot be read: ${systemErrorText(error) ?? error}`,
+      ExitCode.failure,
+    )
   }
 }
 
@@ -133,7 +137,10 @@ async function parseContexts(
           const message = `the current context ${name} does not exist; ${available}`
           throw createConfigError(file, document.lineOf(['current']), message)
         }
-        throw new UsageError(`no context ${name} in ${file}; it has ${formatNames(names)}`, 1)
+        throw new UsageError(
+          `no context ${name} in ${file}; it has ${formatNames(names)}`,
+          ExitCode.failure,
+        )
       }
       const fields = mappingAt(contextsByName[name], ['contexts', name])
       return { name, isExplicit, ...new ContextParser({ document, name, home }).parse(fields) }
@@ -151,7 +158,7 @@ const emptyContexts = (missing: string): Contexts => ({
   currentName: undefined,
   names: [],
   getContext(name) {
-    throw new UsageError(`no context ${name}: there is no ${missing}`, 1)
+    throw new UsageError(`no context ${name}: there is no ${missing}`, ExitCode.failure)
   },
 })
 
@@ -250,7 +257,7 @@ class ContextParser {
 
   #fieldError(field: string, message: string): UsageError {
     const line = this.#document.lineOf(['contexts', this.#name, field])
-    return new UsageError(`${this.#document.file}:${line}: ${message}`, 1)
+    return new UsageError(`${this.#document.file}:${line}: ${message}`, ExitCode.failure)
   }
 }
 

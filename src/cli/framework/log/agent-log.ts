@@ -2,6 +2,7 @@
 // of `tsctl server`, with the same flags and formats. Only the default format differs: it is
 // `console`. A command calls `declareLogFlags`, `resolveAgentLog` and `runWithLog`, one in each of
 // its three parts.
+import { exitCodeOfError } from '../../../platform/exit-codes.js'
 import type { Log, LogFormat, LogLevel } from '../../../platform/log.js'
 import { formatFileError } from '../../../platform/system-error.js'
 import { type CommandContext, CommandError, UsageError } from '../command.js'
@@ -73,8 +74,7 @@ export async function runWithLog(
     log.fatal(`${name} failed`, { error: message, hint: await findHint(error, ctx) })
     if (config.format === 'console' || !opened.reachesStderr) throw error
     // A plain message would be an invalid line for the reader of the JSON log.
-    const hasExitCode = error instanceof CommandError || error instanceof UsageError
-    throw new CommandError('', { exitCode: hasExitCode ? error.exitCode : 1 })
+    throw new CommandError('', { exitCode: exitCodeOfError(error) })
   }
 }
 

@@ -2,6 +2,7 @@
 // outputs. Log rotation takes the same settings as etcd's rotation library (lumberjack), and the
 // error messages are etcd's.
 
+import { ExitCode } from '../../../platform/exit-codes.js'
 import type { LogFormat, LogLevel } from '../../../platform/log.js'
 import type { LogRotation } from '../../../platform/log-file.js'
 import { UsageError } from '../command.js'
@@ -44,12 +45,12 @@ export function resolveLogConfig(
   { isExplicit = false } = {},
 ): LogConfig {
   if (outputs.length > 1 && outputs.includes('default')) {
-    throw new UsageError('multi logoutput for "default" is not supported yet', 1)
+    throw new UsageError('multi logoutput for "default" is not supported yet', ExitCode.failure)
   }
   const files = outputs.filter((output) => output !== 'stdout' && !stderrNames.includes(output))
   if (isRotated && files.length !== 1) {
     const condition = 'when --log-rotate-config-json is defined'
-    throw new UsageError(`--log-outputs requires a single file path ${condition}`, 1)
+    throw new UsageError(`--log-outputs requires a single file path ${condition}`, ExitCode.failure)
   }
   // As in etcd, naming /dev/null disables all logging.
   const isSilent = files.includes('/dev/null')
@@ -100,14 +101,14 @@ function parseJsonObject(text: string): object {
     value = JSON.parse(text === '' ? '{}' : text)
   } catch (error) {
     const { message } = error as Error
-    throw new UsageError(`improperly formatted log rotation config: ${message}`, 1)
+    throw new UsageError(`improperly formatted log rotation config: ${message}`, ExitCode.failure)
   }
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value
   throw invalidRotationError('not an object')
 }
 
 const invalidRotationError = (problem: string): UsageError =>
-  new UsageError(`invalid log rotation config: ${problem}`, 1)
+  new UsageError(`invalid log rotation config: ${problem}`, ExitCode.failure)
 
 const levels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const
 

@@ -1,9 +1,11 @@
 // This module defines the options and the sources of `export --manifest`, and the keys of the
 // objects that it needs besides those that it exports.
+
 import type { KeyDirectory, Source } from '../../../../data/keyspace/source.js'
 import type { SourceSpec } from '../../../../data/keyspace/source-spec.js'
 import type { EncryptionKeys } from '../../../../data/kubernetes/encryption.js'
 import { wellKnownRoots } from '../../../../data/kubernetes/recognize.js'
+import { ExitCode } from '../../../../platform/exit-codes.js'
 import { CommandError } from '../../../framework/command.js'
 import type { Since } from '../../../framework/deleted-flags.js'
 
@@ -51,4 +53,4 @@ export const definitionKey = (root: string, name: string): Buffer =>
   Buffer.from(`${root}/apiextensions.k8s.io/customresourcedefinitions/${name}`)
 
 export const exportError = (message: string): CommandError =>
-  new CommandError(message, { exitCode: 1 })
+  new CommandError(message, { exitCode: ExitCode.failure })
