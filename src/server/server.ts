@@ -201,7 +201,8 @@ function checkVersion({ state }: RecoveredMember): void {
   if (agreedVersion === undefined || compareVersions(agreedVersion, clusterVersion) <= 0) return
   throw new ConfigError(
     'invalid downgrade; server version is lower than determined cluster version: ' +
-      `${clusterVersion} < ${agreedVersion}; downgrade the cluster before an older member starts`,
+      `this server is ${clusterVersion} and the cluster is ${agreedVersion}; ` +
+      'downgrade the cluster before you start this member',
   )
 }
 

@@ -27,7 +27,7 @@ export const defragCommand = defineCommand({
         .option('--skip-unreachable', 'with --cluster: skip members that do not respond', false)
         .option(
           '--min-free <amount>',
-          'skip members with less free space, such as 40% or 500MB',
+          'skip members where less than this can be freed, such as 40% or 500MB',
           parseMinFree,
         ),
     ),

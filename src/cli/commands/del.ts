@@ -29,7 +29,11 @@ export interface DelOptions {
 const declareArgs = (command: ArgsDeclaration) =>
   declareRangeArgs(command)
     .option('--prev-kv', 'print the deleted keys and values', false)
-    .option('--range', 'delete the range given by two arguments without a delay', false)
+    .option(
+      '--range',
+      'delete from key to range_end without the warning and its 2-second delay',
+      false,
+    )
     .option('--dry-run', 'print the keys without deleting them', false)
     .option('--yes', 'skip the confirmation prompt when deleting many keys', false)
 

@@ -56,12 +56,12 @@ export const diffCommand = defineCommand({
       .argument('[other-prefix]')
       .option(
         '--from <source>',
-        'old side: a revision, a backup (FILE@REV), a file of keys or a cluster',
+        'state to compare from: a revision, a backup (FILE@REV), a file of keys or a cluster',
         parseSourceFlag,
       )
       .option(
         '--to <source>',
-        'new side, in the same forms; each side defaults to the cluster now',
+        "state to compare to, written like --from; both default to the cluster's current keys",
         parseSourceFlag,
       )
       .option('--files', 'read an ordinary folder: one key for each file', false)

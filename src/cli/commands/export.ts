@@ -47,7 +47,7 @@ export const exportCommand = defineCommand({
       .addOption<{ n?: string }>(command.createOption('-n <name>', '').hideHelp())
       .option(
         '--crd <name>',
-        'with --manifest: export this definition, its objects and what they own',
+        'with --manifest: export this CRD, its custom resources and the objects that they own',
       )
       .option('--deleted', 'with --manifest: export the last state before a deletion', false)
       .option(...sinceFlag)
@@ -209,7 +209,10 @@ function parseManifestFlags(flags: ManifestFlags, prefix: string) {
     throw new UsageError('--deleted needs --namespace, a key or a prefix, or --crd')
   }
   if (since !== undefined && container) {
-    throw new UsageError(`--since cannot be used with ${container}, whose last deletion is used`)
+    throw new UsageError(
+      `--since cannot be used with ${container}, ` +
+        'which always exports the state before the last deletion',
+    )
   }
   const outputFlags = [
     listLeftOut && '--list-left-out',

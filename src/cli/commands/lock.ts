@@ -47,7 +47,7 @@ export const lockCommand = defineCommand({
       .argument('[exec-command arg1 arg2 ...]')
       .option(
         '--ttl <int>',
-        'session TTL, in seconds or as in 30s, 5m; frees the lock if its holder dies',
+        'time until the lock is freed if its holder dies: seconds, or 30s, 5m',
         (text) => parseSafeInt(durationToSeconds(text)),
         10,
       ),

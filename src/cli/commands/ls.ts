@@ -25,7 +25,7 @@ export const lsCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('[prefix]')
-      .option('-l, --long', 'also print the number of keys in each entry', false)
+      .option('-l, --long', 'also print the number of keys under each entry', false)
       .option('--depth <int>', 'number of levels to print, as a tree', parseWholeNumber, 1)
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option('--separator <string>', 'separator between path segments', '/'),

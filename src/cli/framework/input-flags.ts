@@ -22,7 +22,7 @@ export const parseListRule = parseChoice(listRules)
 
 export const listsFlag = [
   '--lists <rule>',
-  'how to store the lists of a file: json (one key) or index (a numbered key for each item)',
+  'how to store the lists of a file: json (one key) or index (one key per item: LIST/0, LIST/1)',
   parseListRule,
   'json',
 ] as const

@@ -120,7 +120,7 @@ async function runPasswordCommand(
       exitCode: ExitCode.failure,
     })
   if (env[passwordCommandVariable] !== undefined)
-    throw failure('runs tsctl with a context, which would run the command again')
+    throw failure('runs tsctl with a context, which would run the passwordCommand again, endlessly')
   const child = spawn(command, {
     shell: true,
     env: { ...env, [passwordCommandVariable]: context },

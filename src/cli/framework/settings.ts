@@ -193,7 +193,7 @@ export function formatDebugSettings(
   const etcdctlVariables = Object.keys(env).filter((name) => name.startsWith('ETCDCTL_'))
   for (const name of etcdctlVariables.sort()) {
     if (!knownVariables.has(name))
-      lines.push(`${name} is set, but is not the variable of a global flag`)
+      lines.push(`${name} is set, but does not correspond to any global flag`)
   }
   for (const flag of globalFlags) {
     if (parsed.explicitFlags.has(flag.name) && env[envVariableName(flag.name)] !== undefined) {

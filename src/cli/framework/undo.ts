@@ -135,7 +135,10 @@ function formatUnconfirmedWarning(keys: readonly Buffer[]): string {
   const count = keys.length === 1 ? '1 key' : `${keys.length} keys`
   const names = keys.slice(0, listedKeysMax).map(displayText).join(', ')
   const more = keys.length > listedKeysMax ? ', …' : ''
-  return `a response was lost, so ${count} may have been changed without an undo: ${names}${more}\n`
+  return (
+    `a response was lost, so ${count} may have been changed in a way that the undo command ` +
+    `does not revert: ${names}${more}\n`
+  )
 }
 
 /** The common prefix of all changed keys, which limits the keys that the rollback has to read. */

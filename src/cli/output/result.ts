@@ -270,13 +270,15 @@ export class UnsupportedFormatError extends Error {
 
   static unknownName(name: string): UnsupportedFormatError {
     const list = [...formatNames].sort().join(', ')
-    const hint = `there is no format ${quoteGoString(name)}; there are ${list}`
+    const hint = `unknown format ${quoteGoString(name)}; use one of: ${list}`
     return new UnsupportedFormatError('unsupported output format', hint)
   }
 
   static columnsUnsupported(name: string): UnsupportedFormatError {
     const list = formatNames.filter(hasColumns).sort().join(', ')
-    return new UnsupportedFormatError(`--columns is for ${list}, not for the format ${name}`)
+    return new UnsupportedFormatError(
+      `--columns does not work with the format ${name}; use one of: ${list}`,
+    )
   }
 
   /** Returns etcdctl's error for a format that cannot print the command's result. */
@@ -291,7 +293,7 @@ export class UnsupportedFormatError extends Error {
 
   static unknownColumn(name: string, knownNames: readonly string[]): UnsupportedFormatError {
     const list = knownNames.join(', ')
-    return new UnsupportedFormatError(`unknown column ${quoteGoString(name)}; there are ${list}`)
+    return new UnsupportedFormatError(`unknown column ${quoteGoString(name)}; use one of: ${list}`)
   }
 
   /**

@@ -12,13 +12,13 @@ const longTimeout = '--command-timeout 10m'
 const compactAll = `{tsctl} compaction --keep 0 --physical ${longTimeout}`
 const defragAndDisarm = `{defrag} ${longTimeout} && {tsctl} alarm disarm`
 const rollingDefrag = '{tsctl} defrag --cluster --rolling'
-const checkKeys = 'if current keys fill it ({keysHint}), delete some of them'
+const checkKeys = 'if current keys fill the database ({keysHint}), delete some of them'
 const reduceKeys =
   'a compaction alone frees too little, so delete keys (`du` lists the largest) or restart the ' +
   'members with a larger --quota-backend-bytes'
 const reduceLeases =
-  'stop the client that grants them, and revoke them (`lease list` has their IDs) or wait until ' +
-  'they expire'
+  'stop the client that creates the leases, ' +
+  'and revoke them (`lease list` has their IDs) or wait until they expire'
 const unexplained = 'its current keys ({usage}), leases and old revisions do not explain its size'
 const tryAnyway =
   'pages that are no longer needed may still count as used, so try to compact and defragment'
@@ -32,7 +32,7 @@ export const clusterDiagnoses = {
     ),
     userEmpty: permanent(
       'this cluster requires a user',
-      'log in, with the password at the prompt or in ETCDCTL_PASSWORD: --user=NAME',
+      'log in with --user=NAME; type the password at the prompt, or set ETCDCTL_PASSWORD',
     ),
     passwordMissing: permanent(
       'the password of user {user} is missing or empty',
@@ -41,7 +41,7 @@ export const clusterDiagnoses = {
     ),
     invalidAuthToken: permanent(
       'the cluster does not accept this token; it may have expired',
-      'get a new one, or log in with --user=NAME instead of --auth-jwt-token',
+      'get a new token, or log in with --user=NAME instead of --auth-jwt-token',
     ),
     loginTimeout: transient(
       '{where} responds, but the login of user {user} does not finish in time',
@@ -63,7 +63,7 @@ export const clusterDiagnoses = {
     permissionDenied: permanent('user {user} has no {what}', 'to grant it {whom}, run: {grant}'),
     rootNeeded: permanent(
       'this request needs the role root, which user {user} does not have',
-      'run the command as a user who has it: --user=root',
+      'run the command as a user with that role: --user=root',
     ),
   }),
   ...atStep('quorum', {
@@ -129,20 +129,20 @@ export const clusterDiagnoses = {
   ...atStep('disk', {
     slowDisk: warning(
       'member {member} has a slow disk: {percentile} of its fsync times is above {ms} ms ' +
-        '(limit: {limit} ms; {count} measured)',
+        '(warning threshold: {limit} ms; {count} measured)',
       'unless its machine lacks processor time, move its data directory to an SSD that no other ' +
         'program writes to',
     ),
     slowCommit: warning(
       'member {member} is slow to save its database: {percentile} of its commit times is above ' +
-        '{ms} ms (limit: {limit} ms; {count} measured)',
+        '{ms} ms (warning threshold: {limit} ms; {count} measured)',
       'give it a faster disk and enough processor time, or write fewer bytes',
     ),
   }),
   ...atStep('peers', {
     slowPeer: warning(
       'member {member} has a slow connection to {peer}: since its start, {percentile} of the ' +
-        'round-trip times is above {ms} ms (limit: {limit} ms; {count} measured)',
+        'round-trip times is above {ms} ms (warning threshold: {limit} ms; {count} measured)',
       'check the network and the load of both machines; if they are far apart, raise ' +
         '--heartbeat-interval to the round-trip time and --election-timeout to ten times that',
     ),
@@ -159,14 +159,15 @@ export const clusterDiagnoses = {
       'give it more processor time, for example by raising its CPU limit, and check its disk',
     ),
     frequentElections: warning(
-      'member {member} has seen {count} leader changes in {duration} (limit: {limit} an hour)',
+      'member {member} has seen {count} leader changes in {duration} (warning threshold: ' +
+        '{limit} an hour)',
       'unless members were restarted, look for a slow disk, a slow network or a lack of ' +
         'processor time, and only then raise --election-timeout',
     ),
   }),
   ...atStep('watchers', {
     slowWatchers: warning(
-      'member {member} has watchers that lag behind the writes: {count} (limit: 0)',
+      'member {member} has watchers that lag behind the writes: {count} (warning threshold: 0)',
       'find the clients that read their events too slowly, and make them watch fewer keys',
     ),
     watcherLeak: warning(
@@ -213,9 +214,10 @@ export const clusterDiagnoses = {
     nearlyFullWithSnapshot: variant(
       'quotaNearlyFull',
       warning(
-        'the database of {where} uses {percent}% of its quota, much of it for pages that an ' +
-          'open snapshot holds or for old revisions',
-        `{beforeDefrag}after the snapshot, compact and defragment, which removes all history: ` +
+        'the database of {where} uses {percent}% of its quota, much of it for old revisions ' +
+          'or for pages that cannot be reused while a client downloads a snapshot',
+        '{beforeDefrag}when the snapshot has ended, compact and defragment, ' +
+          'which removes all history: ' +
           `${compactAll} && ${rollingDefrag}`,
       ),
     ),
@@ -267,7 +269,7 @@ export const clusterDiagnoses = {
     fullOfLeases: variant(
       'noSpace',
       permanent(
-        'the database is full of {leases} leases, and the cluster refuses writes',
+        'the database is full of leases ({leases} exist), and the cluster refuses writes',
         `{beforeDefrag}${reduceLeases}; then defragment, ` +
           `which removes no data: ${defragAndDisarm}`,
       ),
@@ -275,9 +277,10 @@ export const clusterDiagnoses = {
     fullWithSnapshot: variant(
       'noSpace',
       permanent(
-        'the database is full of pages that an open snapshot holds or of old revisions, and the ' +
-          'cluster refuses writes',
-        `{beforeDefrag}after the snapshot, compact and defragment, which removes all history: ` +
+        'the database is full of old revisions or of pages that cannot be reused while a client ' +
+          'downloads a snapshot, and the cluster refuses writes',
+        '{beforeDefrag}when the snapshot has ended, compact and defragment, ' +
+          'which removes all history: ' +
           `${compactAll} && ${defragAndDisarm}`,
       ),
     ),
@@ -292,7 +295,7 @@ export const clusterDiagnoses = {
     fullOfFreePages: variant(
       'noSpace',
       permanent(
-        'the database is full of free pages, and the cluster refuses writes',
+        'the database is full although much of it is free pages, and the cluster refuses writes',
         `{beforeDefrag}defragment, which removes no data: ${defragAndDisarm}`,
       ),
     ),
@@ -312,7 +315,7 @@ export const clusterDiagnoses = {
     ),
     corrupt: permanent(
       'members hold different data (alarm CORRUPT)',
-      'find the one that differs ({tsctl} endpoint hashkv --cluster), remove it and add it ' +
+      'find the member that differs ({tsctl} endpoint hashkv --cluster), remove it and add it ' +
         'again, then: {tsctl} alarm disarm',
     ),
   }),
@@ -332,7 +335,7 @@ export const clusterDiagnoses = {
   ...atStep('backup', {
     backupStopped: warning(
       'the backup in {path} has stopped',
-      'read the log of its agent, or start one: {tsctl} backup follow {path}',
+      'read the log of the backup agent, or start the agent: {tsctl} backup follow {path}',
     ),
     backupOfOtherHistory: warning(
       'the backup in {path} belongs to another cluster, or predates a restore',
@@ -340,7 +343,7 @@ export const clusterDiagnoses = {
     ),
     backupUnrestorable: warning(
       'the newest state of the backup in {path} cannot be restored',
-      'a running backup agent will take a new snapshot; otherwise start one: ' +
+      'a running backup agent will take a new snapshot; if none is running, start one: ' +
         '{tsctl} backup follow {path}',
     ),
     backupDamaged: warning(

@@ -9,7 +9,7 @@ export const endpointDiagnoses = {
   ...atStep('name', {
     badEndpoint: permanent(
       'no endpoint is a valid address: {detail}',
-      'write it as HOST:PORT or URL, such as --endpoints=127.0.0.1:2379',
+      'write each endpoint as HOST:PORT or as a URL, such as --endpoints=127.0.0.1:2379',
     ),
     noSuchHost: transient(
       'the host name {host} does not exist',
@@ -69,19 +69,19 @@ export const endpointDiagnoses = {
     ),
     noNames: permanent(
       'the certificate of {where} lists no host names',
-      'create one whose subjectAltName extension contains {host}',
+      'create a certificate whose subjectAltName extension contains {host}',
     ),
     wrongPurpose: permanent(
       'the certificate of {where} is for clients, not for servers',
-      'create one with the extension extendedKeyUsage=serverAuth',
+      'create a certificate with the extension extendedKeyUsage=serverAuth',
     ),
     certificateMissing: permanent(
       '{where} requires a client certificate',
-      'give one with its key: --cert=FILE --key=FILE',
+      'give a client certificate and its key: --cert=FILE --key=FILE',
     ),
     certificateRefused: permanent(
       '{where} refuses this client certificate',
-      "use one that is valid and signed by the server's --trusted-ca-file: --cert=FILE",
+      "use a certificate that is valid and signed by the server's --trusted-ca-file: --cert=FILE",
     ),
     ownExpired: permanent(
       '{where} refuses this client certificate, which expired on {date}',

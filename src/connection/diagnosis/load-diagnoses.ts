@@ -2,7 +2,7 @@
 // finds them in the members' metrics, which do not say who the clients are.
 import { atStep, warning } from './diagnosis-entry.js'
 
-const figures = '(limit: {limit}; busiest member: {member})'
+const figures = '(warning threshold: {limit}; busiest member: {member})'
 
 export const loadDiagnoses = atStep('load', {
   manyLogins: warning(
@@ -24,7 +24,7 @@ export const loadDiagnoses = atStep('load', {
     'make them keep their watches open, and wait before they retry one that failed',
   ),
   manyReads: warning(
-    `clients make {rate} {method} calls a second ${figures}`,
+    `clients send {rate} {method} requests a second ${figures}`,
     'make clients read once and then watch, instead of polling',
   ),
   manyMaintenanceCalls: warning(
@@ -36,7 +36,8 @@ export const loadDiagnoses = atStep('load', {
     'find the client that makes this call in a loop, and make it wait or cache the result',
   ),
   ineffectiveWrites: warning(
-    '{rate} transactions, puts and deletions a second change no key (limit: {limit})',
+    'clients send {rate} transactions, ' +
+      'puts and deletions a second that change no key (warning threshold: {limit})',
     'make clients watch the key, instead of polling or retrying a failed comparison',
   ),
   largeReads: warning(
@@ -61,7 +62,7 @@ export const loadDiagnoses = atStep('load', {
       'lease, and delete large ranges in parts',
   ),
   writeStalled: warning(
-    'one of {count} test writes took {ms} ms (limit: {limit} ms)',
+    'one of {count} test writes took {ms} ms (warning threshold: {limit} ms)',
     'look for a request that holds up all others, such as the expiry of a lease with many ' +
       'keys, a large deletion or a defragmentation: {tsctl} top',
   ),

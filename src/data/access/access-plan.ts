@@ -253,12 +253,14 @@ function checkRootCanLogIn({ current, file, rules }: PlanInput): void {
   const { certificateUser } = rules
   if (hasOtherAdministrator || (certificateUser && hasRootRole(certificateUser))) return
   const problem = certificateUser
-    ? `the current one is for ${certificateUser}, who lacks the role root; connect with root's`
-    : 'this connection has none; connect with one'
+    ? `the current certificate is for ${certificateUser}, who lacks the role root; ` +
+      'connect with the certificate of root'
+    : 'this connection has none; connect with the certificate of root'
   throw lineError(
     file,
     line,
-    `root could log in only with a client certificate, but ${problem}, or give root passwordFrom`,
+    `root could log in only with a client certificate, but ${problem}, ` +
+      'or add passwordFrom to user root',
   )
 }
 

@@ -81,7 +81,8 @@ function findMistake(unquoted: string): string | undefined {
   // A shell runs the text between backticks, and some libraries take them for quotes.
   if (unquoted.startsWith('`'))
     return 'the value starts with a backtick, which is not a quote here; use single quotes'
-  if (/^#\s/.test(unquoted)) return 'the value is a comment; put a space before #, or quote it'
+  if (/^#\s/.test(unquoted))
+    return 'the value looks like a comment; put a space before # for a comment, or quote the value'
   return undefined
 }
 
@@ -106,7 +107,10 @@ function parseQuoted(
   if (!/^\s*(#.*)?$/.test(text.slice(quotedText.length))) {
     // Text after the closing quote is rejected because it is ambiguous: a shell concatenates the
     // two parts, while other programs keep the quotes as part of the value.
-    throw new WrittenProblem(line, 'there is text after the quote; quote the entire value')
+    throw new WrittenProblem(
+      line,
+      'text follows the closing quotation mark; put the entire value in quotes',
+    )
   }
   if (singleQuoted !== undefined) return { value: singleQuoted, lineCount }
   return { ...decodeEscapes(doubleQuoted), lineCount }

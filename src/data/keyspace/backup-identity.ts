@@ -102,7 +102,9 @@ export function describeEarlierCluster(
   const [then, now] = [history, histories.at(-1)].map(clusterIdOf)
   if (then === now) return []
   const subject = `that time is in history ${history.number} of ${path}`
-  return [`${subject}, which belongs to cluster ${then}; the newest belongs to cluster ${now}`]
+  return [
+    `${subject}, which belongs to cluster ${then}; the newest history belongs to cluster ${now}`,
+  ]
 }
 
 export interface ClusterCheckDeps extends EvidenceDeps {
@@ -135,7 +137,10 @@ export async function matchCluster(
     const evidence = recent.kind === 'none' && !isQuick ? await compareFirstKeys(deps) : recent
     if (evidence.kind === 'same') return evidence
     if (evidence.kind === 'none') {
-      return { kind: 'unknown', reason: 'the cluster ID is the same, but no key could be compared' }
+      return {
+        kind: 'unknown',
+        reason: 'the backup and the cluster have the same cluster ID, but no key could be compared',
+      }
     }
     const difference = `the keys of cluster and backup differ at revision ${evidence.revision}`
     return { kind: 'different', reason: difference, isRestorePlausible: false }
@@ -226,8 +231,8 @@ async function explainMismatch(
   }
   const explanation =
     origin.kind === 'none'
-      ? `could not check whether the cluster was restored from it: ${origin.cause}`
-      : 'both have a key in common, so the cluster may be a restore of this backup, a clone, ' +
-        'or another cluster that began with the same writes'
+      ? `could not check whether the cluster was restored from this backup: ${origin.cause}`
+      : 'the backup and the cluster have a key in common, so the cluster may be a restore of ' +
+        'this backup, a clone, or another cluster that began with the same writes'
   return { isOtherCluster: false, explanation }
 }

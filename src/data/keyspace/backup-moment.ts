@@ -205,7 +205,7 @@ function requireMoment(chain: Chain, ref: RevisionRef & { time?: number }): Mome
   const moment = momentAt(chain, { history: history.id, revision, time })
   if (moment !== undefined) return moment
   const others = otherHistoriesWith(chain, ref).map(
-    (name) => `an earlier history of the backup has it: ${name}`,
+    (name) => `an earlier history of the backup has that revision: ${name}`,
   )
   throw new SourceError([explainMissingRevision(chain, ref), ...others].join('; '))
 }
@@ -257,7 +257,7 @@ export function explainMissingTime(
     case 'unknown': {
       const { before, after, reason } = lookup
       const interval = `from ${formatLocalTime(before.time)} to ${formatLocalTime(after.time)}`
-      const nearest = `the nearest moments are ${name(before)} before and ${name(after)} after`
+      const nearest = `the nearest moments are ${name(before)} and ${name(after)}`
       return `${interval} ${pauseDescriptions[reason]}; ${nearest}`
     }
   }
@@ -285,7 +285,7 @@ function describeOtherHistories(chain: Chain, ref: RevisionRef): string[] {
   const names = otherHistoriesWith(chain, ref)
   const choice = `revision ${ref.revision} is read from history ${ref.history.number}, the newest`
   if (names.length === 0) return []
-  return [`${choice}; an earlier history of the backup has it too: ${names.join(', ')}`]
+  return [`${choice}; an earlier history of the backup has that revision too: ${names.join(', ')}`]
 }
 
 /** Returns a sentence that names the history before this one, if there is any. */

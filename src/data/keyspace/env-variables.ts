@@ -87,7 +87,8 @@ export async function readEnvVariables(
 function findProblem(name: string, value: Buffer, other?: EnvVariable): string | undefined {
   if (other !== undefined) return `and ${quoteGoString(other.key)} would both be ${name}`
   if (name === '') return 'has no letter or digit, so it cannot become a variable'
-  if (reservedNames.test(name)) return `would be ${name}, which controls what code runs`
+  if (reservedNames.test(name))
+    return `would set the variable ${name}, which controls what code runs`
   if (!isUtf8(value) || value.includes(0)) return 'has a binary value, which a variable cannot hold'
   return undefined
 }

@@ -17,7 +17,7 @@ export async function requireSameCluster(
   target: Target,
 ): Promise<void> {
   if (source !== undefined && (await isSameCluster(source, target))) return
-  const origin = `${source?.name ?? 'the input'} is not known to be the same cluster or its backup`
+  const origin = `${source?.name ?? 'the input'} may not be the target cluster or its backup`
   const problem = `--leases keep works only within one cluster, and ${origin}`
   throw new SourceError(`nothing written: ${problem}; choose --leases renew, drop or skip`)
 }

@@ -28,7 +28,10 @@ export async function checkMemberMoment(
     exact === undefined ? 'one file that `snapshot save --from` writes' : `${spec.path}@${exact}`
   const advice = `restore all ${memberCount} members from ${source}`
   if (spec.time === undefined || !isRelativeTime(spec.time)) {
-    return [`all members need the same state, but a later command may read another one: ${advice}`]
+    return [
+      'all members need the same state, ' +
+        `but repeating this command for the next member may read a different state: ${advice}`,
+    ]
   }
   const problem = `${spec.time} depends on when the command runs, so the members could differ`
   throw new SourceError(`nothing restored: ${problem}; ${advice}`)

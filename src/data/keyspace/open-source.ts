@@ -123,7 +123,7 @@ async function openPlainFileSource(files: Files, { path, revision }: FileSpec): 
     return (await import('./snapshot-source.js')).openSnapshotSource({ files }, { path, revision })
   if (revision === undefined) return exportSource
   await exportSource.close()
-  const problem = `${path} is an export, which has one revision`
+  const problem = `${path} is an export, which holds only one revision`
   throw new SourceError(`${problem} (${await exportSource.revision()}): leave out @${revision}`)
 }
 

@@ -40,18 +40,27 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
     const subject = `the snapshot of ${formatLocalTime(time)} is lost (${lost.cause})`
     return {
       notices,
-      fallback: `${subject}; it had different users or roles, ${describeAuth(auth)}`,
+      fallback:
+        `${subject}; its users or roles differed from those that will be restored, ` +
+        `and it was taken ${describeAuth(auth)}`,
     }
   }
-  if (lost !== undefined) notices.push(`${lost.snapshot.file} is lost, but had the same users`)
+  if (lost !== undefined)
+    notices.push(
+      `the snapshot ${lost.snapshot.file} is lost, ` +
+        'but its users and roles were identical to those that are restored',
+    )
   const next = snapshots.find(({ file }) => file > (lost?.snapshot ?? snapshot).file)
   if (next !== undefined && (await mayMissAuthentication(selection, next))) {
     const interval = [next.authDisabledAt ?? snapshot.time, next.time].map(formatLocalTime)
     const change = `authentication was enabled between ${interval.join(' and ')}`
-    return { notices, fallback: `${change}, possibly before the time to restore` }
+    return { notices, fallback: `${change}, possibly before the requested time` }
   }
   if (next !== undefined && !isSameAuth(next.auth, snapshot.auth)) {
-    notices.push(`users or roles changed before the next snapshot, ${formatLocalTime(next.time)}`)
+    notices.push(
+      'users or roles changed between that snapshot and the next one, ' +
+        `of ${formatLocalTime(next.time)}`,
+    )
   }
   return { notices, fallback: await findUnknownUsers(selection) }
 }

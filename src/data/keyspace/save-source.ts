@@ -132,7 +132,8 @@ export function saveMomentAsSnapshot(
 function describeDefaultTtls(count: number): string[] {
   if (count === 0) return []
   const subject = count === 1 ? '1 lease gets' : `${count} leases get`
-  const reason = 'the backup has no TTL for a lease that ended before the agent could request it'
+  const reason =
+    'the original TTL is unknown if a lease ended before the backup agent could read it'
   return [`${subject} a TTL of ${defaultTtlSeconds} seconds: ${reason}`]
 }
 

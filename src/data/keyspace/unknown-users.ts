@@ -38,12 +38,19 @@ async function compareUnnamedSnapshots(
     .filter((file) => file > after && (nextHistoryStart === undefined || file < nextHistoryStart))
     .filter((file) => time === undefined || creationTimeOf(file) <= time)
   for (const file of files.toReversed()) {
-    const subject = `no readable file refers to the snapshot ${file}`
+    const subject = `no readable change log file refers to the snapshot ${file}`
     const found = chain.inventory.files.has(file) ? await readIfIntact(store, file) : undefined
-    if (found === undefined) return `${subject}, which is lost too; it may have had different users`
+    if (found === undefined)
+      return (
+        `${subject}, which is lost too; ` +
+        'its users may have differed from those that will be restored'
+      )
     const { revision, auth } = found
     if ((isEnd || revision <= moment.revision) && !isSameAuth(auth, moment.snapshot.auth)) {
-      return `${subject}, so it is not used; it has different users or roles, ${describeAuth(auth)}`
+      return (
+        `${subject}, so that snapshot cannot be used; its users or roles differ from those ` +
+        `that will be restored, and it was taken ${describeAuth(auth)}`
+      )
     }
   }
   return undefined

@@ -107,7 +107,7 @@ export async function readUnappliedRequests(
   files: Files,
 ): Promise<LoggedRequest[]> {
   if (!(await files.exists(walDir))) {
-    const hint = `to read the data without them, specify ${database.file}`
+    const hint = `to read the data without those changes, specify ${database.file}`
     throw new SnapshotError(`the newest changes are in the WAL, which is not at ${walDir}; ${hint}`)
   }
   const options = { files, log: noopLog }

@@ -394,7 +394,7 @@ export class Cache<T = string> {
     const { parse, onError, label } = this.#deps
     if (isBinaryKey(key)) {
       const problem = `the key with the bytes ${pair.key.toString('hex')} is not valid UTF-8`
-      const remedy = 'it is left out; use list() and watch() for binary keys'
+      const remedy = 'the cache leaves it out; use list() and watch() for binary keys'
       if (!this.#invalidKeys.has(key)) onError(new TypeError(`${label}: ${problem}: ${remedy}`))
       return undefined
     }

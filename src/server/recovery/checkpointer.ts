@@ -218,7 +218,7 @@ export class Checkpointer {
     this.#running = this.#save({ mayRewrite, isSnapshot }).then(
       () => {
         if (this.#failureLogThrottle.shouldLogRecovery())
-          logger.info('writing the database to disk succeeds again')
+          logger.info('wrote the database to disk after earlier attempts had failed')
         finish(true)
       },
       (error: Error) => {

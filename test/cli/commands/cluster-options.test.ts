@@ -183,7 +183,7 @@ describe('endpoint', () => {
     const format = await run([...args, '-w=bogus'])
     expect(format.code).toBe(4)
     expect(format.stderr).toMatch(
-      /^there is no format "bogus"; .*\nError: unsupported output format\n$/,
+      /^unknown format "bogus"; .*\nError: unsupported output format\n$/,
     )
     const resolveSrv = failing(new Error('not found'))
     const domain = await run([...args, '--discovery-srv=d'], { resolveSrv })

@@ -294,7 +294,7 @@ describe('when running a command', () => {
     expect(lines).toContain('ETCDCTL_COMMAND_TIMEOUT=5s')
     expect(lines).toContain('ETCDCTL_USER=me:***')
     expect(lines).toContain('ETCDCTL_PASSWORD=***')
-    expect(lines).toContain('ETCDCTL_FOO is set, but is not the variable of a global flag')
+    expect(lines).toContain('ETCDCTL_FOO is set, but does not correspond to any global flag')
     expect(lines).toContain('--hex is set, so ETCDCTL_HEX is ignored')
     expect(stderr).not.toContain('pw')
     const names = lines.filter((line) => line.includes('=')).map((line) => line.split('=')[0])

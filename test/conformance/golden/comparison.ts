@@ -58,7 +58,7 @@ const ignoredLinePatterns = [
   // These are the hints for interactive users that precede an error.
   ...explanationPatterns.map(({ source }) => new RegExp(source.replaceAll('tsctl', 'etcdctl'))),
   /^If this request is the one that filled the database/,
-  /^there is no format /,
+  /^unknown format /,
   /^txn, line \d+: /,
   /^a transaction has three sections/,
   /^$/,

@@ -66,13 +66,16 @@ describe('the thresholds', () => {
     [{ 4: 10, 256: 4 }, undefined],
     [
       { 4: 400, 256: 5 },
-      'the 99th percentile of its fsync times is above 128 ms (limit: 32 ms; 405 measured)',
+      'the 99th percentile of its fsync times is above 128 ms (warning threshold: 32 ms; 405 measured)',
     ],
     [
       { 2048: 1 },
-      'the 99th percentile of its fsync times is above 1024 ms (limit: 32 ms; 1 measured)',
+      'the 99th percentile of its fsync times is above 1024 ms (warning threshold: 32 ms; 1 measured)',
     ],
-    [{ 4: 10, 32: 30 }, 'the median of its fsync times is above 16 ms (limit: 16 ms; 40 measured)'],
+    [
+      { 4: 10, 32: 30 },
+      'the median of its fsync times is above 16 ms (warning threshold: 16 ms; 40 measured)',
+    ],
   ])('for syncs of %j ms', (counts, figure) => {
     const expected = figure === undefined ? [] : [`member a has a slow disk: ${figure}`]
     expect(causes(asEtcd([histogramText(fsync, {}), histogramText(fsync, counts)]))).toEqual(
@@ -89,7 +92,9 @@ describe('the thresholds', () => {
     const texts = [histogramText(commit, {}), histogramText(commit, { 512: 9 })]
     expect(causes(texts)).toEqual([])
     expect(causes(asEtcd(texts))).toEqual([
-      expect.stringContaining('of its commit times is above 256 ms (limit: 128 ms; 9 measured)'),
+      expect.stringContaining(
+        'of its commit times is above 256 ms (warning threshold: 128 ms; 9 measured)',
+      ),
     ])
   })
 

@@ -110,7 +110,7 @@ test.each([
 test.each([
   ['A="CORP\\tom"', 'line 1: only some programs read \\t as a tab'],
   ['A="C:\\apps\\new"', 'line 1: \\n or \\r is a line break'],
-  ['A=# note', 'line 1: the value is a comment'],
+  ['A=# note', 'line 1: the value looks like a comment'],
   ['A=`x`', 'line 1: the value starts with a backtick'],
   ['A=-Xmx1g \\\n  zone=north', 'line 1: a multi-line value must be quoted'],
 ])('%j is a likely mistake', async (text, cause) => {

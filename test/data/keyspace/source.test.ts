@@ -243,7 +243,7 @@ function suite(kind: string, fixture: () => Fixture, { hasHistory }: Traits = fu
     async () => {
       const { history } = fixture()
       await expect(source(`@${history.middle}`)).rejects.toThrow(
-        `is an export, which has one revision (${history.last}): leave out @${history.middle}`,
+        `is an export, which holds only one revision (${history.last}): leave out @${history.middle}`,
       )
       await using opened = disposable(await source(''))
       await expect(listChanges(opened.source, everything)).rejects.toThrow(

@@ -135,7 +135,11 @@ test('a disk that stays full is logged every ten minutes, and so is the recovery
   for (let second = 0; second < 6; second++) await fixture.idleOneSecond()
   await fixture.expectSaved()
   const failure = 'failed to write the database to disk'
-  expect(fixture.lines).toEqual([failure, failure, 'writing the database to disk succeeds again'])
+  expect(fixture.lines).toEqual([
+    failure,
+    failure,
+    'wrote the database to disk after earlier attempts had failed',
+  ])
 })
 
 test('an abandoned checkpointer no longer writes to the files', async () => {

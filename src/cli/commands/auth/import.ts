@@ -113,7 +113,8 @@ async function verifyPasswords(
   const [user] = await findRejectedPasswords(ctx, passwords)
   if (user === undefined) return
   const problem = `user ${displayName(user)} cannot log in with its new password`
-  const advice = 'if it was created for certificates only, delete it and import the file again'
+  const advice =
+    'if the user was created without a password, delete the user and import the file again'
   throw new CommandError(`${problem}; ${advice}`, { exitCode: ExitCode.failure })
 }
 

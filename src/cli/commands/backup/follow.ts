@@ -67,7 +67,10 @@ export const followCommand = defineCommand({
           'remove data older than this (e.g. 14d)',
           parseLongDurationMs,
         )
-        .option('--single-writer', 'allow S3 without conditional writes; run only one agent')
+        .option(
+          '--single-writer',
+          'allow S3 without conditional writes; you must ensure a single writer',
+        )
         .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics'),
     ),
   options: parseFollowOptions,

@@ -83,7 +83,9 @@ async function describeVersions(
   const bucket = await ctx.openBucket(location.bucket, location.endpoint)
   const object = await bucket.stat(path.posix.join(location.objectName, oldestFile))
   if (!object?.isVersioned) return undefined
-  const note = `${bucket.name} keeps removed files as versions until a lifecycle rule expires them`
+  const note =
+    `${bucket.name} has versioning enabled, ` +
+    'so the removed files use space until a lifecycle rule deletes them'
   const until = object.retainedUntil?.toISOString().replace(/\.\d+/, '')
-  return until === undefined ? note : `${note}; Object Lock protects the oldest one until ${until}`
+  return until === undefined ? note : `${note}; Object Lock protects the oldest file until ${until}`
 }

@@ -62,7 +62,7 @@ const stateNames: Readonly<Record<RangeRow['state'], string>> = {
 
 const describeHistoryStart = ({ histories }: Chain, number: number): string =>
   histories.some((history) => history.number === number && isAfterDamage(history))
-    ? 'the earlier part of the backup was too damaged to continue'
+    ? 'the backup started again, because its earlier part was damaged'
     : 'the cluster was restored or replaced'
 
 /** Formats the ranges as aligned columns, with local times. */

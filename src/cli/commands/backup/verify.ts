@@ -47,7 +47,9 @@ export const verifyCommand = defineCommand({
     )
     for (const problem of problems) await writeText(`${problem}\n`)
     for (const { file, wasNamed } of findUnnamedSnapshots(chain.inventory)) {
-      const causes = 'the agent has not registered it, or the next change log file is lost'
+      const causes =
+        '`backup follow` has not recorded this snapshot, ' +
+        'or the change log file that records it is lost'
       if (!wasNamed) ctx.warn(`${file} is not used: ${causes}\n`)
     }
     const snapshots = formatCount(snapshotCount, 'snapshot')

@@ -222,7 +222,7 @@ function* checkSnapshotMembers({ storageVersion, members }: DatabaseInfo): Itera
           'etcd 3.6 relies on that list, which may wrongly include promoted members'
         : 'a snapshot does not show whether an upgrade to 3.6 brings back removed members',
     remedy:
-      'check the directory of a stopped member, or upgrade to etcd 3.5.26 or a later ' +
+      'check the data directory of a stopped member, or upgrade to etcd 3.5.26 or a later ' +
       '3.5 first',
   }
 }

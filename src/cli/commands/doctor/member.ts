@@ -147,7 +147,8 @@ export function getUpgradeAdvice(endpoint: string, version: string): readonly Fi
   const lacksFix = Number(minor) < 5 || (minor === '5' && Number(patch) < membershipFixPatch)
   if (!lacksFix) return []
   const advice =
-    `upgrade to etcd 3.5.${membershipFixPatch} or a later 3.5 before 3.6, because it repairs the ` +
-    'stored member list; to check a stopped member, run `tsctl doctor --from DIR`'
+    `upgrade to etcd 3.5.${membershipFixPatch} or a later 3.5 before 3.6, because those ` +
+    'releases repair the stored member list; to check a stopped member, ' +
+    'run `tsctl doctor --from DIR`'
   return [okFinding('version', advice, endpoint)]
 }

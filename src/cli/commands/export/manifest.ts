@@ -101,7 +101,7 @@ async function exportObjects(
   printNotices(ctx, problems)
   if (problems.length > 0) {
     const countText = problems.length === 1 ? '1 object is' : `${problems.length} objects are`
-    throw exportError(`${countText} missing, incomplete or not in a served version`)
+    throw exportError(`${countText} missing, incomplete or in an API version that is not served`)
   }
   if (output === 'manifests' && written.length + selection.finished.length === 0) {
     const reason = selection.exported.length === 0 ? '' : ', because they exist in the cluster'

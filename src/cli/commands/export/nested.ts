@@ -61,7 +61,10 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   const wholeKey = findWholeKey(topNames, destinationDirectory(prefix, separator))
   if (wholeKey === undefined) return
   const { key } = entries.find(({ name }) => name.startsWith(wholeKey.name)) ?? first
-  throw cannotExport(key, 'its name repeats the prefix, which import would report as a mistake')
+  throw cannotExport(
+    key,
+    'the key contains the prefix twice, which `import` would report as a mistake',
+  )
 }
 
 const tooLargeReason = 'the file would exceed the 4 MB that import reads; export a longer prefix'

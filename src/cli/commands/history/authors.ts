@@ -76,7 +76,10 @@ async function loadUserLookup(
     ctx.warn(`the log in ${path} records users from revision ${firstRevision} on\n`)
   else {
     const since = `from revision ${firstRevision} on`
-    ctx.warn(`the log in ${path}, ${since}, records no users: authentication was disabled\n`)
+    ctx.warn(
+      'no users can be shown: ' +
+        `authentication was disabled for all changes in the log in ${path} (${since})\n`,
+    )
   }
   return (revision) =>
     findUsers(revision)

@@ -24,7 +24,7 @@ export async function requirePrunableInput(
   if (prefix.length === 0) {
     if (kind === 'export')
       throw new UsageError('--prune needs a prefix: without one it could delete every key')
-    const reason = 'only an export can show that it is complete'
+    const reason = 'the file is not the output of `tsctl export` and may be incomplete'
     throw new UsageError(`${name}: --prune needs --to-prefix, because ${reason}`, ExitCode.failure)
   }
   await requireNonEmptySource({ name, countKeys: async () => [keyCount] }, directory)
@@ -32,7 +32,9 @@ export async function requirePrunableInput(
     // With --to-prefix app, the key app/a becomes app/app/a, and the original would be deleted.
     const [doubledCount] = await source.countKeys([prefixRange(keyBelow(directory, prefix))])
     if (doubledCount === 0) return
-    const problem = `its keys already start with ${displayText(prefix)}, which would be added again`
+    const problem =
+      `its keys already start with ${displayText(prefix)}, ` +
+      'so --to-prefix would add that prefix twice'
     throw new UsageError(
       `${name}: ${problem}; use the output of \`tsctl export\``,
       ExitCode.failure,
@@ -144,7 +146,9 @@ async function suspectDoubledPrefix(plan: PrunePlan): Promise<Suspicion | undefi
       originalKeys.push(Buffer.concat([prefix, key.subarray(doubledPrefix.length)]))
   }
   if (originalKeys.length < source.keyCount) return undefined
-  const cause = `its names already start with ${displayText(prefix)}, which would be added again`
+  const cause =
+    `its names already start with ${displayText(prefix)}, ` +
+    'so --to-prefix would add that prefix twice'
   return { cause, findKeyAtRisk: () => findDeletedKey(plan, matchKeys(originalKeys)) }
 }
 

@@ -84,7 +84,9 @@ export async function repeatNextSteps(
     throw nothingChangedError(`${problem}; to move it, run ${formatSuggestedCommand(args, ctx)}`)
   }
   ctx.warn(`Nothing was changed: no member is named ${name}, and the learner ${hexId} `)
-  ctx.warn('has not started.\nThe cluster does not know its client URLs, so check those below.\n')
+  ctx.warn(
+    'has not started.\nThe cluster does not know its client URLs, so check the URLs below.\n',
+  )
   const clientUrls = replacementClientUrls(learner, peerUrls)
   printNextSteps(ctx, { id, name, peerUrls, clientUrls }, { members })
   return true

@@ -61,7 +61,8 @@ async function confirmDeletions(
   if (earlierCount > 0) lines.push(`earlier: ${formatKeyCount(earlierCount)}`)
   ctx.warn(lines.map((line) => `  ${line}\n`).join(''))
   const { revision } = groups[0]?.deletion ?? {}
-  if (revision !== undefined) ctx.warn(`--since ${revision} restores only the last deletion\n`)
+  if (revision !== undefined)
+    ctx.warn(`--since ${revision} restores only the keys of the last deletion\n`)
   const origin = groups.length > 1 ? 'several deletions' : 'deletions whose revision is unknown'
   const action = `restore ${keyCount} keys from ${origin}`
   await confirmAction(ctx, { action, targetName })

@@ -90,7 +90,7 @@ function parseBareText(text: string): string {
   const [strayChar] = /^[\s"'\ufeff]|[\s"'\ufeff]$/.exec(text) ?? []
   if (strayChar === undefined) return text
   const description = /["']/.test(strayChar) ? 'a quotation mark' : 'whitespace'
-  throw new ValueError(`${description} at its start or end would become part of the value`)
+  throw new ValueError(`${description} at the start or end would become part of the value`)
 }
 
 /** Splits a comma-separated list of names or URLs, trimming each item and dropping empty ones. */

@@ -46,27 +46,33 @@ const discoveryFlag = (name: string, key: string) =>
   withConfigKey(`discovery-${name}`, `discovery-config.client.${key}`)
 
 export const unsupportedSettings: readonly UnsupportedSetting[] = [
-  ...ignoredGroup('members keep only the files that they need', [
+  ...ignoredGroup('this server removes snapshot and WAL files as soon as it no longer needs them', [
     {
       flag: 'max-snapshots',
       warning: '--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.',
     },
     'max-wals',
   ]),
-  ...ignoredGroup('the database is held in memory and written in full', [
-    'backend-batch-interval',
-    'backend-batch-limit',
-    'backend-bbolt-freelist-type',
-    'experimental-backend-bbolt-freelist-type',
-    { ...formerlyExperimental('memory-mlock'), isSwitch: true },
-    { ...formerlyExperimental('txn-mode-write-with-shared-buffer'), isSwitch: true },
-    { ...formerlyExperimental('stop-grpc-service-on-defrag'), isSwitch: true },
-  ]),
-  ...ignoredGroup('ports are never shared, and a released port can be reused immediately', [
-    { ...withConfigKey('socket-reuse-port', 'socket-options.reuse-port'), isSwitch: true },
-    { ...withConfigKey('socket-reuse-address', 'socket-options.reuse-address'), isSwitch: true },
-  ]),
-  ...ignoredGroup('connections between members have fixed limits', [
+  ...ignoredGroup(
+    'this server keeps its database in memory, and always writes it to disk as a whole',
+    [
+      'backend-batch-interval',
+      'backend-batch-limit',
+      'backend-bbolt-freelist-type',
+      'experimental-backend-bbolt-freelist-type',
+      { ...formerlyExperimental('memory-mlock'), isSwitch: true },
+      { ...formerlyExperimental('txn-mode-write-with-shared-buffer'), isSwitch: true },
+      { ...formerlyExperimental('stop-grpc-service-on-defrag'), isSwitch: true },
+    ],
+  ),
+  ...ignoredGroup(
+    'this server never shares a port, and a released port can be reused immediately',
+    [
+      { ...withConfigKey('socket-reuse-port', 'socket-options.reuse-port'), isSwitch: true },
+      { ...withConfigKey('socket-reuse-address', 'socket-options.reuse-address'), isSwitch: true },
+    ],
+  ),
+  ...ignoredGroup('connections between members have fixed timeouts', [
     'raft-read-timeout',
     'raft-write-timeout',
   ]),
@@ -80,11 +86,11 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
     formerlyExperimental('compaction-batch-limit'),
     formerlyExperimental('compaction-sleep-interval'),
   ]),
-  ...ignoredGroup('the JSON gateway calls the server without a connection', [
+  ...ignoredGroup('the JSON gateway runs inside this server, so it needs no client certificate', [
     withConfigKey('client-cert-file', 'client-transport-security.client-cert-file'),
     withConfigKey('client-key-file', 'client-transport-security.client-key-file'),
   ]),
-  ...ignoredGroup('clients may come from any address', [
+  ...ignoredGroup('this server never compares the address of a client with its certificate', [
     {
       ...configKeyOnly('client-skip-client-san-verification'),
       keys: ['client-transport-security.skip-client-san-verification'],
@@ -109,7 +115,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
 
   // Discovery is not implemented. If these flags were ignored, the members would not find each
   // other, and each would start its own cluster.
-  ...rejectedGroup('each member would start its own cluster', [
+  ...rejectedGroup('this server has no discovery, so each member would start its own cluster', [
     'discovery',
     'discovery-proxy',
     'discovery-srv',
@@ -161,7 +167,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
         'The default value is enforced, ignoring user input.',
     },
   ]),
-  ...rejectedGroup('clients of the etcd v2 API would find no keys', [
+  ...rejectedGroup('this server has no v2 API, so clients of the etcd v2 API would find no keys', [
     { flag: 'experimental-enable-v2v3', former: ['enable-v2v3'] },
   ]),
   ...ignoredGroup('only a Go program can set it', [

@@ -5,7 +5,7 @@ import { type CommandContext, CommandError } from '../../framework/command.js'
 /** The declaration of --yes. */
 export const yesFlag = [
   '--yes',
-  'accept users and roles that may differ from those at the restored point',
+  'continue even if the restored users and roles may differ from those at the requested time',
   false,
 ] as const
 

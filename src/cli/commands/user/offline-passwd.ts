@@ -31,7 +31,7 @@ export async function changePasswordOffline(
   const target = endpoint === undefined ? undefined : { endpoints: [endpoint] }
   const command = formatSuggestedCommand(['--user', user, 'user', 'passwd', user], ctx, target)
   await ctx.write(
-    `Only this one of ${memberCount} members knows the new password. Start it, and change ` +
-      `the password again through it, which changes it on all members:\n  ${command}\n`,
+    `Of the ${memberCount} members, only this one has the new password. Start it, and set ` +
+      `the password again with this command, so that all members get it:\n  ${command}\n`,
   )
 }

@@ -63,9 +63,9 @@ export const shortcutHelp: readonly Shortcut[] = [
   ['Enter →', 'open the prefix or the value'],
   ['← Backspace', 'go to the parent prefix'],
   ['/', 'search keys and values, or go to a path'],
-  ['h [ ]', 'show the history; select an earlier, a later change'],
+  ['h [ ]', 'show the history; select an earlier or a later change'],
   ['x', 'list deleted keys; Space selects them'],
-  ['b B', 'restore the selection, restore all listed keys'],
+  ['b B', 'restore the selection (b) or all listed keys (B)'],
   ['D', 'compare a key or a prefix with another revision or time'],
   ['@', 'go to a revision or time'],
   ['c', 'switch to another cluster or backup'],
@@ -401,7 +401,7 @@ function ifWritable(
 }
 
 const pastRevisionMessage =
-  'This is a past revision; press Esc to return to now, or b to restore it'
+  'Past revisions are read-only; press Esc for the current keys, or b to restore'
 
 function editSelection(state: State): Transition {
   if (state.at !== undefined) return withMessage(state, pastRevisionMessage)

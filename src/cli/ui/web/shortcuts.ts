@@ -10,7 +10,7 @@ import { momentToRestore, toggleDeletedList } from './route.js'
 export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = [
   ['/', 'search keys and values, or go to a path'],
   ['j k ↓ ↑', 'move down, up'],
-  ['g G', 'go to the first, last key'],
+  ['g G', 'go to the first or the last key'],
   ['Enter →', 'open the value'],
   ['← Backspace', 'go to the parent prefix'],
   ['h', 'show the history'],
@@ -99,7 +99,7 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
     if (reason !== undefined) showToast(reason)
     else if (app.editing !== undefined) showToast('Write or cancel your edit first')
     else if (route.at !== undefined)
-      showToast('This is a past revision; go back to now to change keys')
+      showToast('Past revisions are read-only; to change keys, click "Back to now"')
     else action()
   }
   return {
@@ -142,7 +142,10 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
       else if (at === undefined && route.showsDeleted) whenRendered('[data-does=undelete]', 'click')
       else if (at === undefined && undeleteButton !== null) undeleteButton.click()
       else if (at === undefined)
-        showToast('Select what to restore first: x deleted keys, h history, @ revision or time')
+        showToast(
+          'First select what to restore: press x for deleted keys, h for history, ' +
+            'or @ for a revision or time',
+        )
       else app.setIntent({ what: 'restore', key: route.key, prefix: route.in, at })
     },
     u: ifWritable(() => {

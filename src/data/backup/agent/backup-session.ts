@@ -286,7 +286,9 @@ export class BackupSession {
       return 'the TTLs of some leases could not be read'
     }
     const isOutgrown = changedBytes > Math.max(snapshot.size, minChangedBytes)
-    return isOutgrown ? 'the changes have outgrown the last snapshot' : undefined
+    return isOutgrown
+      ? 'the changes since the last snapshot are larger than that snapshot'
+      : undefined
   }
 
   /** Returns whether a snapshot was taken. */

@@ -176,9 +176,12 @@ export class BackupMonitor {
     this.#comparedSnapshot = snapshot.file
     if (comparison.kind === 'different') this.#mismatches.set(snapshot.file, comparison.problem)
     if (comparison.kind === 'same') {
-      this.#deps.log.info('verified a snapshot against the previous one and the changes', {
-        file: snapshot.file,
-      })
+      this.#deps.log.info(
+        'verified that a snapshot equals the previous snapshot plus the recorded changes',
+        {
+          file: snapshot.file,
+        },
+      )
     }
     return chain
   }

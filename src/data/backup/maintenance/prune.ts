@@ -34,7 +34,9 @@ export async function planPrune(
     const { inventory } = await verifyFiles(store, chain, { names })
     const [damage] = inventory.snapshotDamage.get(file) ?? []
     if (files !== undefined && damage === undefined) {
-      const reason = `keeping ${file} and all later files: the retention period begins after it`
+      const reason =
+        `keeping ${file} and all later files: ` +
+        'they are needed to restore the start of the retention period'
       return { files, reasons: [...reasons, reason] }
     }
     const problem = damage ?? `${file} or the changes after it cannot be read`
@@ -48,7 +50,10 @@ function explainNoExpiredSnapshot({ histories }: Chain, { keepForMs, now }: Rete
   const looksOld = histories
     .flatMap(({ coverages }) => coverages)
     .some(({ snapshot }) => snapshot.time < now - keepForMs)
-  return looksOld ? `${reason}, not counting clock jumps and pauses of more than a day` : reason
+  return looksOld
+    ? `${reason}; clock jumps and pauses of more than a day do not count toward the age of a ` +
+        'snapshot'
+    : reason
 }
 
 /**

@@ -128,7 +128,8 @@ async function parseEnvOrYaml(text: string, options: ParseOptions): Promise<Pars
   if (!looksLikeEnv(text)) return fromDocument(await parseYamlText(text, onMistake), text, options)
   const entries = parseEnv(text, onMistake)
   const ambiguous = await findAmbiguousEntry(entries, text)
-  const problem = 'the value differs between .env and .properties; choose one with --format'
+  const problem =
+    'the formats .env and .properties read this value differently; choose one with --format'
   if (ambiguous !== undefined) onMistake?.(new WrittenProblem(ambiguous.line, problem))
   return flatSettings(entries)
 }

@@ -147,7 +147,10 @@ async function openAnyInput(
     warnOfUnusedOptions(`${name} is a list of keys in JSON Lines`, unused, findings)
     const isAlsoSettings = source.keyCount === 1 && formatOfFileName(name) === 'json'
     if (isAlsoSettings && format === undefined)
-      findings.warn(`${name} is read as one key and its value; for settings, pass --format json`)
+      findings.warn(
+        `${name} is read as one key and its value; to import each field as a key, ` +
+          'pass --format json',
+      )
     return { source, kind: 'keyList' }
   }
   if (source !== undefined) {
@@ -198,7 +201,9 @@ async function parseInMemory(
   for (const name of emptyNames) {
     const effect = `so the key ${quoteKey(name)} is neither written nor deleted`
     const advice =
-      name.value === '[]' ? 'an empty list has no numbered keys' : 'write "" for an empty value'
+      name.value === '[]'
+        ? '--lists index writes one key for each item, and this list has none'
+        : 'write "" for an empty value'
     findings.warn(locate(name.line, `${name.value} writes nothing, ${effect}; ${advice}`))
   }
   if (origin === 'get') {

@@ -137,8 +137,11 @@ export class Dialer {
   get timeoutCause(): Error | undefined {
     const current = this.#currentConnection
     if (current?.isAtStreamLimit) {
-      const limit = `its limit of ${current.streamLimit} streams (--max-concurrent-streams)`
-      return new Error(`${current.name}: the call was not sent: the connection is at ${limit}`)
+      const limit =
+        `the server's limit of ${current.streamLimit} streams (--max-concurrent-streams)`
+      return new Error(
+        `${current.name}: the request was not sent, because the connection has reached ${limit}`,
+      )
     }
     if (this.#options.diagnose === undefined) return this.lastError
     const errors = new Map(this.#errors)

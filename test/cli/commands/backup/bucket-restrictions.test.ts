@@ -183,7 +183,7 @@ describeWithS3(
 
       const pruned = await cli('backup', 'prune', url, '--keep-for=0s')
       expect(pruned.stdout.toString()).toMatch(/\.db .*files removed/s)
-      expect(lastLine(pruned)).toMatch(/keeps removed files as versions.*Object Lock .* until 2/)
+      expect(lastLine(pruned)).toMatch(/has versioning enabled.*Object Lock .* until 2/)
       expect(await stdoutOf('backup', 'verify', url, '--live')).toContain(' 0 problems')
       await stdoutOf('snapshot', 'restore', url, '--data-dir', path.join(home, 'new'))
       expect(await stdoutOf('get', 'k', '--snapshot', path.join(home, 'new/member/snap/db'))).toBe(

@@ -131,8 +131,8 @@ test.each([
   ['B', 'x\n', 'B ends at revision 3, 2026-12-23 14:07:00\n'],
   ['B@h1', 'b\nc\n', 'history 1 of B ends at revision 8, 2026-12-23 14:04:00\n'],
   ['B@h1:3', 'a\nb\n', ''],
-  ['B@3', 'x\n', 'an earlier history of the backup has it too: B@h1:3\n'],
-  ['B@8', '', 'the newest is 3; an earlier history of the backup has it: B@h1:8\n'],
+  ['B@3', 'x\n', 'an earlier history of the backup has that revision too: B@h1:3\n'],
+  ['B@8', '', 'the newest is 3; an earlier history of the backup has that revision: B@h1:8\n'],
   ['B@h1:5', '', 'being backed up; the nearest moments are @h1:4 and @h1:7\n'],
   ['B@h3', '', 'B has no history 3; it has @h1, @h2\n'],
   ['B@14:01', 'a\nb\n', ''],
@@ -218,6 +218,6 @@ test('prune does not count a long pause, which may be a jump of the clock', asyn
   now += 30 * 86_400_000
   expect(await cli('backup prune B --keep-for 14d')).toMatchObject({
     stdout: '0 files removed, 0 B\n',
-    stderr: expect.stringContaining('not counting clock jumps and pauses'),
+    stderr: expect.stringContaining('clock jumps and pauses'),
   })
 })

@@ -35,7 +35,9 @@ test('a disk is named while it is slow, even if nothing else is written', async 
   disk.syncMs = 40
   expect((await doctor(flags)).step('disk')).toMatchObject({
     problem: 'slowDisk',
-    seen: expect.stringMatching(/^member a has a slow disk: .* above \d+ ms \(limit: \d+ ms; /),
+    seen: expect.stringMatching(
+      /^member a has a slow disk: .* above \d+ ms \(warning threshold: \d+ ms; /,
+    ),
     remedy: expect.stringContaining('SSD'),
   })
   disk.syncMs = 0
@@ -102,7 +104,7 @@ test('elections, peers and watchers are warnings, which --strict counts with --f
   expect(measured.rows.filter(({ problem }) => problem !== undefined)).toMatchObject([
     { problem: 'slowPeer', seen: expect.stringMatching(`to ${second?.name}: .* above 256 ms`) },
     { problem: 'frequentElections', seen: expect.stringMatching(/12 leader changes in 1\d min/) },
-    { problem: 'slowWatchers', seen: expect.stringContaining(': 3 (limit: 0)') },
+    { problem: 'slowWatchers', seen: expect.stringContaining(': 3 (warning threshold: 0)') },
   ])
   expect(measured.code).toBe(1)
   // Without slow watchers, no time is spent on confirming them.

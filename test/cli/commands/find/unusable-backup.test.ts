@@ -150,7 +150,11 @@ describe.each([
 test.each([
   ['unchanged keys', ['in-snapshot'], 'a restore of this backup, a clone'],
   ['rewritten keys', ['in-snapshot', 'new'], 'a restore of this backup, a clone'],
-  ['no keys', [], 'could not check whether the cluster was restored from it: the cluster has no'],
+  [
+    'no keys',
+    [],
+    'could not check whether the cluster was restored from this backup: the cluster has no',
+  ],
 ])('a restored cluster with %s gets its keys, with a warning', async (_, values, warning) => {
   await using restored = await startBackedUpCluster()
   for (const value of values) await restored.put('/app/old', value)

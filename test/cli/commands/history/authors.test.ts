@@ -117,7 +117,7 @@ test('reports that no user is recorded if authentication was off', async () => {
   await server.stop()
   const { stdout, stderr } = await run(['history', 'a', '--who', '--from', server.dataDir])
   expect(`${stdout}`).not.toContain(' by ')
-  expect(stderr).toContain('records no users: authentication was disabled')
+  expect(stderr).toContain('no users can be shown: authentication was disabled')
 })
 
 test('warns if the field manager of the oldest change cannot be confirmed', async () => {

@@ -81,12 +81,24 @@ describe('the format', () => {
 
   test.each<[string, string, string[], string, string]>([
     ['a.json', '{"header":{},"b":1}', [], 'b=1', '{} writes nothing'],
-    ['a.json', '{"key":"a","value":"1"}', [], 'a=1', 'for settings, pass --format json'],
+    [
+      'a.json',
+      '{"key":"a","value":"1"}',
+      [],
+      'a=1',
+      'to import each field as a key, pass --format json',
+    ],
     ['a.json', exported, ['--format=env'], 'a=1', 'is an export, so --format does not apply'],
     ['a.json', `{${header},${kvs}}`, ['--lists=index'], 'a=1', '--lists does not apply'],
     ['a.yaml', 'A=1', [], 'A=1', 'as with --format env'],
     ['a.jsonl', '{"a":1}', [], 'a=1', 'as with --format json may'],
-    ['a.yaml', 'a: 1\ns: []', ['--lists=index'], 'a=1', 'an empty list has no numbered keys'],
+    [
+      'a.yaml',
+      'a: 1\ns: []',
+      ['--lists=index'],
+      'a=1',
+      '--lists index writes one key for each item, and this list has none',
+    ],
   ])('of %s with %j and %j gives %s and a warning', async (name, content, flags, keys, warning) => {
     expect(await tsctl('import', await write(name, content), ...flags)).toContain(warning)
     expect(await allKeys()).toBe(keys)
@@ -116,7 +128,7 @@ test.each([
   ['a.json', 'v: 1', 'as with --format yaml'],
   ['a.json', 'v=1', 'as with --format env'],
   ['a', '{"v": [1\n2]}', 'line 2: invalid JSON'],
-  ['a', 'db.url=jdbc\\:h2', 'differs between .env and .properties'],
+  ['a', 'db.url=jdbc\\:h2', 'read this value differently'],
   ['a', `{${header},${kvs},"more":true}`, 'truncated by --limit'],
   ['a.yaml', 'A=1', 'as with --format env'],
   ['a.jsonl', '{"a":1}', 'as with --format json'],
@@ -181,7 +193,7 @@ test.each(['shop: {name: x}', 'shop: 1\nshop/name: x', '/shopping/name: x'])(
 test('--prune does not move keys into a section that repeats the prefix', async () => {
   await putAll('/shop/mode')
   const file = await write('a.yaml', 'shop: {mode: live}')
-  expect(await tsctl('import', file, ...prune('/shop'))).toMatch(/^1 .*would be added again/)
+  expect(await tsctl('import', file, ...prune('/shop'))).toMatch(/^1 .*would add that prefix twice/)
   expect(await allKeys()).toBe('/shop/mode=old')
 })
 
@@ -343,7 +355,7 @@ test.each([
   ['a.yaml', 'users:\nroles: #a', 'line 2: the value is empty, because #'],
   ['a.yaml', 'users:\nroles:\n  \u00a0a:', 'line 3: a name starts with a no-break'],
   ['a.yaml', 'users:\nroles:\n  a:\n  - readwrite:\n      prefix: >\n', 'line 5: no text follows'],
-  ['a.json', '{"users": {}, "roles": {a: []}}', 'can be read only as YAML'],
+  ['a.json', '{"users": {}, "roles": {a: []}}', 'reading it as YAML'],
 ])('auth import treats %s with %j as a likely mistake', async (name, content, cause) => {
   const args = ['auth', 'import', await write(name, content), '--dry-run']
   expect(await tsctl(...args, '--prune')).toMatch(RegExp(`^1 \\| Error: .*${cause}`))

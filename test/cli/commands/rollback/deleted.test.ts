@@ -46,7 +46,7 @@ test('restores one deletion after a compaction, and keeps a later change', async
 test('several deletions need a confirmation', async () => {
   const groups =
     '  revision 11, TIME: 1 key (/two/b)\n  revision 10, TIME: 1 key (/two/a)\n' +
-    '--since 11 restores only the last deletion\n'
+    '--since 11 restores only the keys of the last deletion\n'
   const inScript = await cli('rollback /two/ --deleted')
   expect([inScript.code, inScript.stderr.replaceAll('by TIME', 'TIME')]).toEqual([
     7,

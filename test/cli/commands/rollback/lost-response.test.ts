@@ -112,14 +112,18 @@ test('the undo is called incomplete if the revision of a lost deletion is compac
   dropWritesOf('old/229', { what: 'response', meanwhile: compact })
   const { shown } = await throughProxy(['copy', 'one', 'old', '--prune'])
   expect(shown).toContain('1 written, 129 deleted')
-  expect(shown).toContain('2 keys may have been changed without an undo: old/228, old/229')
+  expect(shown).toContain(
+    '2 keys may have been changed in a way that the undo command does not revert: old/228, old/229',
+  )
 })
 
 test('the undo is called incomplete if no attempt gets a response', async () => {
   dropWritesOf('new/100', { what: 'response' }, Number.POSITIVE_INFINITY)
   const { code, stderr } = await throughProxy(['copy', 'one', 'new'])
   expect(code).toBe(1)
-  expect(stderr).toContain('1 key may have been changed without an undo: new/100')
+  expect(stderr).toContain(
+    '1 key may have been changed in a way that the undo command does not revert: new/100',
+  )
 })
 
 test('a single write without a response is reported as possibly applied', async () => {

@@ -172,7 +172,7 @@ describe('characters that environment files leave around a value', () => {
     ['wal-dir', '/wal"', 'a quotation mark'],
     ['initial-cluster-token', "'token", 'a quotation mark'],
   ])('%s=%s is rejected for its unbalanced quote', (flag, text, what) => {
-    const reason = `${what} at its start or end would become part of the value`
+    const reason = `${what} at the start or end would become part of the value`
     const message = `invalid value "${text}" for flag --${flag}: ${reason}`
     expect(() => parseSettings({}, { [variableName(flag)]: text })).toThrow(message)
   })

@@ -117,7 +117,7 @@ describe('several members', () => {
     const exact = 'D/b@2026-12-23T14:01:00.000Z'
     expect((await restore(`D/b@9m ${members}`)).stderr).toContain(`members from ${exact}\n`)
     expect((await restore(`${exact} ${members}`)).stderr).toMatch(
-      /authentication enabled\nusers or roles changed before the next snapshot, .* 14:02:00\n$/,
+      /authentication enabled\nusers or roles changed between that .* one, of .* 14:02:00\n$/,
     )
   })
 
@@ -177,7 +177,7 @@ describe('users and roles', () => {
     for (const line of ['restore D/b --data-dir D/new', 'save D/new.db --from D/b']) {
       const refusal = {
         code: 7,
-        stderr: expect.stringContaining('it had different users or roles'),
+        stderr: expect.stringContaining('its users or roles differed'),
       }
       expect(await cli(`snapshot ${line}`)).toMatchObject(refusal)
       expect((await readdir(dir)).filter((name) => name !== 'new')).toEqual(['b'])
@@ -196,7 +196,9 @@ describe('users and roles', () => {
       const [, , , header = ''] = await writeBackup('b', { auths: [noUsers, withUsers] })
       await lose(header)
       expect(await restore('D/b@h1:3')).toMatchObject(asks('with authentication enabled'))
-      expect((await cli('auth export --from D/b@h1:3')).stderr).toContain('it has different users')
+      expect((await cli('auth export --from D/b@h1:3')).stderr).toContain(
+        'its users or roles differ from',
+      )
       expect((await restore('D/b@h1:2')).code).toBe(0)
     })
 
@@ -327,7 +329,7 @@ describe('two backups in one folder', () => {
     expect((await cli('export --from D/b@h2:4')).stderr).toBe('')
     expect(await cli('get key --print-value-only --from D/b@14:01')).toMatchObject({
       stdout: 'a3\n',
-      stderr: expect.stringContaining('to cluster a; the newest belongs to cluster b'),
+      stderr: expect.stringContaining('to cluster a; the newest history belongs to cluster b'),
     })
   })
 })

@@ -146,7 +146,11 @@ test.each<[string, string, string]>([
 })
 
 test.each<[string, string, string]>([
-  ['text after a closing quote', 'A=1\nH="a"b\nC="d"', 'line 2: there is text after the quote'],
+  [
+    'text after a closing quote',
+    'A=1\nH="a"b\nC="d"',
+    'line 2: text follows the closing quotation mark',
+  ],
   ['an unterminated quote', 'A=1\nB="c\n', 'line 2: missing closing quote'],
   ['a duplicate name', 'A=1\nA=2', 'line 2: the name "A" appears twice'],
   ['something else', 'A=1\n[b]', 'line 2: expected NAME=VALUE'],

@@ -20,7 +20,7 @@ function watchFindings({ writes, readableRanges, isWatchStalled }: Activity): To
     const isDenied = writes.error instanceof EtcdError && writes.error.code === 'permissionDenied'
     const cause = isDenied ? 'this user may not read these keys' : writes.error.message
     const remedy = isDenied ? 'name a prefix that this user may read' : undefined
-    return [missingFinding('noWatch', `the writes by prefix are missing: ${cause}`, remedy)]
+    return [missingFinding('noWatch', `writes cannot be counted by prefix: ${cause}`, remedy)]
   }
   const findings: TopFinding[] = []
   if (readableRanges !== undefined) {

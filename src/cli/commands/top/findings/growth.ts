@@ -97,7 +97,7 @@ export function growthFindings(ctx: ClusterSettings, activity: Activity): TopFin
 }
 
 const unwatchedRemedy = (ctx: ClusterSettings): string =>
-  'find out whether current keys or history grow, as a user who may read all keys: ' +
+  'to see whether current keys or the history grow, run this as a user who may read all keys: ' +
   formatSuggestedCommand(['top'], ctx)
 
 /** Returns the growth of a member's database by its cause, in bytes per millisecond. */

@@ -28,7 +28,7 @@ export async function explainAbsence(
       if (!isTerminating(kv, scope.keys)) continue
       return (
         `${noObjects}; ${displayText(kv.key)} is still Terminating, and waits for a finalizer ` +
-        'or for the deletion of its objects; repeat the export after it has disappeared'
+        'or for the deletion of its objects; repeat the export when the deletion has finished'
       )
     }
   }
@@ -41,7 +41,7 @@ export async function explainAbsence(
     printNotices(ctx, warnings)
     if (lastComplete === undefined) return noObjects
     const deletion = `the namespace ${namespace} was deleted ${formatDeletionStart(lastComplete)}`
-    return `${deletion}; --deleted exports its last complete state`
+    return `${deletion}; add --deleted to export it as it was before the deletion`
   }
   if (directory.prefix.length === 0) return noObjects
   const deletedKeys = await findDeletedKeys(source, {

@@ -84,7 +84,7 @@ function describeCommands(plan: RestorePlan): string[] {
       missing.length === 0 ? [] : applyLines,
     ),
     ...section(
-      `still being deleted${treatment}; apply the export when they have disappeared`,
+      `still being deleted${treatment}; wait until they are gone before you apply the export`,
       withPresence(plan, 'terminating'),
     ),
   ]
@@ -123,7 +123,10 @@ function describeOwners({ comparisons, differences }: RestorePlan): string[] {
     const isWritten = presence !== 'unchanged' && differences.get(object)?.method.kind !== 'none'
     return isWritten && owners.length > 0 ? [patchLine(object, { ownerReferences: owners })] : []
   })
-  return titled('manifests have no owners, but these owners exist; set them afterwards:', patches)
+  return titled(
+    'the manifests omit ownerReferences; restore those to existing owners afterwards:',
+    patches,
+  )
 }
 
 function describeCustomResources(plan: RestorePlan): string[] {

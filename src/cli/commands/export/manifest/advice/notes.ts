@@ -140,7 +140,8 @@ export function describeSelection(
       { namesMax: listedNamesMax, remarkOf: ({ apiVersion }) => apiVersion },
     ),
     ...section(
-      'exported twice: with the Pod Security level privileged, and after the Pods with their own',
+      'exported twice: first with the Pod Security level privileged, ' +
+        'so that their Pods are admitted, and then with their original level',
       restricted,
     ),
     ...section('exported, and will run from the beginning when applied', running),
@@ -153,7 +154,7 @@ export function describeSelection(
       areLastStates ? [] : exported.filter(({ isTerminating }) => isTerminating),
     ),
     ...section(
-      'exported without their token; give the new one to the clients that have a copy',
+      'exported without their token; give the new token to the clients that use the old one',
       created.filter(({ isAccountToken }) => isAccountToken),
     ),
   ]
@@ -190,7 +191,8 @@ function describeVolumeProblem(
 ): string[] {
   const volume = `the volume ${claim.volumeName} of the claim ${claim.namespace}/${claim.name}`
   const remedy =
-    'the claim stays Pending; for an empty volume, remove its volumeName before you apply it'
+    'the claim stays Pending; to get an empty volume, ' +
+    'remove volumeName from the claim before you apply it'
   switch (state.kind) {
     case 'free':
       return []
@@ -211,7 +213,7 @@ function describeVolumeProblem(
       if (state.policy === undefined) {
         return [
           `${volume} is not in the source; ` +
-            'its data outlives the claim only with the reclaim policy Retain',
+            'deleting the claim destroys the data unless the reclaim policy is Retain',
         ]
       }
       const risk = areClaimsDeleted

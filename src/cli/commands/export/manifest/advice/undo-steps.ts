@@ -24,7 +24,7 @@ export function describeUndoSteps(
       replacements.push(send('replace'))
     } else if (method.kind === 'patch') {
       otherSteps.push(
-        `${subject}; replace fails for it, but only its metadata differs:`,
+        `${subject}; replace would fail, but only the metadata differs, so patch the object:`,
         patchLine(object, method.metadata),
       )
     } else {

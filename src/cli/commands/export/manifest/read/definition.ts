@@ -54,7 +54,7 @@ export async function findDefinitionKeys(
     )
   }
   if (isTerminating(definition, scope.keys)) {
-    const advice = '--deleted exports its last complete state'
+    const advice = 'add --deleted to export it as it was before the deletion'
     ctx.warn(`${container.label} was being deleted, so objects may be missing; ${advice}\n`)
   }
   const ownKey = Buffer.from(definition.key)

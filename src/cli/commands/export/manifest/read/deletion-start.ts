@@ -146,7 +146,7 @@ export async function chooseLastCompleteMoment(
     ...(isBeforeGap ? ['changes between that revision and the deletion are missing'] : []),
     ...(await describeEarlierDeletion(scope, container, revision)),
     ...(current !== undefined && !isInUse
-      ? [`${label} is still Terminating: apply the export after it has disappeared`]
+      ? [`${label} is still Terminating: wait until it is gone before you apply the export`]
       : []),
   ])
   return lastComplete
@@ -165,7 +165,8 @@ async function describeEarlierDeletion(
   const { lastComplete } = search
   if (lastComplete === undefined) return search.hasFailed ? search.warnings : []
   return [
-    `it was also deleted ${formatDeletionStart(lastComplete)}; for the objects that it had ` +
-      `then, replace --deleted with --from and revision ${lastComplete.revision}`,
+    `${container.label} was also deleted ${formatDeletionStart(lastComplete)}; for the ` +
+      'objects that it had then, ' +
+      `replace --deleted with --from and revision ${lastComplete.revision}`,
   ]
 }

@@ -55,7 +55,8 @@ export async function withInput(
       ctx.warn(
         groups.length === 1
           ? `exporting the last state before the deletion ${when}\n`
-          : `exporting several deletions, the last one ${when}; --since limits them\n`,
+          : `exporting objects from several deletions, the last one ${when}; ` +
+              'use --since to leave out older deletions\n',
       )
     }
     return action({

@@ -34,7 +34,7 @@ export async function warnIfTerminating(
     const advice =
       search.lastComplete === undefined
         ? noState
-        : `its last complete moment is revision ${search.lastComplete.revision}, ` +
+        : `the last known revision before the deletion is ${search.lastComplete.revision}, ` +
           `which --namespace ${name} --deleted exports`
     ctx.warn(`the namespace ${name} was being deleted, so objects may be missing; ${advice}\n`)
   }

@@ -260,7 +260,7 @@ describe('--deleted', () => {
       expect([code, stderr]).toEqual([
         0,
         expect.stringContaining(
-          `may be missing; its last complete moment is revision ${complete},`,
+          `may be missing; the last known revision before the deletion is ${complete},`,
         ),
       ])
     }
@@ -270,7 +270,7 @@ describe('--deleted', () => {
 
   test('is suggested, with the deletion, for what no longer exists', async () => {
     for (const [selector, message] of [
-      ['-n=d', `the namespace d was deleted at revision ${complete + 1}; --deleted`],
+      ['-n=d', `the namespace d was deleted at revision ${complete + 1}; add --deleted`],
       [
         '/registry/secrets/d/s',
         `/registry/secrets/d/s was deleted at revision ${complete + 2}; --deleted`,
@@ -352,7 +352,9 @@ describe('--deleted', () => {
     await remove('namespaces/twice')
     const { stderr } = await exportManifest('-n', 'twice', '--deleted')
     expect(stderr).toMatch(
-      new RegExp(`exporting revision ${first + 2}\nit was also deleted .* revision ${first}\n`),
+      new RegExp(
+        `exporting revision ${first + 2}\nthe namespace .* was also deleted .* revision ${first}\n`,
+      ),
     )
   })
 
