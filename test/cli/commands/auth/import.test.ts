@@ -299,7 +299,7 @@ describe('with files', () => {
     await runAuth(endpoint, ['import', '-'], { stdin: secondFile })
     await copyLiveDataDir(server.dataDir, killed)
     expect(await auth('export', '--from', snapshot)).toBe(before)
-    expect((await auth('export', '--from', backup)).replace(/users and roles are .*\n/, '')).toBe(
+    expect((await auth('export', '--from', backup)).replace(/users and roles come .*\n/, '')).toBe(
       before,
     )
     expect(await auth('export', '--from', killed)).toBe(await auth('export'))
