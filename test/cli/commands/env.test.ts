@@ -49,7 +49,10 @@ test('a shell and import both read back the values of an exported env file', asy
 test.each([
   [{ 'x/a-b': '1', 'x/a/b': '2' }, /^1 .*"x\/a\/b" and "x\/a-b" would both be A_B$/],
   [{ 'x/\u009b': '1' }, /^1 .*"x\/\\u009b" has no letter or digit/],
-  [{ 'x/path': '/tmp' }, /^1 .*"x\/path" would be PATH, which controls what code runs$/],
+  [
+    { 'x/path': '/tmp' },
+    /^1 .*"x\/path" would set the variable PATH, which controls what code runs$/,
+  ],
   [{ 'x/ld/preload': 'x.so' }, /LD_PRELOAD/],
   [{ 'x/node.options': '-r x' }, /NODE_OPTIONS/],
   [{ 'x/bin': '\0' }, /has a binary value/],
