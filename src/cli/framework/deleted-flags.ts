@@ -40,7 +40,7 @@ export function parsePeriodBound(text: string): Since {
 /** Throws UsageError if --since is set without --deleted. */
 export function checkDeletedFlags(flags: { deleted: boolean; since?: Since | undefined }): void {
   if (flags.since !== undefined && !flags.deleted)
-    throw new UsageError('--since needs --deleted; for other changes, use `tsctl history --since`')
+    throw new UsageError('--since needs --deleted; for other changes, use `history --since`')
 }
 
 /** Calls `findDeletedKeys`, and prints what the search leaves out or cannot know. */

@@ -128,7 +128,7 @@ function formatStatusLines(row: StatusRow, { isTerminal }: { isTerminal: boolean
   const sinceSuffix = snapshots[0] ? ` since ${formatLocalTime(snapshots[0].time)}` : ''
   const verifiedText = verification
     ? `${formatLocalTime(verification.time)}, at revision ${verification.revision}`
-    : 'never; run `tsctl backup verify --live`'
+    : 'never; run `backup verify --live`'
   return [
     `cluster      ${cluster}${sinceSuffix}`,
     `${isTerminal ? 'up to date' : 'reaches   '}   ${coverageText}`,

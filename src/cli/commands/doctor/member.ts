@@ -148,7 +148,6 @@ export function getUpgradeAdvice(endpoint: string, version: string): readonly Fi
   if (!lacksFix) return []
   const advice =
     `upgrade to etcd 3.5.${membershipFixPatch} or a later 3.5 before 3.6, because those ` +
-    'releases repair the stored member list; to check a stopped member, ' +
-    'run `tsctl doctor --from DIR`'
+    'releases repair the stored member list; to check a stopped member, run `doctor --from DIR`'
   return [okFinding('version', advice, endpoint)]
 }

@@ -137,7 +137,7 @@ export class Dialer {
   get timeoutCause(): Error | undefined {
     const current = this.#currentConnection
     if (current?.isAtStreamLimit) {
-      const limit = `the server's limit of ${current.streamLimit} streams (--max-concurrent-streams)`
+      const limit = `its limit of ${current.streamLimit} streams (--max-concurrent-streams)`
       return new Error(
         `${current.name}: the request was not sent, because the connection has reached ${limit}`,
       )
