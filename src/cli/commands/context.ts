@@ -171,7 +171,8 @@ function describeOverride(env: Environment, defaultName: string | undefined): st
     (name) => env[name],
   )
   if (variable === undefined) return undefined
-  const setting = `${variable}=${env[variable]}`
+  // A URL may have a password before its host.
+  const setting = `${variable}=${env[variable]?.replace(/[^/,]*@/g, '')}`
   const isContext = variable === 'TSCTL_CONTEXT'
   if (defaultName === undefined) return isContext ? `${setting} selects the context\n` : undefined
   if (isContext && env[variable] === defaultName) return undefined

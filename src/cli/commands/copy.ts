@@ -1,7 +1,6 @@
 // `copy <prefix> <new-prefix>` copies keys within a cluster or to another cluster. With --move,
 // it renames them within a cluster.
 
-import { rangesOverlap } from '../../connection/guard.js'
 import {
   coveredDirectory,
   destinationPrefix,
@@ -9,11 +8,17 @@ import {
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
 import { planSync, withReplacedPrefix } from '../../data/keyspace/plan.js'
-import { planMove } from '../../data/keyspace/plan-move.js'
+import { isOverlapping, planMove } from '../../data/keyspace/plan-move.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { otherClusterOf, type SourceSpec } from '../../data/keyspace/source-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
-import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import {
+  argToBytes,
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  UsageError,
+} from '../framework/command.js'
 import {
   declarePlanFlags,
   executePlan,
@@ -138,10 +143,7 @@ function checkMoveOptions({ source, destination, from, to, prune }: CopyOptions)
     const reason = 'repeating an interrupted move would delete the keys that were already moved'
     throw new UsageError(`--move cannot be used with --prune: ${reason}`)
   }
-  const overlaps = directoryRanges(source).some((oldRange) =>
-    directoryRanges(destination).some((newRange) => rangesOverlap(oldRange, newRange)),
-  )
-  if (overlaps) {
+  if (isOverlapping({ from: source, to: destination })) {
     const advice = 'move the keys to a temporary prefix first'
     throw new UsageError(`--move cannot be used if one prefix contains the other; ${advice}`)
   }
@@ -154,14 +156,16 @@ async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void
     // This first read also pins the revision for every pass over the plan.
     const counts = await cluster.countKeys(directoryRanges(source))
     if (counts.every((count) => count === 0)) {
-      ctx.warn(`there are no keys to move at or under ${displayText(source.prefix)}\n`)
+      const message = `there are no keys to move at or under ${displayText(source.prefix)}`
+      throw new CommandError(message, { exitCode: ExitCode.conditionNotMet })
     }
+    const move = { from: source, to: destination }
     const plan: Plan = {
+      move,
       targetName: cluster.name,
       connection,
       overwrites: 'confirm',
-      changes: () =>
-        planMove(cluster, { from: source, to: destination.prefix }, { onlyNew, leases }),
+      changes: () => planMove(cluster, move, { onlyNew, leases }),
       fetchLeaseTtl: (lease) => cluster.ttlOf(lease),
       source: cluster,
     }

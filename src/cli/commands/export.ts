@@ -64,6 +64,10 @@ export const exportCommand = defineCommand({
       )
       .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args, line) {
+    if (line.explicitFlags.has('columns')) {
+      const advice = 'use `tsctl get --prefix` to choose columns'
+      throw new UsageError(`an export has no --columns; ${advice}`, ExitCode.unsupportedValue)
+    }
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('export takes one key or prefix')
     const { from, format, toDir: folder, separator, n, namespace = n } = flags

@@ -1,17 +1,20 @@
 // `tsctl rollback` restores earlier values of keys. With `<prefix> --from <source>`, it restores
 // the keys that were changed or deleted since that source (an older revision, a backup or a file).
 // With `--changes <revisions>`, it reverts those revisions for the keys that have not changed again
-// since. With `<prefix> --deleted`, it restores only keys that no longer exist.
+// since; --moved-from pairs the two names of each key that they moved. With `<prefix> --deleted`,
+// it restores only keys that no longer exist.
 
 import type { KeyRange } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/watch/past-events.js'
 import { requireSameCluster } from '../../data/keyspace/kept-leases.js'
 import {
+  childPrefix,
   coveredDirectory,
   directoryRanges,
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
 import { type LeaseRule, type PlanItem, planRevert, planSync } from '../../data/keyspace/plan.js'
+import { isOverlapping, type Move, planMoveBack } from '../../data/keyspace/plan-move.js'
 import { requireIntendedSource, type Source } from '../../data/keyspace/source.js'
 import { groupKeysBySpan, outerSpan } from '../../data/keyspace/span-keys.js'
 import { type RevisionSpan, restrictToKeys } from '../../data/keyspace/touched-keys.js'
@@ -51,17 +54,22 @@ export const rollbackCommand = defineCommand({
           'undo these revisions, e.g. 1835-1841',
           parseRevisionRanges,
         )
+        .option('--moved-from <prefix>', 'with --changes: undo a `copy --move` from this prefix')
         .option('--deleted', 'restore only the keys that no longer exist', false)
         .option(...sinceFlag)
         .option('--prune', 'delete keys that do not exist in the source', false)
         .option('--separator <string>', 'separator between path segments', '/'),
     ),
   options(flags, args) {
-    const { from, changes, deleted, since, prune, separator, ...planFlags } = flags
+    const { from, changes, deleted, since, prune, separator, movedFrom, ...planFlags } = flags
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('rollback takes one key or prefix')
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     checkDeletedFlags(flags)
+    const move = movedFrom === undefined ? undefined : parseMove(movedFrom, directory)
+    if (move !== undefined && changes === undefined) {
+      throw new UsageError('--moved-from needs --changes')
+    }
     if (deleted) {
       if (changes !== undefined || prune) {
         throw new UsageError('--deleted cannot be combined with --changes or --prune')
@@ -70,7 +78,7 @@ export const rollbackCommand = defineCommand({
       return { ...planFlags, directory, to: { deleted: { from, since } } }
     }
     if (changes !== undefined && from === undefined && !prune)
-      return { ...planFlags, directory, to: { changes } }
+      return { ...planFlags, directory, to: { changes, move } }
     if (from === undefined || changes !== undefined) {
       throw new UsageError('specify one of --deleted, --from 20m [--prune] or --changes 1835')
     }
@@ -93,22 +101,28 @@ export const rollbackCommand = defineCommand({
         return from === undefined ? restoreFrom(current) : withSource(ctx, from, restoreFrom)
       }
       if ('changes' in to) {
+        const { move } = to
+        const allRanges = [...ranges, ...(move === undefined ? [] : directoryRanges(move.from))]
+        allRanges.sort((a, b) => a.key.compare(b.key))
         const savedChanges = await loadCompactedChanges(ctx, directory, to.changes)
         const states =
           savedChanges === undefined
-            ? await openStatesAroundRevisions(ctx, to.changes, { ...options, ranges })
+            ? await openStatesAroundRevisions(ctx, to.changes, { ...options, ranges: allRanges })
             : []
-        const changes = () =>
-          savedChanges?.planRevert(current, ranges, leases) ??
+        const revertIn = (reverted: KeyDirectory) =>
+          savedChanges?.planRevert(current, directoryRanges(reverted), leases) ??
           planAllReverts(states, (statePair) =>
-            planRevert({ ...statePair, current }, ranges, leases),
+            planRevert({ ...statePair, current }, directoryRanges(reverted), leases),
           )
-        const ttlOf = (lease: bigint) => current.ttlOf(lease)
-        return executePlan(
-          ctx,
-          { connection, fetchLeaseTtl: ttlOf, source: current, targetName: target, changes },
-          options,
-        )
+        const plan = {
+          connection,
+          fetchLeaseTtl: (lease: bigint) => current.ttlOf(lease),
+          source: current,
+          targetName: target,
+          changes: () => (move === undefined ? revertIn(directory) : planMoveBack(move, revertIn)),
+          move: move && { from: move.to, to: move.from },
+        }
+        return executePlan(ctx, plan, options)
       }
       await withSource(ctx, to.from, async (source) => {
         const restorableDirectory = coveredDirectory(source, directory)
@@ -126,6 +140,18 @@ export const rollbackCommand = defineCommand({
     })
   },
 })
+
+function parseMove(oldPrefix: string, to: KeyDirectory): Move {
+  const from = { ...to, prefix: argToBytes(oldPrefix) }
+  const isDirectory = (one: KeyDirectory): boolean => childPrefix(one).equals(one.prefix)
+  if (isOverlapping({ from, to })) {
+    throw new UsageError('--moved-from needs the new prefix, and neither may contain the other')
+  }
+  if (isDirectory(from) !== isDirectory(to)) {
+    throw new UsageError('both prefixes of --moved-from must end with the separator, or neither')
+  }
+  return { from, to }
+}
 
 const needsPrefixMessage = (flag: string): string =>
   `rollback ${flag} needs a key or prefix; use "" for all keys`

@@ -3,7 +3,8 @@
 // deletions, and writes without overwriting concurrent changes. On a terminal, it then prints the
 // command that undoes the result.
 //
-// The command exits with code 7 if the plan was not confirmed or keys were modified concurrently.
+// The command exits with code 7 if the plan was not confirmed, keys were modified concurrently, or
+// a move has left keys behind.
 
 import type { Connection } from '../../connection/connect.js'
 import type { KeyRange } from '../../connection/key-range.js'
@@ -19,6 +20,7 @@ import {
   type PlannedChange,
   type SkipReason,
 } from '../../data/keyspace/plan.js'
+import type { Move } from '../../data/keyspace/plan-move.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { requireIntendedSource } from '../../data/keyspace/source.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
@@ -99,6 +101,8 @@ export interface Plan {
   fetchLeaseTtl: ((lease: bigint) => Promise<number | undefined>) | undefined
   /** The source that the keys come from. Without it, --leases keep is refused. */
   source?: Source
+  /** Set if the plan renames keys, so that its undo treats both names of a key as one. */
+  move?: Move | undefined
 }
 
 interface PlanSummary {
@@ -139,16 +143,35 @@ export async function executePlan(
   if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
   if (requested.source !== undefined && !flags.dryRun) requireIntendedSource(requested.source)
   await requireSingleCluster(ctx, requested.otherCluster)
-  const plan = flags.leases === 'keep' ? await keepLeases(ctx, requested) : requested
+  const endedLeaseKeys = new KeySample()
+  const plan =
+    flags.leases === 'keep' ? await keepLeases(ctx, requested, endedLeaseKeys) : requested
   if (flags.dryRun) await printPlan(ctx, plan, flags)
   const summary = await summarizePlan(ctx, plan)
   reportSkipped(ctx, summary)
   if (summary.kubernetesKeys) ctx.warn(formatKubernetesWarning(summary.kubernetesKeys))
-  const { written, replaced, deleted } = summary
+  const { written, deleted } = summary
   if (flags.exitCode && written + deleted > 0)
     throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
-  if (flags.dryRun) return
-  if (written + deleted === 0) return ctx.write('nothing to change\n')
+  if (flags.dryRun) {
+    const refusal = summary.guardError?.message
+    if (refusal !== undefined) ctx.warn(`without --dry-run, this fails: ${refusal}\n`)
+    return
+  }
+  if (written + deleted === 0) await ctx.write('nothing to change\n')
+  else await confirmAndApply(ctx, plan, { summary, flags })
+  const { leased, there, renamed } = summary.omitted
+  if (plan.move !== undefined && leased + there + renamed + endedLeaseKeys.count > 0) {
+    throw new CommandError('some keys were not moved', { exitCode: ExitCode.conditionNotMet })
+  }
+}
+
+async function confirmAndApply(
+  ctx: CommandContext,
+  plan: Plan,
+  { summary, flags }: { summary: PlanSummary; flags: PlanFlags },
+): Promise<void> {
+  const { written, replaced, deleted } = summary
   const { overwrites = 'report' } = plan
   const isReported = overwrites === 'report' || (overwrites === 'confirm' && flags.yes)
   if (ctx.isInteractive && replaced > 0 && isReported) {
@@ -164,16 +187,17 @@ export async function executePlan(
   await applyPlan(ctx, plan, { total: written + deleted, leases: flags.leases })
 }
 
-/** Returns the plan for --leases keep, and names the keys that it skips. */
-async function keepLeases(ctx: CommandContext, plan: Plan): Promise<Plan> {
+/** Returns the plan for --leases keep, which names the skipped keys and adds them to `ended`. */
+async function keepLeases(ctx: CommandContext, plan: Plan, ended: KeySample): Promise<Plan> {
   const { LiveLeases, requireSameCluster } = await import('../../data/keyspace/kept-leases.js')
   const target = { connection: plan.connection, call: { deadlineMs: ctx.globals.commandTimeoutMs } }
   await requireSameCluster(plan.source, target)
   const liveLeases = new LiveLeases(target)
   let isFirstPass = true
   async function* changes(): AsyncGenerator<readonly PlanItem[], void, undefined> {
-    const ended = new KeySample()
-    yield* liveLeases.filterPlan(plan.changes(), (key) => ended.add(key))
+    yield* liveLeases.filterPlan(plan.changes(), (key) => {
+      if (isFirstPass) ended.add(key)
+    })
     if (isFirstPass) reportEndedLeases(ctx, ended)
     isFirstPass = false
   }
@@ -224,7 +248,7 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
  * request size limit or the TTL of a lease is unknown.
  */
 async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSummary> {
-  const omitted = { leased: 0, extra: 0, leasedExtra: 0, there: 0, newer: 0 }
+  const omitted = { leased: 0, extra: 0, leasedExtra: 0, there: 0, newer: 0, renamed: 0 }
   const counts = { written: 0, replaced: 0, deleted: 0, omitted }
   const summary: PlanSummary = {
     ...counts,
@@ -339,6 +363,10 @@ const skipMessages: Readonly<Record<SkipReason, PluralForms>> = {
     'are not in the file, but have a lease and are kept',
   ],
   newer: ['was modified later and is not reverted', 'were modified later and are not reverted'],
+  renamed: [
+    'keeps its new name, because its old name cannot be restored',
+    'keep their new names, because their old names cannot be restored',
+  ],
   there: ['already exists and is kept', 'already exist and are kept'],
 }
 
@@ -358,7 +386,7 @@ const conflictMessage: PluralForms = [
 ]
 
 function reportSkipped(ctx: CommandContext, { omitted }: PlanSummary): void {
-  for (const reason of ['leased', 'extra', 'leasedExtra', 'newer', 'there'] as const) {
+  for (const reason of ['leased', 'extra', 'leasedExtra', 'newer', 'renamed', 'there'] as const) {
     if (omitted[reason] > 0) ctx.warn(`${formatKeyCount(omitted[reason], skipMessages[reason])}\n`)
   }
 }
@@ -428,7 +456,9 @@ async function applyPlan(
   const endedLeaseKeys = new KeySample()
   let doneCount = 0
   let hasUnconfirmed = false
-  const undo = ctx.isInteractive ? (await import('./undo.js')).createUndoRecorder(ctx) : undefined
+  const undo = ctx.isInteractive
+    ? (await import('./undo.js')).createUndoRecorder(ctx, { move: plan.move })
+    : undefined
   const progress = await startProgressLine(ctx, () => `${doneCount} of ${total} keys`)
   // Ctrl-C lets the transactions in flight end, so that the undo covers them. A second Ctrl-C ends
   // the process at once.

@@ -8,5 +8,7 @@ import { parseDuration, tsctlUnits } from '../../protocol/etcd/duration.js'
  */
 export function durationToSeconds(text: string): string {
   const parsed = parseDuration(text, tsctlUnits)
-  return parsed.kind === 'valid' && parsed.ms > 0 ? String(Math.ceil(parsed.ms / 1000)) : text
+  if (parsed.kind !== 'valid' || parsed.ms <= 0) return text
+  // A fraction such as 1.1h is not exact in binary, which must not add a second.
+  return String(Math.ceil(Math.max(1, Math.round(parsed.ms)) / 1000))
 }

@@ -3,10 +3,12 @@
 // compaction.
 import path from 'node:path'
 import type { CommitInfo } from '../../data/keyspace/lost-commit.js'
+import type { Move } from '../../data/keyspace/plan-move.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import { type UndoEntry, type UndoFolder, UndoWriter } from '../../data/keyspace/undo-log.js'
 import { displayText } from '../output/display-text.js'
 import { hexId } from '../output/numbers.js'
+import { bytesToArg } from './argument.js'
 import type { CommandContext, Environment } from './command.js'
 import { errorMessage } from './endpoints.js'
 import { ValueError } from './flag-values.js'
@@ -49,10 +51,17 @@ export function undoLocation({ env, files, clock }: CommandContext): UndoFolder 
   return folder === undefined ? undefined : { files, folder, wallMs: clock.wall() }
 }
 
-/** Creates the recorder for one command. `report` receives the command that undoes it. */
+interface UndoOptions {
+  /** Receives the command that undoes the changes. By default, it is printed. */
+  report?(command: string): void
+  /** Set if the changes are a move. */
+  readonly move?: Move | undefined
+}
+
+/** Creates the recorder for one command. */
 export function createUndoRecorder(
   ctx: CommandContext,
-  report = (command: string): void => ctx.warn(`undo: ${command}\n`),
+  { report = (command) => ctx.warn(`undo: ${command}\n`), move }: UndoOptions = {},
 ): UndoRecorder {
   const location = undoLocation(ctx)
   const writer = location && new UndoWriter(location, ctx.random.below(2 ** 32))
@@ -111,15 +120,26 @@ export function createUndoRecorder(
         failureReason === undefined && commonPrefix !== undefined
           ? formatPrefixArg(commonPrefix)
           : ''
-      const args = ['rollback', ...(prefixArg === '' ? [] : [prefixArg]), '--changes']
-      const undoArgs = [
-        ...args,
-        formatRevisionRanges([...revisions]),
-        ...(mayHaveLeases ? keepLeasesArgs : []),
-      ]
-      report(formatSuggestedCommand(undoArgs, ctx, otherCluster))
+      const flags = ['--changes', formatRevisionRanges([...revisions])]
+      if (mayHaveLeases) flags.push(...keepLeasesArgs)
+      const args =
+        move === undefined
+          ? [...(prefixArg === '' ? [] : [prefixArg]), ...flags]
+          : moveBackArgs(move, flags)
+      report(formatSuggestedCommand(['rollback', ...args], ctx, otherCluster))
     },
   }
+}
+
+function moveBackArgs({ from, to }: Move, flags: readonly string[]): string[] {
+  const prefix = bytesToArg(to.prefix)
+  const separator = bytesToArg(to.separator)
+  const allFlags = [
+    ...['--moved-from', bytesToArg(from.prefix)],
+    ...(separator === '/' ? [] : ['--separator', separator]),
+    ...flags,
+  ]
+  return prefix.startsWith('-') ? [...allFlags, '--', prefix] : [prefix, ...allFlags]
 }
 
 /** The arguments with which an undo puts keys back on their leases, instead of skipping them. */

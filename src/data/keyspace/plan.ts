@@ -43,8 +43,8 @@ export interface PlannedChange {
   /** The key's lease in the source, or 0n if it is to be written without one. */
   readonly lease: bigint
   /**
-   * For a key that is being renamed: the deletion of its old name. Both are one change, so that
-   * whatever filters or splits a plan cannot keep the deletion without the write.
+   * For a key that is being renamed: the change that removes its value from the previous name.
+   * Both are one change, so that whatever filters or splits a plan cannot keep only the removal.
    */
   readonly movedFrom?: PlannedChange
 }
@@ -57,10 +57,10 @@ export const changesByKey = (changes: readonly PlannedChange[]): readonly Planne
 
 /**
  * Why a difference is not turned into a change: the key has a lease ('leased'), exists only in the
- * target ('extra') and has a lease there ('leasedExtra'), already exists ('there'), or was modified
- * after the changes that are being reverted ('newer').
+ * target ('extra') and has a lease there ('leasedExtra'), already exists ('there'), was modified
+ * after the changes that are being reverted ('newer'), or cannot get its old name back ('renamed').
  */
-export type SkipReason = 'leased' | 'extra' | 'leasedExtra' | 'there' | 'newer'
+export type SkipReason = 'leased' | 'extra' | 'leasedExtra' | 'there' | 'newer' | 'renamed'
 
 export type PlanItem = PlannedChange | SkipReason
 

@@ -2,7 +2,7 @@
 // if it meets all the conditions that are set.
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import type { Pattern } from './pattern.js'
-import type { ReadDetail } from './source.js'
+import { type ReadDetail, SourceError } from './source.js'
 
 export interface Search {
   /** A pattern for the last path segment of the key. */
@@ -72,9 +72,14 @@ export function createMatcher(search: Search): Condition {
   if (valueRegex !== undefined) {
     conditions.push((kv) => {
       const { bytes, valueFrom, valueTo } = kv
-      return valueRegex.test(
-        decodeValue ? decodeValue(kv.value, kv.key) : decoder.decode(bytes, valueFrom, valueTo),
-      )
+      const text = decodeValue?.(kv.value, kv.key) ?? decoder.decode(bytes, valueFrom, valueTo)
+      try {
+        return valueRegex.test(text)
+      } catch (cause) {
+        if (!(cause instanceof SourceError)) throw cause
+        const key = JSON.stringify(kv.key.toString())
+        throw new SourceError(`cannot search the value of ${key}: ${cause.message}`, { cause })
+      }
     })
   }
   const [first = () => true, ...others] = conditions

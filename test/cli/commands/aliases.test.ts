@@ -21,10 +21,11 @@ afterAll(() => server[Symbol.asyncDispose]())
 test.each([
   ['lease grant 1m', /^0 .*TTL\(60s\)/],
   ['lease grant 90500ms', /^0 .*TTL\(91s\)/],
+  ['lease grant 1.1h', /^0 .*TTL\(3960s\)/],
   ['lease grant 1.5', /^128 Error: bad TTL \(strconv.ParseInt: parsing "1.5": invalid syntax/],
   ['lock --ttl 30s', /^128 Error: lock takes a lock name/],
   ['lock name --ttl 30x', /^1 Error: invalid argument "30x"/],
-  ['watch /none --for 1ms', /^0 $/],
+  ['watch /none --for 50ms --endpoints 127.0.0.1:1', /^2 .*before a server accepted/s],
   ['watch /none --for 1s --timeout 1s', /^128 .*use only one/],
   ['diff --from 2 --to-prefix a --file-prefix b', /^128 .*use only one/],
   ['del /none -y', /^0 0\n$/],

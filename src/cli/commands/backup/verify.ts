@@ -13,6 +13,7 @@ import {
   defineCommand,
   explicitFormat,
 } from '../../framework/command.js'
+import { errorMessage } from '../../framework/endpoints.js'
 import { startProgressLine } from '../../framework/progress-line.js'
 import type { Column } from '../../output/column.js'
 import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
@@ -26,7 +27,7 @@ export const verifyCommand = defineCommand({
   options: ({ live }, args, line) => ({
     folder: optionalFolderArg(args, 'verify'),
     isLive: live,
-    printsRow: (explicitFormat(line) ?? 'simple') !== 'simple',
+    printsRow: (explicitFormat(line) ?? 'simple') !== 'simple' || line.explicitFlags.has('columns'),
   }),
   formats: 'rows',
   async run(ctx, options) {
@@ -64,6 +65,9 @@ export const verifyCommand = defineCommand({
     const row: VerifyRow = { snapshotCount, comparedCount, problems }
     try {
       if (isLive) row.liveRevision = await compareWithLiveCluster(ctx, store, writeText)
+    } catch (error) {
+      row.liveProblem = errorMessage(error)
+      throw error
     } finally {
       if (printsRow) await ctx.printRows(columns, [[row]], () => undefined)
     }
@@ -78,6 +82,8 @@ interface VerifyRow {
   readonly problems: readonly string[]
   /** The revision at which the cluster has the same hash, if --live has confirmed that. */
   liveRevision?: number
+  /** Why --live has failed, for example because the hashes differ. */
+  liveProblem?: string
 }
 
 /** Public format: the fields of `backup verify`. */
@@ -87,6 +93,7 @@ const columns: readonly Column<VerifyRow>[] = [
   { name: 'rebuiltSnapshots', value: ({ comparedCount }) => comparedCount },
   { name: 'problems', isLeftAligned: true, value: ({ problems }) => problems },
   { name: 'liveRevision', value: ({ liveRevision }) => liveRevision },
+  { name: 'liveProblem', isLeftAligned: true, value: ({ liveProblem }) => liveProblem },
 ]
 
 const formatCount = (count: number, noun: string): string =>

@@ -1,6 +1,7 @@
 // This module implements `defrag --min-free`, which skips the members whose database file has too
 // little free space to be worth the pause of a defragmentation.
 
+import { writeBlockersOf } from '../../../connection/diagnosis/cluster-health.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'
 import { errorMessage, isFatalError, withEndpoint } from '../../framework/endpoints.js'
@@ -54,9 +55,18 @@ export function shouldDefragment(
   const freeBytes = Math.max(0, sizeBytes - inUseBytes)
   const percent = (100 * freeBytes) / sizeBytes
   if ('percent' in minFree ? percent >= minFree.percent : freeBytes >= minFree.bytes) return true
+  // etcd 3.4 counts the pages of a compaction as free only after further writes.
+  if (status !== undefined && writeBlockersOf(status).includes('NOSPACE')) {
+    warnUnmeasured(ctx, name, 'the NOSPACE alarm blocks the writes that would update it')
+    return true
+  }
+  const caveat = status?.version.startsWith('3.4.')
+    ? '; etcd 3.4 updates this figure only after further writes'
+    : ''
   // Rounding up would print "40%" for a member that is below 40%.
   const figures = `${humanSize(freeBytes)} of ${humanSize(sizeBytes)} (${Math.floor(percent)}%)`
-  ctx.warn(`Skipped ${name}: ${figures} is free, less than --min-free ${minFree.text}\n`)
+  const reason = `${figures} is free, less than --min-free ${minFree.text}`
+  ctx.warn(`Skipped ${name}: ${reason}${caveat}\n`)
   return false
 }
 

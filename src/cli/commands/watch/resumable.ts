@@ -63,11 +63,13 @@ export async function* startResumableWatch(
       : ctx.clock.after(timeoutMs, () => timeoutController.abort())
   const { signal } = new LinkedAbortController(ctx.signal, timeoutController.signal)
   let remainingCount = eventCount ?? Number.POSITIVE_INFINITY
+  let hasResponse = false
   try {
     const checkpoint = stateFile === undefined ? undefined : await readCheckpoint(ctx, stateFile)
     const steps = watchSteps(ctx, { connection, createRequest, checkpoint, signal }, options)
     let previous = checkpoint ?? { revision: 0n, extraEvents: 0 }
     for await (const { response, checkpointAfter } of steps) {
+      hasResponse = true
       const events = response.events.slice(0, remainingCount)
       remainingCount -= events.length
       const isProgress =
@@ -91,6 +93,13 @@ export async function* startResumableWatch(
         exitCode: ExitCode.conditionNotMet,
       },
     )
+  }
+  // Without a response, the absence of events does not show that nothing has changed.
+  if (timeoutController.signal.aborted && !hasResponse) {
+    throw new CommandError('the time ran out before a server accepted the watch', {
+      exitCode: ExitCode.noConnection,
+      cause: connection.lastConnectError,
+    })
   }
 }
 

@@ -127,7 +127,8 @@ Skipped keys are reported on standard error.
 --from alone restores the state at a revision or time, or that of a backup or another cluster. On a
 terminal, it asks before it overwrites a value. Newer keys are kept unless --prune is set.
 
---changes undoes the given revisions.
+--changes undoes the given revisions. With --moved-from, it undoes a \`copy --move\`, and a key
+keeps its new name unless its old one can be restored.
 
 --leases keep attaches keys to their original leases, and skips those whose lease has expired or was
 revoked. It works only within one cluster and from its continuous backup.
@@ -157,7 +158,7 @@ Copies a key and everything under it to another prefix or, with --to, to another
 --prune, it also deletes destination keys that are not in the source.
 
 With --move, it renames the keys within one cluster. Each key is written and deleted in the same
-transaction, so a key that is skipped keeps its old name.
+transaction, so a key that is skipped keeps its old name. The exit code is then 7.
 
 Keys that are modified concurrently are skipped. After an interruption, run the same command again
 to finish.

@@ -438,7 +438,7 @@ async function loadPlanner(
     openLatest: () => cache.reopenLatest(),
     openAt: (at) => cache.at(at),
     withLatest: (read) => cache.withLatest(read),
-    createUndoRecorder: (report) => createUndoRecorder(ctx, report),
+    createUndoRecorder: (report) => createUndoRecorder(ctx, { report }),
     onUndoableWrite,
     formatCommand: (args) => formatSuggestedCommand(args, ctx),
     deadlineMs: ctx.globals.commandTimeoutMs,

@@ -129,7 +129,7 @@ async function findRevisionAt(
   if (lookup.kind === 'tooEarly') {
     const revision = segmentsOf(history.runs)[0]?.header.after ?? 0
     const reason = explainMissingTime(chain, lookup)
-    return { revision, warning: `${problem(reason)}; earlier deletions are left out` }
+    return { revision, warning: `${problem(reason)}; earlier changes are left out` }
   }
   const position =
     lookup.kind === 'found' ? lookup : lookup.kind === 'tooLate' ? lookup.last : lookup.before

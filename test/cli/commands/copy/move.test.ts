@@ -39,11 +39,12 @@ const terminal = { columns: 80 }
 const dump = async (): Promise<string> =>
   (await direct('get / --prefix')).replace(/(.*)\n(.*)\n/g, '$1=$2 ').trim()
 
-async function undo({ stderr }: Run): Promise<void> {
+async function undo({ stderr }: Run, expectedCode = 0): Promise<string> {
   const commands = [...stderr.matchAll(/undo: tsctl .*(rollback .*)/g)]
   expect(commands).toHaveLength(1)
   const result = await tsctl(`${commands[0]?.[1]} --yes`)
-  expect(result.code, result.stderr).toBe(0)
+  expect(result.code, result.stderr).toBe(expectedCode)
+  return result.stderr
 }
 
 const initial = '/a=0 /a/x=1 /a/y=2 /a/z=3 /ab=4 /b/y=old /b/z=3'
@@ -59,8 +60,7 @@ test('renames a prefix, and one undo reverts that even after a compaction', asyn
   const result = await tsctl('copy /a /b --move', { terminal, stdin: 'y\n' })
   expect(result.shown).toContain('4 written, 4 deleted')
   expect(await dump()).toBe(moved)
-  await direct('put other 1')
-  await direct(`compaction ${JSON.parse(await direct('get x -w json')).header.revision}`)
+  await compact()
   await undo(result)
   expect(await dump()).toBe(initial)
 })
@@ -73,8 +73,9 @@ test('renames one key to a name that begins with the old one', async () => {
 test.each([
   ['/a/y /b/y --dry-run', 0, '~ /b/y\n- /a/y\n'],
   ['/a /b', 7, 'use --yes'],
-  ['/none /b --yes', 0, 'no keys to move'],
+  ['/none /b --yes', 7, 'no keys to move'],
   ['/a /b --yes --context safe', 7, 'protects /a/z'],
+  ['/a /b --dry-run --context safe', 0, 'without --dry-run, this fails'],
   ['/a /a/new --yes', 128, 'one prefix contains the other'],
   ['/a/x/ /a --yes', 128, 'one prefix contains the other'],
   ['/a /a/ --yes', 128, 'one prefix contains the other'],
@@ -88,7 +89,7 @@ test.each([
 })
 
 test('a key that --if-absent skips keeps its old name', async () => {
-  await direct('copy /a /b --move --yes --if-absent')
+  expect((await tsctl('copy /a /b --move --yes --if-absent')).code).toBe(7)
   expect(await dump()).toBe('/a/y=2 /a/z=3 /ab=4 /b=0 /b/x=1 /b/y=old /b/z=3')
 })
 
@@ -131,6 +132,48 @@ test('after a lost response, a key that was created again is kept, also by the u
   dropMoveOf('/a/y', { what: 'response', meanwhile: () => direct('put /a/y theirs') })
   const result = await moveThroughProxy({ terminal })
   expect([result.code, await dump()]).toEqual([0, `/a/y=theirs ${moved}`])
-  await undo(result)
-  expect(await dump()).toBe(initial.replace('/a/y=2', '/a/y=theirs'))
+  await undo(result, 7)
+  expect(await dump()).toBe(initial.replace('/a/y=2', '/a/y=theirs').replace('old', '2'))
+})
+
+async function compact(): Promise<void> {
+  await direct('put other 1')
+  await direct(`compaction ${JSON.parse(await direct('get x -w json')).header.revision}`)
+}
+
+test.each([false, true])('an undo keeps the only copy of a value; compacted: %s', async (is) => {
+  const result = await tsctl('copy /a /b --move --yes', { terminal })
+  await direct('put /a/x theirs')
+  if (is) await compact()
+  expect(await undo(result, 7)).toContain('1 key keeps its new name')
+  expect(await dump()).toBe('/a=0 /a/x=theirs /a/y=2 /a/z=3 /ab=4 /b/x=1 /b/y=old /b/z=3')
+})
+
+test('an undo keeps a key that was made permanent if its old lease has ended', async () => {
+  await direct('put /a/x 1 --ttl 1h')
+  const { lease } = JSON.parse(await direct('get /a/x -w jsonl'))
+  const result = await tsctl('copy /a/x /b/x --move --yes --leases drop', { terminal })
+  await direct(`lease revoke ${lease}`)
+  expect(await undo(result, 7)).toContain('its lease has ended: /b/x')
+  expect(await direct('get /b/x --print-value-only')).toBe('1\n')
+})
+
+test('an undo reads only the two prefixes, and can itself be undone', async () => {
+  const result = await tsctl('copy /a/ /c --move --yes', { terminal })
+  const [, command = ''] = /undo: tsctl .*(rollback .*)/.exec(result.stderr) ?? []
+  expect(command).toMatch(/^rollback \/c\/ --moved-from \/a\/ --changes [\d-]+$/)
+  const afterMove = await dump()
+  const undone = await tsctl(`${command} --yes`, { terminal })
+  expect(await dump()).toBe(initial)
+  await undo(undone)
+  expect(await dump()).toBe(afterMove)
+})
+
+test.each([
+  ['/b --moved-from /a --from 2', 'needs --changes'],
+  ['--moved-from /a --changes 2', 'needs the new prefix'],
+  ['/b/ --moved-from /a --changes 2', 'end with the separator'],
+])('`rollback %s` is refused', async (args, text) => {
+  const { code, stderr } = await tsctl(`rollback ${args}`)
+  expect([code, stderr]).toEqual([128, expect.stringContaining(text)])
 })

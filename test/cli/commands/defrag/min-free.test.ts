@@ -8,6 +8,7 @@ const inUseBytes: Readonly<Record<string, number>> = {
   'compact:1': 600_000_001,
   'fragmented:1': 600_000_000,
   'unreported:1': 0,
+  'full:1': 990_000_000,
 }
 
 async function runDefrag(...flags: string[]) {
@@ -21,7 +22,8 @@ async function runDefrag(...flags: string[]) {
         async status() {
           if (!(endpoint in inUseBytes)) throw new Error('status failed')
           const dbSizeInUse = String(inUseBytes[endpoint])
-          return StatusResponse.fromPartial({ dbSize: '1000000000', dbSizeInUse })
+          const errors = endpoint === 'full:1' ? ['memberID:1 alarm:NOSPACE '] : []
+          return StatusResponse.fromPartial({ dbSize: '1000000000', dbSizeInUse, errors })
         },
       },
     }),
@@ -44,6 +46,7 @@ test.each([
 
 test.each([
   ['unreported:1', 'the server does not report it'],
+  ['full:1', 'the NOSPACE alarm blocks the writes that would update it'],
   ['failing:1', 'status failed'],
 ])('%s is defragmented with a warning', async (endpoint, reason) => {
   const problem = `the free space of ${endpoint} is unknown (${reason})`
