@@ -49,6 +49,6 @@ describeWithEtcd('behind etcd grpc-proxy', () => {
     ])
     const status = await tsctl('status')
     expect(status).toMatchObject({ code: 0, stderr: '' })
-    expect(status.stdout).toMatch(/ - +healthy .*\n1 of 1 endpoints .* healthy\n$/)
+    expect(status.stdout).toMatch(/ - +healthy .*\n1 of 1 endpoints healthy .*\n$/)
   })
 })

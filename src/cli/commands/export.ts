@@ -65,7 +65,7 @@ export const exportCommand = defineCommand({
       .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args, line) {
     if (line.explicitFlags.has('columns')) {
-      const advice = 'use `tsctl get --prefix` to choose columns'
+      const advice = 'use `get --prefix` to choose columns'
       throw new UsageError(`an export has no --columns; ${advice}`, ExitCode.unsupportedValue)
     }
     const [prefix = '', ...rest] = args
