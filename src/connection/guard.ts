@@ -25,7 +25,7 @@ interface ProtectedKeys {
   /** The prefix as the user wrote it, such as `/registry/`. */
   readonly prefix: string
   readonly ranges: readonly KeyRange[]
-  /** Tells the user how to lift this protection and keep the others. */
+  /** Explains how to lift this protection and keep the others. */
   readonly hint: string
 }
 

@@ -132,7 +132,7 @@ export const exportCommand = defineCommand({
           // The file has no header that could record the narrower prefix.
           const covered = displayText(directory.prefix)
           throw new UsageError(
-            `${source.name} is an export of only ${covered}; use that prefix`,
+            `${source.name} has only the keys under ${covered}; give that prefix as the argument`,
             ExitCode.failure,
           )
         }

@@ -38,7 +38,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option('-i, --interactive', 'prompt for each section of the transaction', false)
     .option(
       '--if <compare>',
-      'comparison (repeatable); standard input is then not read',
+      'condition, written as on standard input, which it replaces (repeatable)',
       appendValue,
       [],
     )

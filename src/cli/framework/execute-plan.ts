@@ -154,7 +154,9 @@ export async function executePlan(
   if (flags.exitCode && written + deleted > 0)
     throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
   if (flags.dryRun) {
-    const refusal = summary.guardError?.message
+    // A read-only context is the usual way to preview a change, so it needs no warning.
+    const isReadOnly = plan.connection.guard?.refusal() !== undefined
+    const refusal = isReadOnly ? undefined : summary.guardError?.message
     if (refusal !== undefined) ctx.warn(`without --dry-run, this fails: ${refusal}\n`)
     return
   }

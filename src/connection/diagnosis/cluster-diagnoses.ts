@@ -277,8 +277,8 @@ export const clusterDiagnoses = {
     fullWithSnapshot: variant(
       'noSpace',
       permanent(
-        'the database is full of old revisions or of pages that cannot be reused while a client ' +
-          'downloads a snapshot, and the cluster refuses writes',
+        'the database is full, and the cluster refuses writes; a client is downloading a ' +
+          'snapshot, so even a compaction frees no space',
         '{beforeDefrag}when the snapshot has ended, compact and defragment, ' +
           'which removes all history: ' +
           `${compactAll} && ${defragAndDisarm}`,

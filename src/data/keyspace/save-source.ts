@@ -132,8 +132,7 @@ export function saveMomentAsSnapshot(
 function describeDefaultTtls(count: number): string[] {
   if (count === 0) return []
   const subject = count === 1 ? '1 lease gets' : `${count} leases get`
-  const reason =
-    'the original TTL is unknown if a lease ended before the backup agent could read it'
+  const reason = 'a lease that ends before the backup agent has read its TTL has no recorded TTL'
   return [`${subject} a TTL of ${defaultTtlSeconds} seconds: ${reason}`]
 }
 

@@ -61,7 +61,7 @@ class CborReader {
     if (majorType === 6) return this.#readTagged(argument, depth)
     const count = Number(argument)
     // Each item takes at least one byte, so a larger count is invalid.
-    if (count > this.#bytes.length) throw new RangeError('a list is longer than the object')
+    if (count > this.#bytes.length) throw new RangeError('the object is truncated inside a list')
     if (majorType === 4) return Array.from({ length: count }, () => this.readItem(depth + 1))
     const entries = Array.from({ length: count }, () => {
       const name = this.readItem(depth + 1)

@@ -146,7 +146,7 @@ async function assumeRoleWithWebIdentity(fields: Env, deps: ServiceDeps) {
 
 function credentialsOf(response: Pick<AssumeRoleResponse, 'Credentials'>): Credentials {
   const { AccessKeyId, SecretAccessKey, SessionToken, Expiration } = response.Credentials ?? {}
-  if (!AccessKeyId || !SecretAccessKey) throw new Error('the response of STS has no credentials')
+  if (!AccessKeyId || !SecretAccessKey) throw new Error('the STS response has no credentials')
   return {
     accessKeyId: AccessKeyId,
     secretAccessKey: SecretAccessKey,

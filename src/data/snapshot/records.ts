@@ -164,7 +164,7 @@ export async function openRecords(
   try {
     // Other programs also use bbolt, and their databases would look like an empty store.
     if (!database.bucketNames.some((name) => name === 'key' || name === 'meta')) {
-      throw new SnapshotError(`${file} is a bbolt database, but not one of etcd`, { file })
+      throw new SnapshotError(`${file} is a bbolt database, but not an etcd database`, { file })
     }
     const compactRevision = await readCompactRevision(database)
     const last = await database.lastLeaf('key')

@@ -66,7 +66,7 @@ test('commands that read keys reject a truncated file and a database of another 
   await createDatabase(foreign, buckets, { files: systemFiles })
   for (const [file, reason] of [
     [cut, 'is truncated: .* use another snapshot'],
-    [foreign, 'is a bbolt database, but not one of etcd'],
+    [foreign, 'is a bbolt database, but not an etcd database'],
   ] as const) {
     for (const args of [
       ['export', '--manifest', '--from'],

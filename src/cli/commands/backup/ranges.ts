@@ -27,7 +27,7 @@ function toJumpRow({ revision, fromTime, toTime }: ClockJump): Omit<RangeRow, 'h
   const cause =
     toTime < fromTime
       ? 'the clock was set back, so these times are ambiguous'
-      : 'the clock was set forward, so these times were skipped'
+      : 'the clock of the agent jumped forward, so no revision has one of these times'
   return { state: 'clockJump', cause, from: revision, to: revision, fromTime, toTime }
 }
 

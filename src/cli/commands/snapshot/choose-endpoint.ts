@@ -26,7 +26,9 @@ export async function chooseHealthyEndpoint(ctx: CommandContext): Promise<string
     .sort((one, other) => appliedIndex(other) - appliedIndex(one))
   if (chosen === undefined) {
     const problems = views.map((view) => `${view.endpoint}: ${findProblem(view)}`).join('; ')
-    throw new Error(`no member is healthy (${problems}); name one with --endpoints`)
+    throw new Error(
+      `no member is healthy (${problems}); to use a member anyway, pass only its endpoint`,
+    )
   }
   const memberId = chosen.result?.status.header?.member_id
   const name = chosen.members.find(({ ID }) => ID === memberId)?.name || 'the member'
