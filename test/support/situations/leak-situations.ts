@@ -168,7 +168,7 @@ const leakingSituations: readonly Situation[] = [
   }),
   ...inBoth({
     name: 'leases have filled a database',
-    finding: { problem: 'noSpace', message: /full of (at least )?[\d,]+ leases/ },
+    finding: { problem: 'noSpace', message: /full of leases \((at least )?[\d,]+ exist/ },
     alsoAllowed: ['quotaNearlyFull'],
     skipReasons: { tsctl: 'leases do not count towards its quota' },
     async create(resources) {

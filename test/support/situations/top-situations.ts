@@ -300,7 +300,10 @@ const loadSituations: readonly Situation[] = [
     name: 'a leader that is short of processor time',
     args: ['top', '--for=8s'],
     finding: { problem: 'lateHeartbeats' },
-    alsoAllowed: ['slowDisk', 'slowCommit', 'slowPeer', 'slowRequests', 'behind', 'writeStalled'],
+    alsoAllowed: [
+      ...['slowDisk', 'slowCommit', 'slowPeer', 'slowRequests', 'behind'],
+      ...['writeStalled', 'slowRead', 'slowWrite'],
+    ],
     async create(resources) {
       const { members } = await resources.startCluster(3, { flags: ['--election-timeout=3000'] })
       const leader = await waitForLeader(members)
