@@ -304,11 +304,15 @@ export class Cache<T = string> {
    */
   async #parseEvents({ events }: WatchResponse): Promise<CacheUpdate<T>[]> {
     const updates: CacheUpdate<T>[] = []
+    // `#invalidKeys` changes only after the whole response is parsed.
+    const binaryKeys = new Set<string>()
     for (const event of events) {
       if (!(event instanceof LazyEvent)) throw new Error('expected a lazily decoded watch event')
       const { isDeletion, pair } = event.change
       const key = this.#keyOf(pair)
-      const parsed = isDeletion ? undefined : await this.#parseValue(key, pair)
+      const isSkipped = isDeletion || binaryKeys.has(key)
+      const parsed = isSkipped ? undefined : await this.#parseValue(key, pair)
+      if (!isDeletion && isBinaryKey(key)) binaryKeys.add(key)
       updates.push({ key, isDeletion, modRevision: pair.modRevision, parsed })
     }
     return updates

@@ -38,6 +38,22 @@ onBothServers((on) => {
     ])
   })
 
+  test('a key that is not UTF-8 is reported once, also if one response has two changes of it', async () => {
+    const key = Buffer.concat([Buffer.from('batched/'), Buffer.of(0x81)])
+    await on.etcd.put('batched/first', '')
+    const errors: unknown[] = []
+    await using cache = await on.etcd.cache('batched/', {
+      onError: (error) => errors.push(error),
+      // These changes precede the watch, so the server sends them together.
+      parse: async () => {
+        await on.etcd.put(key, 'a')
+        await on.etcd.put(key, 'b')
+      },
+    })
+    await cache.reaches()
+    expect(errors.map(String)).toEqual([expect.stringContaining('2f81 is not valid UTF-8')])
+  })
+
   test('the changes of a closed cache end', async () => {
     const cache = await on.etcd.cache('closed/')
     const pending = cache.changes().next()
