@@ -50,12 +50,18 @@ export function compileBacktrackingPattern(
   return new Backtracker(new Program(node), expression, reserveSteps)
 }
 
+export function tooSlowError(textLength: number): SourceError {
+  const problem = `the regular expression takes too long on a text of ${textLength} characters`
+  const advice = 'write it without backreferences and lookarounds, or with fewer repetitions'
+  return new SourceError(`${problem}; ${advice}`)
+}
+
 function childrenOf(node: AstNode): readonly AstNode[] {
   if ('parts' in node) return node.parts
   return 'part' in node ? [node.part] : []
 }
 
-const descendantsOf = (node: AstNode): AstNode[] => [
+export const descendantsOf = (node: AstNode): AstNode[] => [
   node,
   ...childrenOf(node).flatMap(descendantsOf),
 ]
@@ -336,18 +342,11 @@ class Backtracker {
   }
 
   #push({ targets, values }: BacktrackStack, target: Instruction | number, value: number): void {
-    if (targets.push(target) > stackEntriesMax) throw this.#limitError()
+    if (targets.push(target) > stackEntriesMax) throw tooSlowError(this.#characters.length)
     values.push(value)
   }
 
   #countStep(): void {
-    if (--this.#remainingSteps < 0) throw this.#limitError()
-  }
-
-  #limitError(): SourceError {
-    const { length } = this.#characters
-    const problem = `the regular expression takes too long on a text of ${length} characters`
-    const advice = 'write it without backreferences and lookarounds, or with fewer repetitions'
-    return new SourceError(`${problem}; ${advice}`)
+    if (--this.#remainingSteps < 0) throw tooSlowError(this.#characters.length)
   }
 }

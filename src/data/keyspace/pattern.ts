@@ -3,13 +3,14 @@
 //
 // Patterns with repetitions are matched by `compileLinearPattern`, which does not backtrack. Those
 // that it cannot handle (with lookaround or backreferences, or very large ones) are matched by
-// `compileBacktrackingPattern`, which limits its steps.
-import { compileBacktrackingPattern } from './backtracking-pattern.js'
+// `compilePolynomialPattern`, which limits its steps and its time.
+import { descendantsOf } from './backtracking-pattern.js'
 import { compileLinearPattern } from './linear-pattern.js'
+import { compilePolynomialPattern, countPaths } from './polynomial-pattern.js'
 import { type AstNode, parseRegex } from './regex-syntax.js'
 
 export interface Pattern {
-  /** Returns whether `text` matches. Throws SourceError if that takes too many steps. */
+  /** Returns whether `text` matches. Throws SourceError if that takes too long. */
   test(text: string): boolean
 }
 
@@ -60,28 +61,12 @@ export function compileRegex(text: string): Pattern {
  */
 function withBoundedTime(expression: RegExp): Pattern {
   const node = parseRegex(expression)
-  if (countPaths(node) <= simplePathsMax) return expression
-  return compileLinearPattern(expression, node) ?? compileBacktrackingPattern(expression, node)
+  const isSimple = !descendantsOf(node).some(dependsOnLength)
+  if (isSimple && countPaths(node, { length: Infinity }) <= simplePathsMax) return expression
+  return compileLinearPattern(expression, node) ?? compilePolynomialPattern(expression, node)
 }
 
 const simplePathsMax = 256
 
-/** Returns an upper bound of the paths that backtracking can try from one position of the text. */
-function countPaths(node: AstNode): number {
-  switch (node.kind) {
-    case 'single':
-    case 'edge':
-      return 1
-    case 'sequence':
-      return node.parts.reduce((product, part) => product * countPaths(part), 1)
-    case 'choice':
-      return node.parts.reduce((sum, part) => sum + countPaths(part), 0)
-    case 'group':
-    case 'look':
-      return countPaths(node.part)
-    case 'repeat':
-      return node.max <= 1 ? countPaths(node.part) + 1 : Infinity
-    case 'reference':
-      return Infinity
-  }
-}
+const dependsOnLength = (node: AstNode): boolean =>
+  node.kind === 'reference' || (node.kind === 'repeat' && node.max > 1)

@@ -49,7 +49,8 @@ $ tsctl find /app --deleted -l
 per line.
 * Size units match the output: 10k is 10,000 bytes, and 10Ki is 10,240.
 * Regular expressions use JavaScript syntax. Start one with \`(?i)\` to ignore case. An expression
-with lookaround or backreferences fails with exit code 1 if it needs too many steps.
+with lookaround or backreferences fails with exit code 1 if it needs too many steps, or more than
+30 seconds for one key or value.
 
 # du
 Prints the space used by each entry directly under PREFIX, largest first: the size of its keys and
