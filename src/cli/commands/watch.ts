@@ -17,9 +17,9 @@ import {
 
 export const watchCommand = defineCommand({
   declareArgs: declareWatchFlags,
-  options(flags, args, { positionalsBeforeSeparator, env }) {
+  options(flags, args, { positionalsBeforeSeparator, env, explicitFlags }) {
     const environment = parseWatchEnvironment(env)
-    if (flags.interactive) return { interactive: environment }
+    if (flags.interactive) return { interactive: { environment, explicitFlags } }
     return {
       watch: parseWatchOptions(
         flags,

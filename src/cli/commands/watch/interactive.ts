@@ -26,7 +26,32 @@ import {
   WatchRangeError,
 } from './single-watch.js'
 
-export async function runInteractiveWatch(ctx: CommandContext, environment: WatchEnvironment) {
+/**
+ * The flags that an input line accepts, which are those that etcdctl has. All others are rejected
+ * as unknown.
+ */
+const lineFlags = ['prefix', 'rev', 'prev-kv', 'progress-notify', 'interactive']
+
+/** The flags of the command line that apply to all watches. The output format reads them. */
+const sessionFlags = ['decode', 'encryption-provider-config', 'show-managed-fields']
+
+export interface InteractiveOptions {
+  environment: WatchEnvironment
+  /** The names of the flags on the command line. */
+  explicitFlags: ReadonlySet<string>
+}
+
+export async function runInteractiveWatch(
+  ctx: CommandContext,
+  { environment, explicitFlags }: InteractiveOptions,
+) {
+  const allFlags = collectFlags(declareWatchFlags)
+  for (const { name } of allFlags) {
+    // etcdctl silently ignores its own flags on the command line.
+    if (!explicitFlags.has(name) || lineFlags.includes(name) || sessionFlags.includes(name))
+      continue
+    ctx.warn(`--${name} has no effect with --interactive\n`)
+  }
   const connection = await ctx.connect()
   using _outages = reportOutages(ctx, connection)
   const sessionEnd = new AbortController()
@@ -60,14 +85,15 @@ export async function runInteractiveWatch(ctx: CommandContext, environment: Watc
     })
   }
 
-  const flags = collectFlags(declareWatchFlags)
-  const defaults: unknown = defaultFlagValues(flags)
+  const flags = allFlags.filter(({ name }) => lineFlags.includes(name))
+  const defaults: unknown = defaultFlagValues(allFlags)
   try {
     for await (const line of untilFailure(readLines(ctx.stdin), failed)) {
       const request = parseRequestLine(line, {
         flags,
         defaults: defaults as WatchFlags,
         environment,
+        warn: (text) => ctx.warn(text),
       })
       if (request.kind === 'problem') ctx.warn(`${request.text}\n`)
       else if (request.kind === 'progress') {
@@ -94,11 +120,12 @@ interface ParseOptions {
   flags: readonly Flag[]
   defaults: WatchFlags
   environment: WatchEnvironment
+  warn(text: string): void
 }
 
 function parseRequestLine(
   line: string,
-  { flags, defaults, environment }: ParseOptions,
+  { flags, defaults, environment, warn }: ParseOptions,
 ): InteractiveRequest {
   const [commandName, ...rest] = tokenizeLine(line)
   if (commandName === undefined) {
@@ -118,6 +145,7 @@ function parseRequestLine(
     // The cast is safe: the parser sets the flags that `declareWatchFlags` declares, with their
     // declared types.
     const mergedFlags = { ...defaults, ...(values as Partial<WatchFlags>) }
+    if (mergedFlags.interactive) warn('--interactive has no effect on an input line\n')
     const watch = parseWatchOptions(
       mergedFlags,
       { args: positionals, countBeforeSeparator: positionalsBeforeSeparator },

@@ -126,6 +126,9 @@ on standard input as a line of JSON.
 With --state, the watch resumes where its previous run stopped. An event counts as handled once it
 has been printed and its command has exited. If the watch is killed, the last events may be
 repeated.
+
+With -i, each line of standard input is \`progress\` or \`watch KEY\`. A line takes only --prefix,
+--rev, --prev-kv and --progress-notify. --decode goes on the command line.
 - watch all keys under /app/
 $ tsctl watch /app/ --prefix
 ! runs until interrupted

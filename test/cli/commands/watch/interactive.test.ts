@@ -1,0 +1,52 @@
+// These tests pass every flag of `watch` to `watch -i`. On an input line, a flag must change the
+// request or be refused. A flag that is accepted without effect must cause a warning.
+import { expect, test } from 'vitest'
+import { declareWatchFlags } from '../../../../src/cli/commands/watch/single-watch.js'
+import { collectFlags, type Flag } from '../../../../src/cli/framework/parse.js'
+import type { WatchCreate } from '../../../../src/connection/connect.js'
+import { run } from '../../framework/run.js'
+
+async function runSession(args: readonly string[], line: string) {
+  const requests: WatchCreate[] = []
+  async function* watch(request: WatchCreate): AsyncGenerator<never> {
+    requests.push(request)
+    yield* []
+  }
+  const options = { connection: () => ({ watch }), stdin: `${line}\n` }
+  const { code, stderr } = await run(['watch', '-i', ...args], options)
+  return { code, requests, stderr: stderr.replace(/Error: .* EOF\n$/, '') }
+}
+
+const flags = collectFlags(declareWatchFlags)
+
+/** The flags that etcdctl 3.7 has, apart from --interactive. */
+const etcdctlFlags = ['prefix', 'rev', 'prev-kv', 'progress-notify']
+
+const values: Record<string, string> = { only: 'put', timeout: '7s', for: '7s' }
+
+const toArg = ({ name, isBoolean }: Flag): string =>
+  `--${name}${isBoolean ? '' : `=${values[name] ?? 7}`}`
+
+test.each(flags)('--$name on an input line', async (flag) => {
+  const { name } = flag
+  const without = await runSession([], 'watch a')
+  const result = await runSession([], `watch a ${toArg(flag)}`)
+  if (name === 'interactive') {
+    expect(result).toEqual({ ...without, stderr: '--interactive has no effect on an input line\n' })
+  } else if (etcdctlFlags.includes(name)) {
+    expect(result).toMatchObject({ code: without.code, stderr: '' })
+    expect(result.requests).not.toEqual(without.requests)
+  } else {
+    expect(result).toEqual({ code: 128, requests: [], stderr: `Error: unknown flag: --${name}\n` })
+  }
+})
+
+/** The output format reads the decoding flags, so they apply to all watches of a session. */
+const sessionFlags = ['interactive', 'decode', 'encryption-provider-config', 'show-managed-fields']
+
+test.each(flags)('--$name on the command line', async (flag) => {
+  const { name } = flag
+  const { stderr } = await runSession([toArg(flag)], 'watch a')
+  const isSilent = sessionFlags.includes(name) || etcdctlFlags.includes(name)
+  expect(stderr).toBe(isSilent ? '' : `--${name} has no effect with --interactive\n`)
+})
