@@ -14,7 +14,7 @@ import {
 import { type ContextFields, updateContextsFile } from '../framework/contexts/edit.js'
 import { type Contexts, readContexts } from '../framework/contexts/file.js'
 import { locateContextsFile } from '../framework/contexts/location.js'
-import { envVariableName, type Setting } from '../framework/global-flags.js'
+import { envVariableName, type Setting, type Settings } from '../framework/global-flags.js'
 import { printRowsWithHeader } from '../framework/header-line.js'
 import type { ArgsDeclaration } from '../framework/parse.js'
 import { formatMaskedValue } from '../framework/settings.js'
@@ -155,13 +155,26 @@ async function runList(ctx: CommandContext): Promise<void> {
     const wideLine = `${row.name.padEnd(nameWidth)}  ${row.endpoints.join(',')}`.trimEnd()
     out.text(`${ctx.terminalWidth === undefined ? row.name : wideLine}\n`)
   })
+  const selection = describeSelectionByFlag(ctx.settings)
   const override = describeOverride(ctx.env, contexts.currentName)
-  if (override !== undefined) return ctx.warn(override)
+  if (selection === undefined && override !== undefined) return ctx.warn(override)
   if (!ctx.stderr.isTTY) return
   if (rows.length === 0) {
     const createCommand = formatSuggestedCommand(['context', 'set', 'NAME', '--endpoints', 'URL'])
     ctx.warn(`no contexts yet: ${createCommand}\n`)
-  } else if (contexts.currentName !== undefined) ctx.warn(`in use: ${contexts.currentName}\n`)
+  } else if (selection !== undefined) ctx.warn(selection)
+  else if (contexts.currentName !== undefined) ctx.warn(`in use: ${contexts.currentName}\n`)
+}
+
+/** Says which context is in use if a flag decides that. Flags take precedence over variables. */
+function describeSelectionByFlag({ all, context }: Settings): string | undefined {
+  const name = ['endpoints', 'discovery-srv', 'context'].find((candidate) =>
+    all.some(({ flag, origin }) => flag.name === candidate && origin === 'flag'),
+  )
+  if (name === undefined) return undefined
+  return context === undefined
+    ? `no context is in use, because of --${name}\n`
+    : `in use: ${context.name} (from --context)\n`
 }
 
 /** Returns a warning if a variable sends commands elsewhere than to the default context. */

@@ -265,6 +265,17 @@ test.each([
 })
 
 test.each([
+  ['--context=b', {}, 'in use: b (from --context)\n'],
+  ['--context=a', { TSCTL_CONTEXT: 'b' }, 'in use: a (from --context)\n'],
+  ['--context=b', { ETCDCTL_ENDPOINTS: 'c:1' }, 'in use: b (from --context)\n'],
+  ['--endpoints=c:1', {}, 'no context is in use, because of --endpoints\n'],
+])('list %s with the variables %o says: %s', async (flag, env, note) => {
+  using contexts = await withContexts(twoContexts)
+  const result = await contexts.run(['context', 'list', flag], { env, terminal: { columns: 80 } })
+  expect(result).toMatchObject({ code: 0, stderr: note })
+})
+
+test.each([
   ['[/a/]', '`tsctl context set p --protect=` lifts the protection of /a/'],
   [
     '[/b/, /a/, "/c d/"]',
