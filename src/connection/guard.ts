@@ -17,6 +17,8 @@ export interface GuardRules {
   readonly change: string
   readonly isReadOnly: boolean
   readonly protected: readonly ProtectedKeys[]
+  /** Explains how to lift the protections of these prefixes and keep the others. */
+  describeUnprotecting(prefixes: readonly string[]): string
   /** Called before each request that would change the cluster. */
   onWrite?(): void
 }
@@ -25,8 +27,6 @@ interface ProtectedKeys {
   /** The prefix as the user wrote it, such as `/registry/`. */
   readonly prefix: string
   readonly ranges: readonly KeyRange[]
-  /** Explains how to lift this protection and keep the others. */
-  readonly hint: string
 }
 
 /** Thrown when a request is blocked by the rules of the context, before it is sent. */
@@ -35,10 +35,13 @@ export class GuardError extends Error {
   readonly exitCode = ExitCode.conditionNotMet
   /** Describes how to lift the restriction. */
   readonly hint: string
+  /** The protected prefixes that block the request. It is empty for a read-only context. */
+  readonly prefixes: readonly string[]
 
-  constructor(message: string, hint: string) {
+  constructor(message: string, { hint, prefixes }: Pick<GuardError, 'hint' | 'prefixes'>) {
     super(message)
     this.hint = hint
+    this.prefixes = prefixes
   }
 }
 
@@ -47,8 +50,11 @@ export interface Guard {
   /**
    * Returns the error with which to reject a write, or undefined if the write is allowed. For a
    * deletion, pass the range that it would delete.
+   *
+   * For several writes that succeed or fail together, pass each result as `earlier` to the next
+   * call. The last result then covers all of them, so its hint lifts every protection in the way.
    */
-  refusal(deleted?: KeyRange): GuardError | undefined
+  refusal(deleted?: KeyRange, earlier?: GuardError): GuardError | undefined
 }
 
 export function createGuard({
@@ -56,19 +62,25 @@ export function createGuard({
   change,
   isReadOnly,
   protected: protectedKeys,
+  describeUnprotecting,
 }: GuardRules): Guard {
   return {
-    refusal(deleted) {
+    refusal(deleted, earlier) {
       if (isReadOnly) {
         const problem = `the context ${context} is read-only: nothing was written`
-        return new GuardError(problem, `\`${change} --read-only=false\` allows writes`)
+        const hint = `\`${change} --read-only=false\` allows writes`
+        return earlier ?? new GuardError(problem, { hint, prefixes: [] })
       }
-      const match =
-        deleted &&
-        protectedKeys.find(({ ranges }) => ranges.some((range) => rangesOverlap(range, deleted)))
-      if (match === undefined) return undefined
-      const problem = `the context ${context} protects ${match.prefix} from deletion`
-      return new GuardError(`${problem}: nothing was deleted`, match.hint)
+      if (deleted === undefined) return earlier
+      const known = earlier?.prefixes ?? []
+      const added = protectedKeys
+        .filter(({ prefix }) => !known.includes(prefix))
+        .filter(({ ranges }) => ranges.some((range) => rangesOverlap(range, deleted)))
+      if (added.length === 0) return earlier
+      const prefixes = [...new Set([...known, ...added.map(({ prefix }) => prefix)])]
+      const problem = `the context ${context} protects ${prefixes.join(', ')} from deletion`
+      const hint = describeUnprotecting(prefixes)
+      return new GuardError(`${problem}: nothing was deleted`, { hint, prefixes })
     },
   }
 }
@@ -92,9 +104,9 @@ const readOnlyStreams: ReadonlySet<string> = new Set([
 /** Wraps `calls` so that requests that the guard forbids fail before they are sent. */
 export function withGuard(calls: Calls, { refusal }: Guard, onWrite?: () => void): Calls {
   const guard: Guard = {
-    refusal(deleted) {
+    refusal(deleted, earlier) {
       onWrite?.()
-      return refusal(deleted)
+      return refusal(deleted, earlier)
     },
   }
   return {
@@ -143,7 +155,10 @@ async function checkRequest(
       const rejection = guard.refusal()
       if (rejection !== undefined || guard.refusal(allKeys) === undefined) return rejection
       const keys = await keysOfLease(rpc.LeaseRevokeRequest.decode(request).ID)
-      return firstRejection(keys, (key) => guard.refusal({ key, range_end: Buffer.alloc(0) }))
+      return keys.reduce<GuardError | undefined>(
+        (earlier, key) => guard.refusal({ key, range_end: Buffer.alloc(0) }, earlier),
+        undefined,
+      )
     }
     case '/etcdserverpb.Auth/Authenticate':
       // A login changes nothing. On etcd 3.4 it is the only way to learn whether one is needed.
@@ -163,27 +178,23 @@ async function checkRequest(
 const allKeys: KeyRange = { key: openEnd, range_end: openEnd }
 
 /**
- * Returns the error for the first forbidden operation of a transaction. Operations that only read
- * are always allowed.
+ * Returns the error for the forbidden operations of a transaction. Operations that only read are
+ * always allowed.
  */
-const checkOperations = (
+function checkOperations(
   operations: readonly rpc.RequestOp[],
   guard: Guard,
-): GuardError | undefined =>
-  firstRejection(
-    operations,
-    ({ request_put: put, request_delete_range: deleted, request_txn: txn }) => {
-      if (txn !== undefined) return checkOperations([...txn.success, ...txn.failure], guard)
-      return put === undefined && deleted === undefined ? undefined : guard.refusal(deleted)
-    },
-  )
-
-function firstRejection<T>(items: readonly T[], check: (item: T) => GuardError | undefined) {
-  for (const item of items) {
-    const rejection = check(item)
-    if (rejection !== undefined) return rejection
+  earlier?: GuardError,
+): GuardError | undefined {
+  let rejection = earlier
+  for (const { request_put: put, request_delete_range: deleted, request_txn: txn } of operations) {
+    if (txn !== undefined) {
+      rejection = checkOperations([...txn.success, ...txn.failure], guard, rejection)
+    } else if (put !== undefined || deleted !== undefined) {
+      rejection = guard.refusal(deleted, rejection)
+    }
   }
-  return undefined
+  return rejection
 }
 
 /** Returns the keys attached to a lease, which revoking it would delete. */

@@ -170,7 +170,7 @@ describe('protected keys', () => {
     const before = await keys()
     const result = await inContext('kube', line.split(' '), stdin)
     expect(result.stderr).toMatch(
-      /^Error: the context kube protects \/(registry\/|one) from deletion: nothing was deleted$/m,
+      /^Error: the context kube protects (\/registry\/|\/one|\/registry\/, \/one) from deletion: nothing was deleted$/m,
     )
     expect(result.code).toBe(7)
     expect(await keys()).toBe(before)

@@ -7,6 +7,7 @@
 // a move has left keys behind.
 
 import type { Connection } from '../../connection/connect.js'
+import type { GuardError } from '../../connection/guard.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import { applyChanges, findDeniedKey } from '../../data/keyspace/apply.js'
 import { directoryRanges, type KeyDirectory } from '../../data/keyspace/key-directory.js'
@@ -121,7 +122,7 @@ interface PlanSummary {
    * The error from the guard (the read-only and protected-prefix rules of a context), if the guard
    * forbids the plan.
    */
-  guardError: Error | undefined
+  guardError: GuardError | undefined
 }
 
 /** The maximum number of keys listed in a prompt or an error. */
@@ -265,7 +266,7 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
     for (const { key, before, value, lease } of changesByKey(changes)) {
       if (lease !== 0n && !leases.has(lease)) leases.set(lease, key)
       const deletion = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
-      summary.guardError ??= guard?.refusal(deletion)
+      summary.guardError = guard?.refusal(deletion, summary.guardError)
       if (belongsToKubernetes(key, value) || (before && belongsToKubernetes(key, before.value))) {
         summary.kubernetesKeys ??= { firstKey: Buffer.from(key), count: 0 }
         summary.kubernetesKeys.count++

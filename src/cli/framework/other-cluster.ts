@@ -47,7 +47,8 @@ function guardWithWarning(
     const problem = `the context ${name} has unknown fields, which have no effect`
     warn(`${problem}: ${unknownFields.join(', ')}; the guards are readOnly and protect\n`)
   }
-  return { context: name, change: '', isReadOnly: false, protected: [], ...guard, onWrite }
+  const noRules = { change: '', isReadOnly: false, protected: [], describeUnprotecting: () => '' }
+  return { context: name, ...noRules, ...guard, onWrite }
 }
 
 /** Returns the connection options for a second cluster, given as URLs or as a context name. */

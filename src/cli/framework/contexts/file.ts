@@ -221,9 +221,9 @@ class ContextParser {
               context: this.#name,
               change: formatSuggestedCommand(['context', 'set', this.#name]),
               isReadOnly,
-              protected: prefixes.map((prefix) =>
-                protectedPrefix(prefix, { context: this.#name, prefixes }),
-              ),
+              protected: prefixes.map(protectedPrefix),
+              describeUnprotecting: (lifted) =>
+                describeUnprotecting(lifted, { context: this.#name, prefixes }),
             }
           : undefined,
     }
@@ -294,23 +294,24 @@ interface ProtectedList {
   readonly prefixes: readonly string[]
 }
 
-const protectedPrefix = (prefix: string, list: ProtectedList) => ({
+const protectedPrefix = (prefix: string) => ({
   prefix,
   ranges: directoryRanges({ prefix: argToBytes(prefix), separator: argToBytes('/') }),
-  get hint() {
-    return describeUnprotecting(prefix, list)
-  },
 })
 
 /** --protect replaces the whole list, so the suggested command repeats the other prefixes. */
-function describeUnprotecting(prefix: string, { context, prefixes }: ProtectedList): string {
-  const others = prefixes.filter((other) => other !== prefix)
+function describeUnprotecting(
+  lifted: readonly string[],
+  { context, prefixes }: ProtectedList,
+): string {
+  const others = prefixes.filter((other) => !lifted.includes(other))
+  const names = lifted.join(', ')
   // --protect would split such a prefix in two.
   if (others.some((other) => other.includes(','))) {
-    return `to lift the protection, remove ${prefix} from the context in the configuration file`
+    return `to lift the protection, remove ${names} from the context in the configuration file`
   }
   const flags = (others.length === 0 ? [''] : others).map((other) => `--protect=${other}`)
   const command = formatSuggestedCommand(['context', 'set', context, ...flags])
   const rest = others.length === 0 ? '' : ', and keeps the others'
-  return `\`${command}\` lifts the protection of ${prefix}${rest}`
+  return `\`${command}\` lifts the protection of ${names}${rest}`
 }

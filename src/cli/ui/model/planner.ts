@@ -5,6 +5,7 @@
 // changed since the plan was made, so concurrent changes are never overwritten.
 
 import type { Connection } from '../../../connection/connect.js'
+import type { GuardError } from '../../../connection/guard.js'
 import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
 import { applyChanges, findDeniedKey } from '../../../data/keyspace/apply.js'
 import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
@@ -184,11 +185,12 @@ export class Planner {
 
   async #findRejection(steps: readonly PlannedChange[]): Promise<string | undefined> {
     const connection = await this.#deps.connect()
+    let rejection: GuardError | undefined
     for (const { key, value } of steps) {
       const deleted = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
-      const rejection = connection.guard?.refusal(deleted)
-      if (rejection !== undefined) return `${rejection.message}; ${rejection.hint}`
+      rejection = connection.guard?.refusal(deleted, rejection)
     }
+    if (rejection !== undefined) return `${rejection.message}; ${rejection.hint}`
     async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
       yield steps
     }

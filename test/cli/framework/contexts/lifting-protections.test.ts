@@ -1,0 +1,34 @@
+// Tests that the hint after a refused deletion lifts exactly the protections that refuse it.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { withContexts } from './with-contexts.js'
+
+let server: EmbeddedServer
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+test.each([
+  ['del /a/b/1', '', '/a, /a/b', '/a/c /z'],
+  ['del /a --prefix', '', '/a, /a/b, /a/c', '/z'],
+  ['txn', '\ndel /a/b/1\nput /z 1\n\ndel /z\n\n', '/a, /a/b, /z', '/a/c'],
+  ['lease revoke LEASE', '', '/a, /a/b, /z', '/a/c'],
+  ['copy /a /new --move --leases=keep --yes', '', '/a, /a/b', '/a/c /z'],
+])('`%s` succeeds after one suggested command', async (line, stdin, lifted, kept) => {
+  using contexts = await withContexts(
+    `contexts:\n  p:\n    endpoints: [${server.endpoint}]\n    protect: [/a, /a/b, /a/c, /z]\n`,
+  )
+  const tsctl = (args: string, input = '') =>
+    contexts.run(args.split(' '), { connection: 'real', env: { TSCTL_CONTEXT: 'p' }, stdin: input })
+  const lease = `${(await tsctl('lease grant 600')).stdout}`.split(' ')[1] ?? ''
+  for (const key of ['/a/1', '/a/b/1', '/z']) await tsctl(`put ${key} 1 --lease=${lease}`)
+  const runDeletion = () => tsctl(line.replace('LEASE', lease), stdin)
+
+  const { code, stderr } = await runDeletion()
+  const command = `context set p ${kept.replace(/\S+/g, '--protect=$&')}`
+  expect(code).toBe(7)
+  expect(stderr).toContain(`\`tsctl ${command}\` lifts the protection of ${lifted}, and keeps`)
+  await tsctl(command)
+  expect((await runDeletion()).code).toBe(0)
+})
