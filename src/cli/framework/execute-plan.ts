@@ -400,7 +400,9 @@ function reportSkipped(ctx: CommandContext, { omitted }: PlanSummary): void {
  */
 async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSummary): Promise<void> {
   const { written, replaced, deleted, listedDeletions, listedOverwrites } = summary
-  const overwritten = plan.overwrites === 'confirm' && ctx.isInteractive ? replaced : 0
+  // A script may overwrite without --yes. A move needs --yes anyway, because it deletes keys.
+  const needsConfirmation = ctx.isInteractive || plan.move !== undefined
+  const overwritten = plan.overwrites === 'confirm' && needsConfirmation ? replaced : 0
   const { targetName } = plan
   if (deleted + overwritten === 0) {
     if (summary.kubernetesKeys === undefined || !ctx.isInteractive) return

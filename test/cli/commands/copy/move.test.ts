@@ -73,6 +73,7 @@ test('renames one key to a name that begins with the old one', async () => {
 test.each([
   ['/a/y /b/y --dry-run', 0, '~ /b/y\n- /a/y\n'],
   ['/a /b', 7, 'use --yes'],
+  ['/a/y /b/y', 7, '  ~ /b/y\n  - /a/y\nError: nothing written: this would overwrite 1 existing'],
   ['/none /b --yes', 7, 'no keys to move'],
   ['/a /b --yes --context safe', 7, 'protects /a/z'],
   ['/a /b --dry-run --context safe', 0, 'without --dry-run, this fails'],
