@@ -8,6 +8,7 @@ import { parsePeriodBound } from '../framework/deleted-flags.js'
 import { parseSafeInt, parseShortDurationMs, ValueError } from '../framework/flag-values.js'
 import { metricsEndpointsFlag } from '../framework/metrics-flag.js'
 import { parseSeparator, parseSourceFlag } from '../framework/sources.js'
+import { describeCluster } from './top/cluster-name.js'
 import { checkReportFormat, printReport } from './top/print.js'
 
 export const topCommand = defineCommand({
@@ -61,7 +62,7 @@ export const topCommand = defineCommand({
     }
     const { measureOnce } = await import('./top/measure.js')
     const report = await measureOnce(ctx, { ...options, durationMs: durationMs ?? defaultMs })
-    if (report !== undefined) await printReport(ctx, report)
+    if (report !== undefined) await printReport(ctx, report, await describeCluster(ctx))
   },
 })
 

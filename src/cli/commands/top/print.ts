@@ -38,7 +38,12 @@ export async function checkReportFormat(ctx: CommandContext): Promise<void> {
   selectColumns(flatColumns, columns)
 }
 
-export async function printReport(ctx: CommandContext, report: Report): Promise<void> {
+/** `clusterName` is undefined for a report on a backup. The formats for programs omit it. */
+export async function printReport(
+  ctx: CommandContext,
+  report: Report,
+  clusterName?: string,
+): Promise<void> {
   const { writeOut, columns } = ctx.globals
   if (columns.length > 0 || writeOut === 'jsonl' || writeOut === 'csv') {
     return ctx.printRows(flatColumns, [toFlatRows(report)], noSimpleFormat)
@@ -46,7 +51,8 @@ export async function printReport(ctx: CommandContext, report: Report): Promise<
   if (writeOut === 'json') return ctx.write(`${formatJson(toDocument(report))}\n`)
   if (writeOut === 'yaml') return ctx.write(formatYaml(toDocument(report)))
   const { members, calls, prefixes, dominantKeys, findings } = report
-  await ctx.write(`${describePeriod(report)}\n\n`)
+  const cluster = clusterName === undefined ? '' : ` on ${escapeControlCharacters(clusterName)}`
+  await ctx.write(`${describePeriod(report)}${cluster}\n\n`)
   if (members.length > 0) await printTable(ctx, memberColumns, members)
   if (calls.length > 0) await printTable(ctx, callColumns, calls)
   if (prefixes.length > 0) await printTable(ctx, prefixColumns, prefixes)

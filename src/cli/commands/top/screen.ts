@@ -11,6 +11,7 @@ import { applyEditingKey, createPrompt } from '../../ui/terminal/prompt.js'
 import { type ScreenDeps, screenDeps } from '../../ui/terminal/screen-deps.js'
 import { Terminal } from '../../ui/terminal/terminal.js'
 import type { Event } from '../../ui/terminal/update.js'
+import { describeCluster } from './cluster-name.js'
 import {
   type Activity,
   ClusterMonitor,
@@ -45,9 +46,6 @@ export async function runTopScreen(ctx: CommandContext, options: ScreenOptions):
     await monitor.close()
   }
 }
-
-const describeCluster = async (ctx: CommandContext): Promise<string> =>
-  ctx.settings.context?.name ?? (await ctx.endpoints()).join(',').replace(/https?:\/\//g, '')
 
 class TopScreen {
   readonly #ctx: CommandContext

@@ -129,6 +129,10 @@ describe('the formats', () => {
     expect(text).not.toContain('\x1b')
   })
 
+  test('the first line names the cluster', async () => {
+    expect(await report()).toMatch(/^From .* \(2 s\) on 127\.0\.0\.1:\d+\n/)
+  })
+
   test('yaml is one document', async () => {
     expect(parseYaml(await report('-w', 'yaml'))).toMatchObject({
       seconds: 2,
