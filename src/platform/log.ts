@@ -62,7 +62,8 @@ export function createLineLog(
 
 /**
  * Returns the name of the function that called `callee`, or its source location if it has no name.
- * The name is preferred because bundling preserves names but not line numbers.
+ * The name is preferred because bundling preserves names but not line numbers. Private methods
+ * do lose their names, so they are reported by the name of their class.
  */
 function callerName(callee: (msg: string) => void): string {
   const holder: { stack?: string } = {}
@@ -72,8 +73,21 @@ function callerName(callee: (msg: string) => void): string {
   Error.stackTraceLimit = stackTraceLimit
   const [, name, location = 'unknown'] =
     /at (?:(.+) \()?([^()]+)\)?$/.exec(holder.stack ?? '') ?? []
-  // Remove the numeric suffix that the bundler adds to distinguish functions with the same name.
-  return name?.replace(/\d+$/, '') ?? location.replace(/^.*[\\/]/, '')
+  const stableName = name?.includes('#') ? callerClassName(callee) : name
+  // Remove the suffix that the bundler adds to distinguish functions with the same name.
+  return stableName?.replace(/\$?\d+$/, '') ?? location.replace(/^.*[\\/]/, '')
+}
+
+/** Returns the class of the method that called `callee`, which the text of a stack trace omits. */
+function callerClassName(callee: (msg: string) => void): string | undefined {
+  const holder: { stack?: unknown } = {}
+  const { prepareStackTrace } = Error
+  Error.prepareStackTrace = (_error, [site]) => site?.getTypeName()
+  Error.captureStackTrace(holder, callee)
+  const { stack: name } = holder
+  Error.prepareStackTrace = prepareStackTrace
+  // An engine that does not record the receiver of a call returns no class name.
+  return typeof name === 'string' && /^(?!Object$)[A-Z][\w$]+$/.test(name) ? name : undefined
 }
 
 interface LineHeader {

@@ -64,7 +64,7 @@ test('every line is JSON, the configuration comes first, and the messages match 
       'data-dir': `${dir}/m`,
       'listen-client-urls': ['http://127.0.0.1:0'],
     })
-    for (const line of lines) expect(line.caller).toMatch(/./)
+    for (const line of lines) expect(line.caller).toMatch(/^[\w.]{4,}$/)
     const positions = expectedMessages.map((msg) =>
       lines.findIndex((line) => msg.test(String(line.msg))),
     )
