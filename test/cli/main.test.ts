@@ -154,6 +154,11 @@ describe('help', () => {
     expect(text).toMatch(/\nUse "tsctl options" for a list of global command-line options/)
   })
 
+  test('the overview fits in 80 columns', async () => {
+    const lines = `${(await run(['help'])).stdout}`.split('\n')
+    expect(lines.filter((line) => line.length > 80)).toEqual([])
+  })
+
   test('lists the commands by group, sorted by name', async () => {
     const text = `${(await run(['help'])).stdout}`
     const titles = text.split('\n').filter((line) => / commands$/.test(line))

@@ -35,7 +35,8 @@ export async function formatHelp(
   const hasOptionsCommand = table.some(({ name }) => name === 'options')
   const { program } = resolved
   const list = `a list of global command-line options (applies to all commands)`
-  const hint = `Use "${program} options" for ${list}.`
+  const etcdctlHint = `Use "${program} options" for ${list}.`
+  const hint = program === 'tsctl' ? wrapText(etcdctlHint) : etcdctlHint
   return [
     `${description
       .split('\n')
