@@ -52,6 +52,11 @@ const bans: readonly Ban[] = [
     advice: 'take a Random',
     appliesTo: (file) => !isAtProcessBoundary(file),
   },
+  {
+    pattern: /\b(const|function) formatCount\b/,
+    advice: 'import it from src/cli/ui/model/format.ts',
+    appliesTo: (file) => isSource(file) && file.name !== 'src/cli/ui/model/format.ts',
+  },
   { pattern: /\bexport default\b/, advice: 'use a named export' },
   { pattern: /(:|\bas|<|\|)\s*any\b/, advice: 'name the type' },
   {

@@ -16,6 +16,7 @@ import {
 import { errorMessage } from '../../framework/endpoints.js'
 import { startProgressLine } from '../../framework/progress-line.js'
 import type { Column } from '../../output/column.js'
+import { formatCount } from '../../ui/model/format.js'
 import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
 import { formatRangesTable } from './ranges.js'
 
@@ -95,9 +96,6 @@ const columns: readonly Column<VerifyRow>[] = [
   { name: 'liveRevision', value: ({ liveRevision }) => liveRevision },
   { name: 'liveProblem', isLeftAligned: true, value: ({ liveProblem }) => liveProblem },
 ]
-
-const formatCount = (count: number, noun: string): string =>
-  `${count} ${noun}${count === 1 ? '' : 's'}`
 
 /** The interval at which --live checks whether the backup has caught up with the cluster. */
 const pollIntervalMs = 200

@@ -17,8 +17,9 @@ import type { CommandContext } from '../../framework/command.js'
 import { withSource } from '../../framework/sources.js'
 import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 import { humanSize } from '../../output/numbers.js'
+import { formatCount } from '../../ui/model/format.js'
 import { openBackupStore } from '../backup/folder.js'
-import { type FileFinding, formatCount, okFileFinding, runFileCheck } from './finding.js'
+import { type FileFinding, okFileFinding, runFileCheck } from './finding.js'
 import { checkStoredTypes } from './stored-types.js'
 
 /** Checks the data directory, snapshot file or backup at `path`. */

@@ -53,9 +53,6 @@ export const unmeasuredFinding = (step: DiagnosisStep, reason: string, endpoint 
   isIncomplete: true,
 })
 
-export const formatCount = (count: number, noun: string): string =>
-  `${count} ${noun}${count === 1 ? '' : 's'}`
-
 /** Converts an observed problem to a warning or a failure, with its cause. */
 export function problemFinding(observation: Observation, endpoint = ''): Finding {
   const { step, symptom, variantOf, cause: description, isWarning } = diagnose(observation)

@@ -35,7 +35,8 @@ import { waitAtMost } from '../../../connection/retry.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'
 import { hexId } from '../../output/numbers.js'
-import { type Finding, formatCount, okFinding, problemFinding } from './finding.js'
+import { formatCount } from '../../ui/model/format.js'
+import { type Finding, okFinding, problemFinding } from './finding.js'
 import { TestWrites } from './test-writes.js'
 
 export interface MetricsOptions {

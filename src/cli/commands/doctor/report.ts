@@ -4,7 +4,8 @@ import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 import type { Column } from '../../output/column.js'
-import { type Finding, formatCount } from './finding.js'
+import { formatCount } from '../../ui/model/format.js'
+import type { Finding } from './finding.js'
 import { metricSteps } from './metrics.js'
 
 /** The fields that `Finding` and `FileFinding` have in common, as they are printed. */

@@ -10,14 +10,8 @@ import { isUnsupported } from '../../../connection/unnamed-errors.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../framework/command.js'
-import {
-  type Finding,
-  formatCount,
-  okFinding,
-  problemFinding,
-  runCheck,
-  unmeasuredFinding,
-} from './finding.js'
+import { formatCount } from '../../ui/model/format.js'
+import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
 
 export interface ClusterCheckDeps {
   readonly ctx: CommandContext

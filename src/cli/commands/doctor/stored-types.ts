@@ -7,7 +7,8 @@ import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import type { CommandContext } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
-import { type FileFinding, formatCount, okFileFinding } from './finding.js'
+import { formatCount } from '../../ui/model/format.js'
+import { type FileFinding, okFileFinding } from './finding.js'
 
 /**
  * The removed types, by the first Kubernetes version that lacks them, according to its deprecated
