@@ -51,8 +51,8 @@ export function resolveServerConfig(overrides: Partial<ServerConfig>): ServerCon
   }
   if (config.dataDir === undefined && initialClusterMembers(config).length > 1) {
     throw new ConfigError(
-      '--data-dir is empty: a member without a data directory ' +
-        'must be the only member of its cluster',
+      '--data-dir is set to "": ' +
+        'a member without a data directory must be the only member of its cluster',
     )
   }
   return config

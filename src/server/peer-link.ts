@@ -145,7 +145,8 @@ export function createPeerHandlers(deps: PeerHandlerDeps): PeerHandlers {
     reportSnapshot: (id, ok) => node.reportSnapshot(id, ok),
     onRemoved: () => deps.onRemoved(),
     async receiveSnapshot(message, body) {
-      if (receive === undefined) throw new Error('this member has no data directory')
+      if (receive === undefined)
+        throw new Error('cannot receive a snapshot: this member has no data directory')
       await stats.timed(stats.databasesReceived, () => receive(message, body))
     },
     members: () => membersWithUnappliedAttributes(membership, entriesAfter(node.appliedIndex, log)),

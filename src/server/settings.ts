@@ -55,7 +55,7 @@ const member = withFlags({
    * Entries that are applied while the database file is being written do not count toward this
    * number.
    */
-  snapshotCount: int(10_000, 'applied entries that trigger a snapshot to disk', {
+  snapshotCount: int(10_000, 'number of applied entries that triggers a snapshot to disk', {
     ...zeroIsDefault,
     ...logged,
   }),
@@ -110,7 +110,7 @@ const cluster = withFlags({
   // a cluster.
   initialClusterState: choice(['new', 'existing'])(
     'new',
-    'new, or existing to join a running cluster',
+    '"new" to create a cluster, or "existing" to join a running one',
     {
       isEmptyDefault: false,
       ...logged,
@@ -124,7 +124,7 @@ const cluster = withFlags({
   /** The members never agree on a cluster version that is newer than this. */
   maxClusterVersion: version(
     clusterVersion,
-    'highest cluster version, so that older members can join: 3.4, 3.5 ...',
+    'upper limit for the cluster version (3.4, 3.5 ...), so that older members can join',
   ),
   preVote: toggle(true, 'run a pre-vote before starting an election', logged),
   forceNewCluster: toggle(
@@ -163,7 +163,11 @@ const cluster = withFlags({
 
 const compaction = withFlags({
   autoCompactionMode: choice(['periodic', 'revision'])('periodic', 'periodic or revision', logged),
-  autoCompactionRetention: retention(0, 'hours, a duration, or revisions; 0: off', logged),
+  autoCompactionRetention: retention(
+    0,
+    'history to keep: hours, a duration, or a number of revisions; 0: off',
+    logged,
+  ),
   compactHashCheck: toggle(false, 'make the leader compare the compaction hashes of all members', {
     flag: 'experimental-compact-hash-check-enabled',
     former: ['compact-hash-check-enabled'],
@@ -209,11 +213,11 @@ const clientPort = inSection('client-transport-security', {
 
 const peerPort = inSection('peer-transport-security', {
   peerCertFile: pemFile('certificate presented to peers'),
-  peerKeyFile: pemFile('private key of that certificate'),
+  peerKeyFile: pemFile('private key for --peer-cert-file'),
   peerTrustedCaFile: pemFile('CA certificate for verifying peer certificates'),
   peerClientCertAuth: toggle(false, 'verify peer certificates; always on if a peer CA is set'),
   peerClientCertFile: pemFile('separate certificate for outgoing peer connections'),
-  peerClientKeyFile: pemFile('private key of that certificate'),
+  peerClientKeyFile: pemFile('private key for --peer-client-cert-file'),
   peerCertAllowedCn: commonNames([], 'allowed common names in peer certificates'),
   peerCertAllowedHostname: names([], 'allowed host names in peer certificates'),
   peerCrlFile: file(undefined, 'revocation list for peer certificates', {
@@ -261,16 +265,19 @@ const access = withFlags({
 })
 
 const monitoring = withFlags({
-  metrics: choice(['basic', 'extensive'])('basic', 'basic, or extensive to include call durations'),
+  metrics: choice(['basic', 'extensive'])(
+    'basic',
+    'level of detail: "basic", or "extensive" to add gRPC latency histograms',
+  ),
   listenMetricsUrls: urls([], 'URLs that serve only metrics and health checks', logged),
   warningApplyDurationMs: duration(
     100,
-    'warn about requests that take longer to apply or read',
+    'warn about requests that take longer than this to apply or read',
     experimental,
   ),
   warningUnaryRequestDurationMs: duration(
     300,
-    'warn about calls that take longer, including wait time',
+    'warn about unary gRPC calls that take longer than this in total',
     experimental,
   ),
 })
@@ -283,15 +290,17 @@ export const logSettings = withFlags({
     former: ['log-output'],
     isEmptyDefault: true,
   }),
-  format: choice(['json', 'console'])('json', 'json, or console for human-readable lines', {
+  format: choice(['json', 'console'])('json', '"json", or "console" for human-readable lines', {
     flag: 'log-format',
   }),
   isRotated: toggle(false, 'rotate the log file when it reaches its maximum size', {
     flag: 'enable-log-rotation',
   }),
-  rotation: json('{}', 'maxsize (MB), maxage (days), maxbackups, localtime, compress', {
-    flag: 'log-rotation-config-json',
-  }),
+  rotation: json(
+    '{}',
+    'log rotation settings: maxsize (MB), maxage (days), maxbackups, localtime, compress',
+    { flag: 'log-rotation-config-json' },
+  ),
 })
 
 export const settings = {

@@ -212,7 +212,7 @@ async function checkComplete(
     const isInDefaultDir =
       walDir !== defaultWalDir && (await segmentNames(defaultWalDir, files)).length > 0
     if (hasSnap || isInDefaultDir) {
-      const hint = isInDefaultDir ? `; one is in ${defaultWalDir}` : ''
+      const hint = isInDefaultDir ? `; a WAL exists in ${defaultWalDir}, so check --wal-dir` : ''
       throw new DataDirError(`data-dir "${dir}" has data, but there is no WAL in ${walDir}${hint}`)
     }
     return {

@@ -60,7 +60,7 @@ export async function checkStorageVersion(file: string, files: Files): Promise<v
   if (!version || reason === undefined) return
   const { major, minor } = version
   throw new DataDirError(
-    `${file} was written by a newer etcd: ${reason}; ` +
-      `use etcd ${major}.${minor}, or downgrade the cluster with that version first`,
+    `${file} was written by a newer etcd: ${reason}; use etcd ${major}.${minor}, ` +
+      'or first run that version to downgrade the cluster',
   )
 }

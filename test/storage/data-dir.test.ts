@@ -144,7 +144,7 @@ test('finds a WAL in a separate directory, and explains when it is missing there
   await opened.close()
   const other = await diskWith(`/data/member/wal/${walName}`, '/data/member/snap/db')
   await expect(open(other, { walDir: '/elsewhere' })).rejects.toThrow(
-    'no WAL in /elsewhere; one is in /data/member/wal',
+    'no WAL in /elsewhere; a WAL exists in /data/member/wal, so check --wal-dir',
   )
 })
 

@@ -162,7 +162,7 @@ export async function monitorHolderKey(
       await waitUntilRemoved(connection, entry, signal)
       if (signal.aborted) return
       if (onKeyGone !== undefined) return onKeyGone()
-      const message = `${label}: its key no longer exists`
+      const message = `${label}: its key no longer exists in etcd`
       return session.abandon(new EtcdError('keyNotFound', { message }))
     } catch (error) {
       if (signal.aborted) return

@@ -14,14 +14,14 @@ const defragAndDisarm = `{defrag} ${longTimeout} && {tsctl} alarm disarm`
 const rollingDefrag = '{tsctl} defrag --cluster --rolling'
 const checkKeys = 'if current keys fill the database ({keysHint}), delete some of them'
 const reduceKeys =
-  'a compaction alone frees too little, so delete keys (`du` lists the largest) or restart the ' +
-  'members with a larger --quota-backend-bytes'
+  'compaction alone will not free enough: delete keys (the `du` command lists the largest), ' +
+  'or restart the members with a larger --quota-backend-bytes'
 const reduceLeases =
   'stop the client that creates the leases, ' +
   'and revoke them (`lease list` has their IDs) or wait until they expire'
 const unexplained = 'its current keys ({usage}), leases and old revisions do not explain its size'
 const tryAnyway =
-  'pages that are no longer needed may still count as used, so try to compact and defragment'
+  'the database may hold space that was never released, so try to compact and defragment'
 
 export const clusterDiagnoses = {
   ...atStep('login', {
@@ -36,8 +36,8 @@ export const clusterDiagnoses = {
     ),
     passwordMissing: permanent(
       'the password of user {user} is missing or empty',
-      'set ETCDCTL_PASSWORD, or type the password at the prompt; in a pipeline, check that the ' +
-        'job receives its secret',
+      'set ETCDCTL_PASSWORD, or type the password at the prompt; in CI, ' +
+        'check that the secret with the password is passed to the job',
     ),
     invalidAuthToken: permanent(
       'the cluster does not accept this token; it may have expired',
@@ -77,7 +77,8 @@ export const clusterDiagnoses = {
     ),
     neverMet: transient(
       '{where} has not yet connected to the other members of its cluster',
-      'start the members in its --initial-cluster; its log names the unreachable peers',
+      'start the other members listed in --initial-cluster; ' +
+        "this member's log names the peers that it cannot reach",
     ),
     noClusterBehind: transient(
       '{where} is a proxy, and the cluster behind it does not respond',
@@ -130,13 +131,13 @@ export const clusterDiagnoses = {
     slowDisk: warning(
       'member {member} has a slow disk: {percentile} of its fsync times is above {ms} ms ' +
         '(warning threshold: {limit} ms; {count} measured)',
-      'unless its machine lacks processor time, move its data directory to an SSD that no other ' +
-        'program writes to',
+      'check whether its machine is short of CPU; ' +
+        'if not, move its data directory to a dedicated SSD',
     ),
     slowCommit: warning(
       'member {member} is slow to save its database: {percentile} of its commit times is above ' +
         '{ms} ms (warning threshold: {limit} ms; {count} measured)',
-      'give it a faster disk and enough processor time, or write fewer bytes',
+      'give it a faster disk and enough CPU, or make clients write less data',
     ),
   }),
   ...atStep('peers', {
@@ -150,19 +151,19 @@ export const clusterDiagnoses = {
   ...atStep('elections', {
     lateHeartbeats: warning(
       'the leader {member} stalls: its heartbeats were late {count} times in {duration}',
-      'give it more processor time, for example by raising its CPU limit, and check its disk; ' +
+      'give it more CPU, for example by raising its CPU limit, and check its disk; ' +
         'until then, transfer the leadership: {atLeader} move-leader {id}',
     ),
     leaderStalls: warning(
       'the leader {member} stalls: its heartbeats were late {count} times in {duration}, and no ' +
         'other member could be checked as a replacement',
-      'give it more processor time, for example by raising its CPU limit, and check its disk',
+      'give it more CPU, for example by raising its CPU limit, and check its disk',
     ),
     frequentElections: warning(
       'member {member} has seen {count} leader changes in {duration} (warning threshold: ' +
-        '{limit} an hour)',
-      'unless members were restarted, look for a slow disk, a slow network or a lack of ' +
-        'processor time, and only then raise --election-timeout',
+        '{limit} per hour)',
+      'if restarts do not explain them, look for a slow disk, ' +
+        'a slow network or a CPU shortage; raise --election-timeout only as a last resort',
     ),
   }),
   ...atStep('watchers', {
@@ -171,12 +172,13 @@ export const clusterDiagnoses = {
       'find the clients that read their events too slowly, and make them watch fewer keys',
     ),
     watcherLeak: warning(
-      'member {member} has {count} watchers, and their number keeps rising by {rate} a second',
+      'member {member} has {count} watchers, and their number keeps rising by {rate} per second',
       'make clients cancel the watches that they no longer use; restarting such a client frees ' +
         'its watchers',
     ),
     watchStreamLeak: warning(
-      'member {member} has {count} watch streams, and their number keeps rising by {rate} a second',
+      'member {member} has {count} watch streams, ' +
+        'and their number keeps rising by {rate} per second',
       'make clients share one connection and close the streams that they no longer use; ' +
         'restarting such a client frees its streams',
     ),
@@ -214,11 +216,10 @@ export const clusterDiagnoses = {
     nearlyFullWithSnapshot: variant(
       'quotaNearlyFull',
       warning(
-        'the database of {where} uses {percent}% of its quota, much of it for old revisions ' +
-          'or for pages that cannot be reused while a client downloads a snapshot',
-        '{beforeDefrag}when the snapshot has ended, compact and defragment, ' +
-          'which removes all history: ' +
-          `${compactAll} && ${rollingDefrag}`,
+        'the database of {where} uses {percent}% of its quota, ' +
+          'much of it for old revisions or for pages held by a snapshot download in progress',
+        '{beforeDefrag}when the download has ended, compact and defragment, ' +
+          `which removes all history: ${compactAll} && ${rollingDefrag}`,
       ),
     ),
     nearlyFullUnexplained: variant(
@@ -240,7 +241,7 @@ export const clusterDiagnoses = {
   ...atStep('fragmentation', {
     fragmented: warning(
       '{percent}% of the database file of {where} is free space',
-      '{beforeDefrag}defragment when traffic is low, which pauses one member at a time: ' +
+      '{beforeDefrag}when traffic is low, defragment, which pauses one member at a time: ' +
         rollingDefrag,
     ),
   }),
@@ -279,9 +280,8 @@ export const clusterDiagnoses = {
       permanent(
         'the database is full, and the cluster refuses writes; a client is downloading a ' +
           'snapshot, so even a compaction frees no space',
-        '{beforeDefrag}when the snapshot has ended, compact and defragment, ' +
-          'which removes all history: ' +
-          `${compactAll} && ${defragAndDisarm}`,
+        '{beforeDefrag}when the download has ended, compact and defragment, ' +
+          `which removes all history: ${compactAll} && ${defragAndDisarm}`,
       ),
     ),
     fullUnexplained: variant(
@@ -306,12 +306,12 @@ export const clusterDiagnoses = {
     ),
     diskFull: permanent(
       'the disk of {member} is full, and it refuses writes',
-      'free space on that disk (see df -h); the member then resumes automatically',
+      'free up space on that disk (see df -h); the member then resumes automatically',
     ),
     memoryFull: permanent(
       'the memory of {member} is full, and the cluster refuses writes',
-      'start it with more memory, or delete keys; then remove all history and allow writes ' +
-        `again: ${compactAll} && {tsctl} alarm disarm`,
+      'restart it with more memory (its log shows the heap and memory limits), or delete keys; ' +
+        `then remove all history and allow writes again: ${compactAll} && {tsctl} alarm disarm`,
     ),
     corrupt: permanent(
       'members hold different data (alarm CORRUPT)',
@@ -338,8 +338,10 @@ export const clusterDiagnoses = {
       'read the log of the backup agent, or start the agent: {tsctl} backup follow {path}',
     ),
     backupOfOtherHistory: warning(
-      'the backup in {path} belongs to another cluster, or predates a restore',
-      'if this cluster was restored or replaced, start the agent: {tsctl} backup follow {path}',
+      'the backup in {path} belongs to another cluster, ' +
+        'or was made before this cluster was restored',
+      'if this cluster was restored or replaced, ' +
+        'start a backup agent for it: {tsctl} backup follow {path}',
     ),
     backupUnrestorable: warning(
       'the newest state of the backup in {path} cannot be restored',
@@ -352,7 +354,8 @@ export const clusterDiagnoses = {
     ),
     backupUnreadable: warning(
       'the backup in {path} cannot be read',
-      'check its permissions, or correct the context: tsctl context set NAME --backup FOLDER',
+      "check its permissions, or correct the context's backup location: " +
+        'tsctl context set NAME --backup FOLDER',
     ),
   }),
 }

@@ -241,7 +241,7 @@ async function queryMember(
     // status from any endpoint.
     if (hasNoId(member) && result !== undefined) return result
     if (result?.status.header?.member_id === member.ID) return result
-    throw new Error('the endpoint did not respond as this member')
+    throw new Error("the endpoint did not report this member's ID")
   })
   try {
     const result = await Promise.any(candidates)

@@ -149,12 +149,12 @@ export const endpointDiagnoses = {
     ),
     grpcOnly: warning(
       '{where} serves only gRPC, and no HTTP paths such as /metrics',
-      "pass the member's --listen-metrics-urls (k3s and RKE2: http://127.0.0.1:2381) to " +
-        '--metrics-endpoints',
+      "set --metrics-endpoints to the URL in the member's --listen-metrics-urls " +
+        '(k3s and RKE2: http://127.0.0.1:2381)',
     ),
     noHttp2OverTls: permanent(
       '{where} speaks TLS, but not HTTP/2',
-      "make the proxy there forward HTTP/2, or use etcd's own port",
+      "configure the proxy at that address to forward HTTP/2, or connect to etcd's own port",
     ),
   }),
   ...atStep('version', {

@@ -36,8 +36,8 @@ export function defragPrecaution(readings: readonly MemberReading[]): Observatio
   const names = readings.filter(holdsSnapshot).map(({ name }) => `member ${name}`)
   if (names.length === 0) return {}
   const beforeDefrag =
-    `first stop the client that reads a snapshot from ${names.join(' and ')}, or let it finish, ` +
-    'because defrag blocks all requests until then; '
+    `first stop the snapshot download from ${names.join(' and ')}, ` +
+    'or let it finish, because defrag blocks all requests until the download ends; '
   return { beforeDefrag }
 }
 

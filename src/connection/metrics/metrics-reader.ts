@@ -113,7 +113,7 @@ export class MetricsReader {
     }
     const [expected] = [candidateGroups[0] ?? [], candidateGroups[2] ?? []].flat()
     if (expected === undefined && !hasMetricsEndpoints) {
-      return { id, name, sample: undefined, problem: 'it has not started yet' }
+      return { id, name, sample: undefined, problem: 'the member has not started yet' }
     }
     const results = await Promise.all((expected ? [expected] : metricsEndpoints).map(scrape))
     const problem =
@@ -201,7 +201,7 @@ function findSample(
   const matches = scrapes.map(async (pending) => {
     const result = await pending
     if ('metrics' in result && result.metrics.id === id) return result
-    throw new Error('the endpoint did not respond as this member')
+    throw new Error("the endpoint did not report this member's ID")
   })
   return Promise.any(matches).catch(() => undefined)
 }

@@ -11,4 +11,4 @@ export function markCausedBySlowReader(response: WatchResponse): void {
 
 export const isCausedBySlowReader = (response: WatchResponse): boolean => responses.has(response)
 
-export const slowReaderMessage = 'the reader of the watch fell behind'
+export const slowReaderMessage = 'the watch events were read too slowly'

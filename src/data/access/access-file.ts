@@ -71,7 +71,10 @@ export async function parseAccessFile(
     })
     const { enabled, roles, users } = readFields(document, 'the file', accessFileFields.file)
     if (!enabled && !roles && !users)
-      throw new WrittenProblem(document.line, 'expected enabled, roles or users')
+      throw new WrittenProblem(
+        document.line,
+        'expected one of the fields "enabled", "roles" or "users"',
+      )
     const file: AccessFile = {
       name,
       enabled: enabled && { value: readBoolean(enabled, 'enabled'), line: enabled.line },
@@ -121,7 +124,10 @@ function describeUnknown(name: string, what: string, known: readonly string[]): 
   const [shownName] = name.split(/[:=\s]/, 1)
   const problem = `unknown field ${JSON.stringify(shownName)} in ${what}`
   if (/^(hashed)?password$/i.test(shownName ?? ''))
-    return `${problem}: the file never holds a password; use passwordFrom with env or file`
+    return (
+      `${problem}: passwords are not allowed in this file; ` +
+      'use passwordFrom with the field "env" or "file"'
+    )
   const listed = known.filter((field) => !/^\$|Base64$/.test(field))
   return `${problem}; the fields are ${listed.join(', ')}`
 }

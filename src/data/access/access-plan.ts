@@ -205,8 +205,12 @@ function checkUser(user: string, { line, login, roles }: DeclaredUser, input: Pl
   if (roles.has(root) || !existingRoles?.includes(root)) return
   if (user === root) throw lineError(file, line, 'user root must keep the role root')
   if (!mayBeCaller(user, input)) return
-  const advice = 'to revoke it, run the command with --user root'
-  throw lineError(file, line, `user ${user} needs the role root to apply this file; ${advice}`)
+  const advice = 'to revoke that role, run the command with --user root'
+  throw lineError(
+    file,
+    line,
+    `user ${user} needs the role root to apply this file, but the file revokes it; ${advice}`,
+  )
 }
 
 /** Deletes or reports the users and roles that the file does not list. */
@@ -259,8 +263,8 @@ function checkRootCanLogIn({ current, file, rules }: PlanInput): void {
   throw lineError(
     file,
     line,
-    `root could log in only with a client certificate, but ${problem}, ` +
-      'or add passwordFrom to user root',
+    'with this file, root can log in only with a client certificate, ' +
+      `but ${problem}, or add passwordFrom to user root`,
   )
 }
 

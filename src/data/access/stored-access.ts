@@ -26,7 +26,8 @@ export interface StoredAccess {
 }
 
 export const noAccessHistoryMessage =
-  'users and roles have no history: only a backup made by `backup follow` has older ones'
+  'users and roles have no history: ' +
+  'earlier versions exist only in a backup made by `backup follow`'
 
 /** Throws SourceError, SnapshotError or CorruptionError. */
 export async function readStoredAccess(spec: MomentSpec, deps: MomentDeps): Promise<StoredAccess> {

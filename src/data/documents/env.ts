@@ -71,8 +71,8 @@ function parseUnquoted(text: string, { nextLine }: { nextLine: string }): Parsed
 }
 
 const onlyCommentMistake =
-  'the value is empty, because # starts a comment; quote text that starts with #, ' +
-  'or put a space after the # of a comment'
+  'the value is empty, because # starts a comment; ' +
+  'if the text is the value, quote it; if it is a comment, put a space after #'
 const multiLineMistake = 'a multi-line value must be quoted'
 
 function findMistake(unquoted: string): string | undefined {
@@ -82,7 +82,10 @@ function findMistake(unquoted: string): string | undefined {
   if (unquoted.startsWith('`'))
     return 'the value starts with a backtick, which is not a quote here; use single quotes'
   if (/^#\s/.test(unquoted))
-    return 'the value looks like a comment; put a space before # for a comment, or quote the value'
+    return (
+      'the value looks like a comment; ' +
+      'if it is one, put a space before #; otherwise quote the value'
+    )
   return undefined
 }
 
@@ -141,6 +144,6 @@ function decodeEscapes(text: string): Omit<ParsedValue, 'lineCount'> {
   // In "C:\apps\new", the first backslash shows that the second is not meant as an escape.
   const keepsBackslash = [...escaped].some((character) => !escapes.has(character))
   if (keepsBackslash && (escaped.has('n') || escaped.has('r')))
-    return { value, mistake: `\\n or \\r is a line break between double quotes; ${advice}` }
+    return { value, mistake: `inside double quotes, \\n and \\r become line breaks; ${advice}` }
   return { value }
 }

@@ -59,7 +59,8 @@ const looksLikeToml = (text: string, file: string): boolean =>
   (/^\[\[?[A-Za-z_][\w."' -]*\]\]?[ \t]*(#.*)?$/m.test(text) && /^[\w.-]+[ \t]*=/m.test(text))
 
 export const tooLargeMessage =
-  'a nested document cannot exceed 4 MB; write one {"key":…,"value":…} line per key'
+  'a JSON or YAML document cannot exceed 4 MB; ' +
+  'use JSON Lines: write one {"key":…,"value":…} line per key'
 
 /**
  * Parses `text` as JSON or YAML. JSON is almost a subset of YAML, but is tried first because it

@@ -28,7 +28,7 @@ export function findTextMistakes(
   if (!isCrLineEnd)
     reportFirst(
       hasTextHiddenByComment,
-      'a CR without LF does not end the comment, which hides the text after it; use LF or CRLF',
+      'a CR without LF does not end a comment, so the text after it is ignored; use LF or CRLF',
     )
   return mistakes
 }

@@ -273,7 +273,10 @@ class YamlConverter {
       this.#reportMistake(line, 'no text follows > or |, so the value is empty; quote the value')
     if (type !== 'PLAIN') return
     if (tag === '!')
-      this.#reportMistake(line, 'the ! is not part of the value; quote text that starts with !')
+      this.#reportMistake(
+        line,
+        'a leading ! is a YAML tag, not part of the value; quote text that starts with !',
+      )
     // Between brackets, an ordinary item such as `db1:2379` may start a line.
     const startsLine = !isFlow && /^[ \t]*$/.test(this.#source.slice(from - col + 1, from))
     for (const [index, text] of this.#source.slice(from, to).split(/\r?\n/).entries()) {
@@ -295,8 +298,8 @@ class YamlConverter {
     else if (valueLikeCommentPattern.test(this.#source))
       this.#reportMistake(
         line,
-        'the value is empty, because # starts a comment; quote text that starts with #, ' +
-          'or put a space after the # of a comment',
+        'the value is empty, because # starts a comment; ' +
+          'if the text is the value, quote it; if it is a comment, put a space after #',
       )
   }
 

@@ -68,7 +68,7 @@ export async function readBackupHealth(
   }
   const now = deps.clock.wall()
   const status = summarizeChain(chain, { now, verification: undefined })
-  if (status === undefined) return unreadable(chain.problems[0] ?? 'it has no changes yet')
+  if (status === undefined) return unreadable(chain.problems[0] ?? 'it has no data yet')
   const mismatch =
     compactRevision === undefined ? undefined : await findMismatch(deps, { store, chain })
   const { state, problem } = assess(status, { now, compactRevision, mismatch })
@@ -100,7 +100,9 @@ function assess(
   if (mismatch !== undefined) {
     return {
       state: 'otherHistory',
-      problem: `belongs to another cluster, or predates a restore: ${mismatch}`,
+      problem:
+        'belongs to another cluster, ' +
+        `or was made before this cluster was restored: ${mismatch}`,
     }
   }
   const { time = 0, header } = lastSegment(chain) ?? {}

@@ -66,7 +66,7 @@ export function selectBackup(
   const history = chain.histories.find((one) => one.number === number)
   if (history === undefined) {
     const choices = chain.histories.map((one) => `${path}@h${one.number} (${describeOrigin(one)})`)
-    const advice = `move them to separate locations, or use one of ${choices.join(', ')}`
+    const advice = `move each backup to its own location, or read one of ${choices.join(', ')}`
     throw new SourceError(`${path} cannot be read: ${mixture}; ${advice}`)
   }
   const restricted = toChain(restrictToHistory(chain.inventory, history.id))
@@ -89,7 +89,7 @@ function describeUnlinkedHistories({ inventory }: Chain, path: string): string[]
     const [first, second] = [earlier, later].map(
       ({ name, header }) => `${name} (cluster ${header.clusterId})`,
     )
-    const reason = `no readable file links ${first} to ${second}`
+    const reason = `no readable file shows that ${second} continues ${first}`
     return `${path} is damaged, or has the files of two backups: ${reason}`
   })
 }
@@ -101,7 +101,7 @@ export function describeEarlierCluster(
 ): string[] {
   const [then, now] = [history, histories.at(-1)].map(clusterIdOf)
   if (then === now) return []
-  const subject = `that time is in history ${history.number} of ${path}`
+  const subject = `the requested time is in history ${history.number} of ${path}`
   return [
     `${subject}, which belongs to cluster ${then}; the newest history belongs to cluster ${now}`,
   ]
@@ -129,7 +129,8 @@ export async function matchCluster(
   { isQuick = false }: { isQuick?: boolean } = {},
 ): Promise<ClusterMatch> {
   const segment = lastSegment(deps.chain)
-  if (segment === undefined) return { kind: 'unknown', reason: 'it has no readable changes' }
+  if (segment === undefined)
+    return { kind: 'unknown', reason: 'the backup has no readable change log file' }
   const reason = await findPositionMismatch(deps, recordedPositionOf(segment))
   if (reason !== undefined) return { kind: 'different', reason, isRestorePlausible: true }
   try {
@@ -194,13 +195,16 @@ export async function checkBackupOwner(
     if (match.kind === 'same') return { warnings: [] }
     if (match.kind === 'unknown') return unchecked(match.reason)
     const { isOtherCluster, explanation } = await explainMismatch(deps, match)
-    const subject = `reading from ${path}, which belongs to another cluster, or predates a restore`
+    const subject =
+      `reading from ${path}, which belongs to another cluster, ` +
+      'or was made before this cluster was restored'
     const warnings = [`${subject}: ${match.reason}; ${explanation}`]
     if (!isOtherCluster) {
-      const advice = 'start `backup follow` for it, or correct the context'
+      const advice = "start `backup follow` for this cluster, or correct the context's --backup"
       return { warnings, mismatch: `the context's cluster is not backed up in ${path}; ${advice}` }
     }
-    const advice = 'correct the context, or specify the backup by its location'
+    const advice =
+      "correct the context's --backup, or specify the backup's folder or URL explicitly"
     const refusal = `${path} is not the backup of the context's cluster; ${advice}`
     return { warnings, mismatch: refusal, refusal }
   } catch (error) {
@@ -223,7 +227,7 @@ async function explainMismatch(
   )
   if (origin.kind === 'foreignKey' || (origin.kind === 'sharedKey' && !isRestorePlausible)) {
     const explanation =
-      "unless the cluster was replaced, the context names another cluster's backup"
+      "either the context points to another cluster's backup, or the cluster was replaced"
     return { isOtherCluster: true, explanation }
   }
   if (await isBeingWritten(deps).catch(() => false)) {

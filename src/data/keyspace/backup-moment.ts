@@ -177,12 +177,10 @@ function requireHistory({ histories, problems }: Chain, spec: MomentSpec): Histo
   if (history !== undefined) return history
   if (histories.length > 0) {
     const names = histories.map((one) => `@h${one.number}`).join(', ')
-    throw new SourceError(`${path} has no history ${number}; it has ${names}`)
+    throw new SourceError(`${path} has no history @h${number}; it has ${names}`)
   }
   const [problem] = problems
-  throw new SourceError(
-    problem ? `${path} cannot be read: ${problem}` : `${path} has no changes yet`,
-  )
+  throw new SourceError(problem ? `${path} cannot be read: ${problem}` : `${path} has no data yet`)
 }
 
 /** Returns the last revision of a history. An earlier one is never returned in its place. */
@@ -252,7 +250,10 @@ export function explainMissingTime(
     }
     case 'ambiguous': {
       const names = lookup.positions.map(name).join(' and ')
-      return `the clock was set back and showed that time more than once, at ${names}`
+      return (
+        "the backup agent's clock was set back, " +
+        `so that time occurred more than once, at ${names}`
+      )
     }
     case 'unknown': {
       const { before, after, reason } = lookup
@@ -302,7 +303,7 @@ export function describeEarlierHistory(
   const end = `up to revision ${last.to}, ${formatLocalTime(last.toTime)}`
   const name = `${path}@h${earlier.number}${revisionSuffix}`
   const subject = 'an earlier history (each cluster restore begins a new one)'
-  return [`the backup also has ${subject}, ${end}: ${name}`]
+  return [`the backup also has ${subject}, ${end}; to read it, use ${name}`]
 }
 
 /** Returns sentences that name the changes before `revision` that a key's history leaves out. */

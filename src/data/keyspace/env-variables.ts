@@ -88,16 +88,19 @@ function findProblem(name: string, value: Buffer, other?: EnvVariable): string |
   if (other !== undefined) return `and ${quoteGoString(other.key)} would both be ${name}`
   if (name === '') return 'has no letter or digit, so it cannot become a variable'
   if (reservedNames.test(name))
-    return `would set the variable ${name}, which controls what code runs`
+    return `would set the variable ${name}, which can make programs run other code`
   if (!isUtf8(value) || value.includes(0)) return 'has a binary value, which a variable cannot hold'
   return undefined
 }
 
 function findWarning(name: string, segments: readonly string[]): string | undefined {
-  if (riskyNames.test(name)) return `sets ${name}, which can control what code runs`
+  if (riskyNames.test(name)) return `sets ${name}, which can make some programs run other code`
   const lost = segments.find((segment) => /\p{L}/u.test(segment) && variableName(segment) === '')
   if (lost === undefined) return undefined
-  return `sets ${name}: ${quoteGoString(Buffer.from(lost))} has no ASCII letter or digit`
+  return (
+    `sets ${name}: ${quoteGoString(Buffer.from(lost))} is left out of the name, ` +
+    'because it has no ASCII letter or digit'
+  )
 }
 
 /**

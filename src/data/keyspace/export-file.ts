@@ -210,7 +210,7 @@ class ExportIndexer {
       throw lineError(
         this.#name,
         line,
-        `the line with "end" must have no other fields; ${editingHint}`,
+        `the line with the field "end" must have no other fields; ${editingHint}`,
       )
     this.#endCount = fields.end
   }
@@ -257,8 +257,8 @@ class ExportIndexer {
   }
 }
 
-const editingHint = '`export --nested` writes a file for editing'
-const afterEndMessage = `the line with "end" must be the last; ${editingHint}`
+const editingHint = 'to get a file that you can edit, use `export --nested`'
+const afterEndMessage = `the line with the field "end" must be the last; ${editingHint}`
 
 const missingValueMessage = (fields: RowFields): string =>
   'value' in fields ? 'the value is not a string; are its quotes missing?' : 'there is no value'

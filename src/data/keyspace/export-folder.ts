@@ -86,7 +86,9 @@ async function readMetadata(files: Files, folder: string): Promise<FolderMetadat
     const error = new SourceError(
       `${problem}, or the export was interrupted: it has no ${metadataFileName}`,
     )
-    throw Object.assign(error, { hint: '`import` and `diff` read an ordinary folder with --files' })
+    throw Object.assign(error, {
+      hint: 'to read an ordinary folder, pass --files to `import` or `diff`',
+    })
   }
   const keys = new Map<string, { lease: bigint; endsLine: boolean }>()
   const ttls = new Map<bigint, number | undefined>()
@@ -112,7 +114,7 @@ async function readMetadata(files: Files, folder: string): Promise<FolderMetadat
   }
   if (header === undefined || !isComplete) throw new SourceError(`${name} is not complete`)
   const { count } = header
-  if (typeof count !== 'number') throw lineError(name, 1, 'there is no count')
+  if (typeof count !== 'number') throw lineError(name, 1, 'the header has no numeric "count" field')
   return {
     directory: headerDirectory(header),
     revision: headerRevision(header),

@@ -17,8 +17,10 @@ export async function requireSameCluster(
   target: Target,
 ): Promise<void> {
   if (source !== undefined && (await isSameCluster(source, target))) return
-  const origin = `${source?.name ?? 'the input'} may not be the target cluster or its backup`
-  const problem = `--leases keep works only within one cluster, and ${origin}`
+  const origin =
+    `${source?.name ?? 'the input'} could not be confirmed ` +
+    'to be the target cluster or its backup'
+  const problem = `leases can be kept only within one cluster, and ${origin}`
   throw new SourceError(`nothing written: ${problem}; choose --leases renew, drop or skip`)
 }
 

@@ -112,7 +112,7 @@ export type OriginEvidence =
 export async function findOriginEvidence(deps: EvidenceDeps): Promise<OriginEvidence> {
   const ranges = await findSampledRanges(deps)
   if (ranges.length === 0)
-    return { kind: 'none', cause: 'the user has no read permission for any known key' }
+    return { kind: 'none', cause: 'the user has no read permission for any of the keys to compare' }
   const sample = (await readFirstKeys(deps, ranges, 0)) ?? []
   const oldestBy = (field: 'create_revision' | 'mod_revision') =>
     sample.toSorted((a, b) => Number(a[field]) - Number(b[field]))[0]
@@ -135,7 +135,10 @@ export async function findOriginEvidence(deps: EvidenceDeps): Promise<OriginEvid
   if (kinds.includes('sharedKey')) return { kind: 'sharedKey' }
   return kinds.length > 0 && !kinds.includes('none')
     ? { kind: 'foreignKey' }
-    : { kind: 'none', cause: 'the keys of the cluster may all have been created after a restore' }
+    : {
+        kind: 'none',
+        cause: 'the cluster has no key that is old enough to compare with the backup',
+      }
 }
 
 /** The revision of a cluster's first write. No restore of any keys precedes it. */

@@ -25,7 +25,9 @@ export async function checkMemberMoment(
   const exact = await findExactMoment(selection, spec)
   if (exact !== undefined && formatMoment(spec) === exact) return []
   const source =
-    exact === undefined ? 'one file that `snapshot save --from` writes' : `${spec.path}@${exact}`
+    exact === undefined
+      ? 'a single file saved with `snapshot save --from`'
+      : `${spec.path}@${exact}`
   const advice = `restore all ${memberCount} members from ${source}`
   if (spec.time === undefined || !isRelativeTime(spec.time)) {
     return [

@@ -47,7 +47,7 @@ interface OlderChangesDeps extends ClusterBackup, StoreDeps {
  */
 const readBytesMax = 512 * 1024 * 1024
 
-const consequence = 'change times and compacted changes are not shown'
+const consequence = 'timestamps and compacted revisions are not shown'
 
 /**
  * Opens the newest history of the backup. Warns and returns undefined if the backup is unavailable,
@@ -66,13 +66,15 @@ async function openMatchingBackup(deps: OlderChangesDeps): Promise<BackupHistory
   for (const warning of warnings) warn(warning)
   const history = chain.histories.at(-1)
   if (history === undefined) {
-    const [problem = 'it has no changes yet'] = chain.problems
+    const [problem = 'it has no data yet'] = chain.problems
     warn(`${path} cannot be read, because ${problem}: ${consequence}`)
     return undefined
   }
   const match = await matchCluster({ store, chain, connection, clock })
   if (match.kind === 'different') {
-    const problem = `the backup in ${path} belongs to another cluster, or predates a restore`
+    const problem =
+      `the backup in ${path} belongs to another cluster, ` +
+      'or was made before this cluster was restored'
     warn(`${problem}, because ${match.reason}: ${consequence}`)
     return undefined
   }

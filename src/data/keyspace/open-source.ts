@@ -79,7 +79,8 @@ async function openPathSource(deps: StoreDeps & Pick<OpenSourceDeps, 'clock'>, s
     )
   }
   if (time === undefined && history === undefined) return openFileSource(files, { path, revision })
-  const [where, what] = time === undefined ? ['in a history', 'histories'] : ['at a time', 'times']
+  const [where, what] =
+    time === undefined ? ['by history number', 'histories'] : ['by time', 'timestamps']
   const problem = (await files.exists(path))
     ? `${path} cannot be read ${where}; only a backup made by \`backup follow\` records ${what}`
     : `${path}: no such file or directory`
@@ -131,8 +132,9 @@ async function openPlainFileSource(files: Files, { path, revision }: FileSpec): 
 function clusterTimeMessage(spec: SourceSpec): string {
   const cluster = otherClusterOf(spec)
   const name = cluster === undefined ? 'this cluster' : clusterName(cluster)
-  const [where, example] = spec.time === undefined ? ['in a history', 'h1'] : ['at a time', '14:05']
-  const problem = `${name} can be read at a revision, but not ${where}`
+  const [where, example] =
+    spec.time === undefined ? ['by history number', 'h1'] : ['by time', '14:05']
+  const problem = `${name} can be read by revision, but not ${where}`
   const advice = `read its backup with --from FOLDER@${example}, or add the backup to a context`
   return `${problem}: ${advice}: context set NAME --backup FOLDER`
 }

@@ -53,13 +53,13 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
   const next = snapshots.find(({ file }) => file > (lost?.snapshot ?? snapshot).file)
   if (next !== undefined && (await mayMissAuthentication(selection, next))) {
     const interval = [next.authDisabledAt ?? snapshot.time, next.time].map(formatLocalTime)
-    const change = `authentication was enabled between ${interval.join(' and ')}`
+    const change = `authentication was turned on at some point between ${interval.join(' and ')}`
     return { notices, fallback: `${change}, possibly before the requested time` }
   }
   if (next !== undefined && !isSameAuth(next.auth, snapshot.auth)) {
     notices.push(
-      'users or roles changed between that snapshot and the next one, ' +
-        `of ${formatLocalTime(next.time)}`,
+      'users or roles changed between that snapshot and the next one ' +
+        `(${formatLocalTime(next.time)}), so they may be out of date`,
     )
   }
   return { notices, fallback: await findUnknownUsers(selection) }

@@ -76,9 +76,7 @@ export async function saveSourceAsSnapshot(
 ): Promise<SavedSource> {
   if (spec.kind !== 'path') {
     if (spec.time !== undefined) {
-      throw new SourceError(
-        `only a backup can be read at the time ${spec.time}; use --from FOLDER@TIME`,
-      )
+      throw new SourceError(`reading by time (${spec.time}) needs a backup; use --from FOLDER@TIME`)
     }
     throw new SourceError('--from needs a backup or a file; to save a cluster, use --endpoints')
   }
@@ -132,7 +130,7 @@ export function saveMomentAsSnapshot(
 function describeDefaultTtls(count: number): string[] {
   if (count === 0) return []
   const subject = count === 1 ? '1 lease gets' : `${count} leases get`
-  const reason = 'a lease that ends before the backup agent has read its TTL has no recorded TTL'
+  const reason = 'the backup agent could not record the original TTL before the lease ended'
   return [`${subject} a TTL of ${defaultTtlSeconds} seconds: ${reason}`]
 }
 
@@ -142,8 +140,9 @@ async function saveFileAsSnapshot(
   { files }: { files: Files },
 ): Promise<SavedSource> {
   const name = spec.path
-  if (spec.time !== undefined) throw new SourceError(`${name} has revisions, but no times`)
-  if (spec.history !== undefined) throw new SourceError(`${name} has only one history`)
+  if (spec.time !== undefined) throw new SourceError(`${name} has revisions, but no timestamps`)
+  if (spec.history !== undefined)
+    throw new SourceError(`${name} has only one history, so @hN does not apply`)
   const isMember = (await files.stat(name))?.isDirectory === true
   // The new file gets a valid digest, which would hide any damage of the old one.
   const problem = isMember ? undefined : await findDigestProblem(name, { files })

@@ -77,7 +77,10 @@ function findLostHeader(selection: MomentSelection, after: string): string | und
     const next = segments.slice(index + 1).find((later) => later.header.snapshot)?.header.snapshot
     const isEnclosed = next !== undefined && moment.snapshot.file < next.file
     if (isEnclosed && isSameAuth(next.auth, moment.snapshot.auth)) continue
-    return `${lossAfter.cause}; a snapshot with different users or roles may also be lost`
+    return (
+      `${lossAfter.cause}; a snapshot may be lost too, ` +
+      'so the restored users and roles may be out of date'
+    )
   }
   return undefined
 }

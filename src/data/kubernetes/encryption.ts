@@ -85,7 +85,10 @@ export function decryptValue(
   }
   const problem = `it is encrypted by ${provider} with the key ${keyName}`
   if (encryptionKeys.length === 0) {
-    throw new RangeError(`${problem}; pass the file with that key as --encryption-provider-config`)
+    throw new RangeError(
+      `${problem}; ` +
+        "pass the API server's EncryptionConfiguration file as --encryption-provider-config",
+    )
   }
   if (!isNameKnown) throw new RangeError(`${problem}, which is not in the configuration`)
   throw new RangeError(`${problem}, and the configuration has a different secret for that name`)

@@ -151,7 +151,9 @@ class S3Bucket implements Bucket {
       await this.#put(name, content, { IfNoneMatch: '*', Metadata: { [markerKey]: marker } })
     } catch (error) {
       if (hasStatus(error, 501)) {
-        const advice = 'if it has no conditional writes, use `backup follow --single-writer`'
+        const advice =
+          'if the S3 server does not support conditional writes, ' +
+          'use `backup follow --single-writer`'
         throw new BucketError(`${error.message}: ${advice}`, { code: 'ENOTSUP', cause: error })
       }
       if (!hasStatus(error, 412)) throw error

@@ -96,7 +96,8 @@ function fallbackSource(plan: CredentialPlan, problem: string, deps: SourceDeps)
     async fetch() {
       const profile = await readProfile(deps)
       const credentials = await fetchOrExplain(plan, profile, deps).catch((error: BucketError) => {
-        const message = `${error.message}; the AWS CLI would find none either, because ${problem}`
+        const note = `the AWS CLI would not find credentials either, because ${problem}`
+        const message = `${error.message}; ${note}`
         const { code, isTransient } = error
         throw new BucketError(message, { code, isTransient, cause: error })
       })

@@ -173,7 +173,8 @@ const explanationsByCode: Readonly<Record<string, (failure: S3Failure) => string
     `${host} does not recognize access key ${accessKeyId}: check AWS_ACCESS_KEY_ID, AWS_PROFILE`,
   SignatureDoesNotMatch: ({ accessKeyId }) =>
     `the secret of the access key ${accessKeyId} is wrong: check AWS_SECRET_ACCESS_KEY`,
-  InvalidObjectState: ({ bucket }) => `an object in ${bucket} is archived: restore it first`,
+  InvalidObjectState: ({ bucket }) =>
+    `an object in ${bucket} is archived (Glacier or similar): restore it in S3 first`,
   RequestTimeTooSkewed: clockSkew,
   RequestExpired: clockSkew,
   PermanentRedirect: wrongRegion,

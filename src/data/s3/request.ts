@@ -127,7 +127,7 @@ function withResponseChecks(transport: RequestHandler): RequestHandler {
       } else if (response.statusCode === 200) {
         const expectsNoBody = method === 'PUT' || method === 'DELETE'
         const isPage = isObjectRead ? /html/i.test(contentType) : expectsNoBody && body.length > 0
-        if (isPage) throw notS3Error(`it sent a page with ${contentType}`)
+        if (isPage) throw notS3Error(`it sent a web page (${contentType})`)
       }
       // GetObject expects a stream.
       response.body = Readable.from([body])

@@ -107,8 +107,10 @@ export async function readUnappliedRequests(
   files: Files,
 ): Promise<LoggedRequest[]> {
   if (!(await files.exists(walDir))) {
-    const hint = `to read the data without those changes, specify ${database.file}`
-    throw new SnapshotError(`the newest changes are in the WAL, which is not at ${walDir}; ${hint}`)
+    const hint = `to read without those changes, specify ${database.file} instead of the directory`
+    throw new SnapshotError(
+      `the WAL, which holds the newest changes, was not found at ${walDir}; ${hint}`,
+    )
   }
   const options = { files, log: noopLog }
   const index = await readConsistentIndex(database)

@@ -97,8 +97,8 @@ function digestState({ stored, computed }: DigestResult): SnapshotReport['digest
 function digestFinding({ stored, computed, contentBytes }: DigestResult) {
   if (stored === undefined) {
     const extraBytes = contentBytes % blockSize
-    const expected = `whole blocks of ${blockSize}, with or without a digest of ${digestSize}`
-    const what = `${extraBytes} bytes at the end, expected ${expected}`
+    const expected = `a multiple of ${blockSize} bytes, plus an optional ${digestSize}-byte digest`
+    const what = `${extraBytes} extra bytes at the end; the file size must be ${expected}`
     return extraBytes === 0 ? undefined : { offset: contentBytes - extraBytes, what }
   }
   if (stored.equals(computed)) return undefined

@@ -71,7 +71,8 @@ export class BinaryReader {
    */
   safeInteger(): number {
     const value = this.tryReadSafeInteger()
-    if (value === undefined) throw new Error('a number is negative or above 2^53')
+    if (value === undefined)
+      throw new Error('a numeric field of the message is negative or above 2^53')
     return value
   }
 

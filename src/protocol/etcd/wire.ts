@@ -92,7 +92,8 @@ export function locateField(
   }
   if (field.to > end || tag < 8) {
     throw new RangeError(
-      `message damaged at byte ${offset}: field ends at ${field.to}, data at ${end}`,
+      `message damaged at byte ${offset}: ` +
+        `a field ends at byte ${field.to}, and the message at byte ${end}`,
     )
   }
 }

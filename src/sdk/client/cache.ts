@@ -307,7 +307,8 @@ export class Cache<T = string> {
     // `#invalidKeys` changes only after the whole response is parsed.
     const binaryKeys = new Set<string>()
     for (const event of events) {
-      if (!(event instanceof LazyEvent)) throw new Error('expected a lazily decoded watch event')
+      if (!(event instanceof LazyEvent))
+        throw new Error('internal error: expected a lazily decoded watch event')
       const { isDeletion, pair } = event.change
       const key = this.#keyOf(pair)
       const isSkipped = isDeletion || binaryKeys.has(key)

@@ -66,7 +66,7 @@ export function* eventChanges(
 
 function parseEvent(event: Event | undefined): StoredChange | undefined {
   if (event === undefined || event instanceof LazyEvent) return event?.change
-  throw new Error('expected a lazily decoded watch event')
+  throw new Error('internal error: expected a lazily decoded watch event')
 }
 
 class WatchChange extends Entry implements Change {

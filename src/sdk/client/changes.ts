@@ -152,7 +152,10 @@ class WatchReader {
     const { after } = settings
     this.#checkpoint = after === undefined ? undefined : parseCheckpoint(after)
     if (after !== undefined && this.#checkpoint === undefined) {
-      throw new TypeError(`${target.label}: '${after}' is not the \`position\` of a change`)
+      throw new TypeError(
+        `${target.label}: '${after}' is not valid for \`after\`; ` +
+          'pass the `position` property of an earlier change',
+      )
     }
   }
 

@@ -16,7 +16,8 @@ export function toBuffer(data: Data): Buffer {
   if (data instanceof Uint8Array) return Buffer.from(data.buffer, data.byteOffset, data.byteLength)
   const actualType = data === null ? 'null' : typeof data
   throw new TypeError(
-    `keys and values must be text or bytes, not ${actualType}; see String(), putJson()`,
+    'keys and values must be strings or bytes, ' +
+      `not ${actualType}; convert with String(), or use putJson()`,
   )
 }
 

@@ -71,7 +71,7 @@ const adviceByCode: Partial<Record<EtcdErrorCode, string>> = {
   authFailed: 'check `user` and `password` of the client',
   compacted: 'this revision was compacted: start again at the current revision',
   corrupt: 'run `tsctl doctor`',
-  duplicateKey: 'a transaction may put each key once',
+  duplicateKey: 'a transaction cannot put the same key more than once',
   historyChanged: 'read the keys again, for example with `initial: true`',
   leaseNotFound: 'the lease has expired or was revoked: create a new one',
   noSpace: 'the database is full: run `tsctl doctor`, which explains how to free space',

@@ -103,8 +103,11 @@ export class Etcd {
       return
     }
     if (typeof target === 'object' && 'services' in target) {
-      const problem = 'this client comes from the other build of tsctl (ES module or CommonJS)'
-      throw new TypeError(`${problem}: call its prefix() method instead`)
+      const problem =
+        'this client was created by another copy of tsctl (ES module or CommonJS build)'
+      throw new TypeError(
+        `${problem}: call its prefix() method instead of passing it to new Etcd()`,
+      )
     }
     const options =
       typeof target === 'string' || isList(target) ? { endpoints: target } : (target ?? {})
@@ -411,7 +414,9 @@ function warnAboutDefaultEndpoint(): void {
   if (hasWarned) return
   hasWarned = true
   const problem = 'Etcd was given `undefined` in place of endpoints'
-  process.emitWarning(`${problem}: it uses ${defaultEndpoint}`, { code: 'TSCTL_NO_ENDPOINTS' })
+  process.emitWarning(`${problem}; using the default, ${defaultEndpoint}`, {
+    code: 'TSCTL_NO_ENDPOINTS',
+  })
 }
 
 const readRequestFields = ({ revision, serializable }: GetSettings) => ({

@@ -93,4 +93,5 @@ async function waitForTurn(turn: Promise<true>, queue: Queue, call: CallDeadline
   }
 }
 
-const blockedMessage = 'earlier writes of this client to the same key have not finished'
+const blockedMessage =
+  'the write was not sent, because earlier writes of this client to the same key have not finished'

@@ -96,7 +96,7 @@ export class Transaction {
     // `await` calls then() with two functions. A second argument therefore means that the caller
     // awaited the transaction without calling commit().
     if (rejected !== undefined) {
-      throw new TypeError('a transaction does nothing before commit()')
+      throw new TypeError('the transaction was awaited but never sent; call commit() on it')
     }
     add(this.#builderFor(this.#success))
     return this

@@ -73,7 +73,7 @@ async function importEtcd3() {
   try {
     return await import('etcd3')
   } catch (cause) {
-    const hint = 'etcd() returns a client that needs no other package'
+    const hint = 'install it, or call etcd() to get the built-in client'
     throw new Error(`client() needs the package etcd3, which is not installed; ${hint}`, { cause })
   }
 }

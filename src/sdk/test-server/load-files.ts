@@ -143,7 +143,7 @@ async function readAccess(
   }
   const passwords = await readPasswords(file, names, { env, files, folder: path.dirname(access) })
   if (file.enabled?.value && file.users?.has(root) && !passwords.has(root)) {
-    const advice = 'give it passwordFrom, or set one password for all loaded users'
+    const advice = 'add passwordFrom to root, or set one password for all users in the file'
     throw new InputError(`${access}: a test server needs a password for user root; ${advice}`)
   }
   return { file, passwords }

@@ -31,7 +31,7 @@ export function registerResetHooks(hooks: EachTestHooks, deps: ResetDeps): void 
   hooks.beforeEach(async () => {
     await endTest()
     if (leftOver.size > 0) deps.clearFaults?.()
-    const reason = 'the test that started this wait has ended'
+    const reason = 'the test ended while this call was still waiting'
     await Promise.allSettled([...leftOver].map((end) => end(reason)))
     leftOver.clear()
     await deps.reset()

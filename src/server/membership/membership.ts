@@ -181,7 +181,9 @@ function decodeChangedMember(
   if (change.context === undefined || change.context.length === 0) return undefined
   const member = decodeMember(change.context.toString('utf8'))
   if (member === undefined || member.id !== change.node_id) {
-    throw new Error(`membership change for ${change.node_id} describes ${member?.id ?? 'nothing'}`)
+    throw new Error(
+      `membership change for ${change.node_id} contains the record of ${member?.id ?? 'no member'}`,
+    )
   }
   return member
 }

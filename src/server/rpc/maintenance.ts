@@ -211,7 +211,7 @@ async function checkDowngradeTarget(deps: ServiceDeps, target: string): Promise<
 function checkDowngradeSupported(deps: ServiceDeps): void {
   if (compareVersions(currentClusterVersion(deps), firstVersionWithDowngrade) >= 0) return
   const problem =
-    'a cluster with members before 3.6 cannot be downgraded: ' +
+    'a cluster with members older than 3.6 cannot be downgraded: ' +
     'those versions do not support downgrades'
   throw new RpcError(Status.unimplemented, problem)
 }

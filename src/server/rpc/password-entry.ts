@@ -96,9 +96,10 @@ async function doAllMembersReadHashes({ oldestMember, log }: PasswordDeps): Prom
   const { version, unknownMembers } = await oldestMember.find()
   if (compareVersions(version, firstVersionWithHashes) < 0) return false
   if (unknownMembers.length > 0) {
-    log.warn('set this password again if a member that has not responded yet runs etcd 3.4', {
-      members: unknownMembers.map(describeMember),
-    })
+    log.warn(
+      'some members have not reported their version; if any runs etcd 3.4, set this password again',
+      { members: unknownMembers.map(describeMember) },
+    )
   }
   return true
 }

@@ -31,7 +31,8 @@ export function toTxnEntry(original: TxnRequest, data: Uint8Array): TxnEntry {
 
 /** Returns the result of the original transaction from that of its wrapper. */
 export function unwrapTxnResult({ responses: [response] }: TxnResult): TxnResult {
-  if (response?.kind !== 'txn') throw new Error('the result is not that of a wrapped transaction')
+  if (response?.kind !== 'txn')
+    throw new Error('internal error: expected the result of a nested transaction')
   return response.result
 }
 

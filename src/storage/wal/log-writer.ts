@@ -208,7 +208,9 @@ export class LogWriter implements Wal {
     } catch (error) {
       // Only log the failure. No caller is waiting for these records, because a synced save reports
       // its own errors.
-      this.#options.log.warn('closing WAL with its last state unsaved', { error: String(error) })
+      this.#options.log.warn('closing the WAL although its last records could not be saved', {
+        error: String(error),
+      })
     }
     await this.#flushLoop
     await this.#handle.close()

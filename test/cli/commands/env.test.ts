@@ -51,7 +51,7 @@ test.each([
   [{ 'x/\u009b': '1' }, /^1 .*"x\/\\u009b" has no letter or digit/],
   [
     { 'x/path': '/tmp' },
-    /^1 .*"x\/path" would set the variable PATH, which controls what code runs$/,
+    /^1 .*"x\/path" would set the variable PATH, which can make programs run other code$/,
   ],
   [{ 'x/ld/preload': 'x.so' }, /LD_PRELOAD/],
   [{ 'x/node.options': '-r x' }, /NODE_OPTIONS/],
@@ -91,7 +91,7 @@ test.each([
   await tsctl('put', key, 'x')
   expect(await runEnv([name], `test "$${name}" = x`)).toEqual({
     code: 0,
-    stderr: `Warning: "${key}" sets ${name}, which can control what code runs\n`,
+    stderr: `Warning: "${key}" sets ${name}, which can make some programs run other code\n`,
   })
   expect(await runEnv([name, '--only', name], `test "$${name}" = x`)).toEqual({
     code: 0,
@@ -107,7 +107,9 @@ test('--only ignores all other keys, even those that cannot be variables', async
   })
   expect((await runEnv(['only', '--only=A', '--only=B'], 'test "$A,$B" = 1,1')).code).toBe(0)
   expect(await tsctl('env', 'only', '--only=TYPO', 'true')).toMatch(/^1 .*no keys for TYPO/)
-  expect(await tsctl('env', 'only', '--only=PATH', 'true')).toMatch(/^1 .*controls what code/)
+  expect(await tsctl('env', 'only', '--only=PATH', 'true')).toMatch(
+    /^1 .*can make programs run other code/,
+  )
   expect(await tsctl('env', 'only', '--only=', 'true')).toMatch(/^128 .*names of variables/)
 })
 
@@ -115,7 +117,9 @@ test('env warns if a name loses a whole path segment', async () => {
   await tsctl('put', 'lost/数据/host', 'x')
   const { code, stderr } = await runEnv(['lost'], 'test "$HOST" = x')
   expect(code).toBe(0)
-  expect(stderr).toMatch(/^Warning: ".*" sets HOST: ".*" has no ASCII letter or digit\n$/)
+  expect(stderr).toMatch(
+    /^Warning: ".*" sets HOST: ".*" is left out .* no ASCII letter or digit\n$/,
+  )
 })
 
 test('env names the key whose value is too large for the system', async () => {

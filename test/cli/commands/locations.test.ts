@@ -165,7 +165,7 @@ describe('a backup in a bucket', () => {
     }
     expect((await cli(`backup status ${url}`)).code).toBe(0)
     expect((await cli(`snapshot status ${url}`)).code).toBe(0)
-    await follow(/has the same name as the backup.*add a slash.*s3:\/\/backups\/prod/)
+    await follow(/has the same name as the backup.*end the location with \/.*s3:\/\/backups\/prod/)
   })
 
   test('is not hidden by such a snapshot if the server, like MinIO, no longer lists it', async () => {
@@ -173,7 +173,7 @@ describe('a backup in a bucket', () => {
     s3.script = ({ url: { searchParams } }) =>
       searchParams.has('prefix') ? listing([]) : undefined
     for (const line of [`ls --from ${url}`, `ls --from ${url}/`, `backup status ${url}`]) {
-      expect(lastLine(await cli(line))).toContain('cannot be listed: rename the object')
+      expect(lastLine(await cli(line))).toContain("hides the backup's files: rename the object")
     }
   })
 

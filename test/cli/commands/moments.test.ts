@@ -132,7 +132,10 @@ test('a context with a backup serves compacted revisions and times from that bac
     await outputOf('context', 'set', 'other', '--endpoints', other.endpoint, '--backup', folder)
     const foreignBackupOutput = await outputOf('history', '/app/mode', '--from', 'other')
     expect(foreignBackupOutput).toMatch(
-      /^the backup in .* belongs to another cluster, or predates a restore, because the cluster.*\n$/,
+      new RegExp(
+        '^the backup in .* belongs to another cluster, ' +
+          'or was made before this cluster was restored, because the cluster.*\\n$',
+      ),
     )
 
     // An unreadable backup must not hide the history that the cluster still has.
@@ -142,7 +145,7 @@ test('a context with a backup serves compacted revisions and times from that bac
     await outputOf('context', 'set', 'here', '--backup', home)
     const partialHistory = await outputOf('history', '/app/mode', '--from', 'here')
     expect(partialHistory).toMatch(
-      / PUT .*\n.* newer tsctl.*: change times and compacted changes are not shown\n$/,
+      / PUT .*\n.* newer tsctl.*: timestamps and compacted revisions are not shown\n$/,
     )
   } finally {
     await rm(home, { recursive: true })

@@ -47,7 +47,7 @@ test.each([
 
 test.each<[string | Buffer, string]>([
   ['', ': the input is empty'],
-  ['{}', 'line 1: expected enabled, roles or users'],
+  ['{}', 'line 1: expected one of the fields "enabled", "roles" or "users"'],
   [Buffer.from(clean, 'utf16le'), 'UTF-16 without a byte-order mark'],
   ['[users]\nann = 1\n', 'TOML and INI are not supported; use YAML or JSON'],
   ['users: {}\nrolez:\n  a: []', 'line 2: unknown field "rolez" in the file'],
@@ -71,14 +71,17 @@ test.each<[string | Buffer, string]>([
   ['users:\n  a: { certificateOnly: true, passwordFrom: { env: A } }', 'line 2: user a has both'],
   [
     'users:\n  a: { password: s3cret }',
-    'line 2: unknown field "password" in user a: the file never',
+    'line 2: unknown field "password" in user a: passwords are not allowed',
   ],
   ['users:\n  a: { password:s3cret }', 'line 2: unknown field "password"'],
   ['users:\n  a: { passwordFrom: s3cret }', 'line 2: passwordFrom must be'],
   ['users:\n  a: { passwordFrom: { env: s3cret! } }', 'line 2: env must be the name'],
   ['{"users": {"a": {"password" "s3cret"}}}', 'line 1: invalid JSON: expected a colon'],
   ['enabled: true', 'line 1: enabled: true needs the user root'],
-  ['enabled: true\nusers:\n  root: { roles: [root], certificateOnly: true }', 'line 3: root could'],
+  [
+    'enabled: true\nusers:\n  root: { roles: [root], certificateOnly: true }',
+    'line 3: with this file, root can',
+  ],
 ])('rejects %j', async (content, cause) => {
   const message = await plan(content).then(String, (error: Error) => error.message)
   expect(message).toMatch(/^access\.yaml/)

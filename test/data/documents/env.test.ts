@@ -109,7 +109,7 @@ test.each([
 
 test.each([
   ['A="CORP\\tom"', 'line 1: only some programs read \\t as a tab'],
-  ['A="C:\\apps\\new"', 'line 1: \\n or \\r is a line break'],
+  ['A="C:\\apps\\new"', 'line 1: inside double quotes, \\n and \\r become line breaks'],
   ['A=# note', 'line 1: the value looks like a comment'],
   ['A=`x`', 'line 1: the value starts with a backtick'],
   ['A=-Xmx1g \\\n  zone=north', 'line 1: a multi-line value must be quoted'],

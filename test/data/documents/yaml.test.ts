@@ -83,8 +83,8 @@ test.each([
   ['l:\n  -a\n  -b', '2: a space is missing after the hyphen'],
   ['l:\n  -10.0.0.1', '2: a space is missing after the hyphen'],
   ['l:\n  - a\n   - b', '3: the list item is indented too far'],
-  ['a: ! s3cret', '1: the ! is not part of the value'],
-  ['a: !', '1: the ! is not part of the value'],
+  ['a: ! s3cret', '1: a leading ! is a YAML tag, not part of the value'],
+  ['a: !', '1: a leading ! is a YAML tag, not part of the value'],
   ['a: >\nb: 1', '1: no text follows > or |'],
 ])('%j is the likely mistake %s', (text, expected) => {
   const [mistake, entry] = read(text)

@@ -226,7 +226,7 @@ onBothServers((on) => {
     expect(second.succeeded).toBe(false)
     expect(second.results[0]?.entries[0]).toMatchObject({ key: 'a', value: '1' })
     expect(second.results[1]?.deleted).toBe(1)
-    await expect(async () => await etcd.txn()).rejects.toThrow('before commit()')
+    await expect(async () => await etcd.txn()).rejects.toThrow('call commit()')
   })
 
   test('revoking a lease deletes its keys', async () => {
@@ -340,8 +340,8 @@ test('rejects invalid arguments immediately and suggests the correct form', asyn
   expect(() => new Etcd([])).toThrow('at least one endpoint')
   await using etcd = new Etcd()
   const number: unknown = 5
-  await expect(etcd.put('a', number as string)).rejects.toThrow('text or bytes, not number')
-  await expect(etcd.putJson('a', undefined)).rejects.toThrow('text or bytes, not undefined')
+  await expect(etcd.put('a', number as string)).rejects.toThrow('strings or bytes, not number')
+  await expect(etcd.putJson('a', undefined)).rejects.toThrow('strings or bytes, not undefined')
   await expect(etcd.put('a', '1', { ttl: 30 })).rejects.toThrow("write '30s' for seconds")
 })
 

@@ -187,7 +187,7 @@ test('reports misuse: undefined endpoints, a client of another build, conflictin
   await using etcd = new Etcd(undefined)
   expect((await warned).message).toContain('undefined')
   const foreign = { services() {} } as unknown as Etcd
-  expect(() => new Etcd(foreign, 'a/')).toThrow(/other build/)
+  expect(() => new Etcd(foreign, 'a/')).toThrow(/another copy of tsctl/)
   await expect(etcd.put('a', '1', { ttl: '30s', lease: 'ff' })).rejects.toThrow(/not both/)
   await expect(etcd.put('a', '1', { ifAbsent: true, retry: true })).rejects.toThrow(/use update/)
 })

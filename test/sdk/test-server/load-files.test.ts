@@ -95,7 +95,7 @@ test('a file is read with its format and lists, and its warnings are emitted', a
   const keys = [{ path: file('lists.txt'), format: 'yaml', lists: 'index' }] as const
   await using server = await startServer({ load: { keys } })
   expect(await (await server.etcd()).get('a/0')).toBe('x')
-  expect(`${await warning}`).toContain('line 1: {} writes nothing')
+  expect(`${await warning}`).toContain('line 1: {} has no value to import')
 })
 
 test('`run` applies --load-lists, and prints the warnings about a file', async () => {
@@ -103,5 +103,5 @@ test('`run` applies --load-lists, and prints the warnings about a file', async (
   const flags = ['--load-keys', file('lists.yaml'), '--load-lists', 'index']
   const env = { PATH: process.env.PATH ?? '' }
   const { code, stderr } = await run(['run', ...flags, '--', 'sh', '-c', ':'], { env })
-  expect([code, stderr]).toEqual([0, expect.stringContaining('line 1: [] writes nothing')])
+  expect([code, stderr]).toEqual([0, expect.stringContaining('line 1: [] has no value to import')])
 })

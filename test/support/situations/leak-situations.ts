@@ -76,7 +76,8 @@ const snapshotSituations: readonly Situation[] = [
       return {
         endpoints,
         async followAdvice({ remedy = '' }) {
-          if (!remedy.startsWith('first stop the client')) throw new Error(`unsafe: ${remedy}`)
+          if (!remedy.startsWith('first stop the snapshot download'))
+            throw new Error(`unsafe: ${remedy}`)
           return followAdvice()
         },
         verifyRecovery: () => put(connection, '/app/next', 1),

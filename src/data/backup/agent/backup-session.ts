@@ -142,7 +142,7 @@ export class BackupSession {
     } catch (error) {
       // The next session determines how many revisions were lost.
       if (error instanceof CompactedError)
-        throw new Error('the cluster compacted changes that the backup lacks')
+        throw new Error('the cluster compacted some revisions before they were backed up')
       throw error
     }
   }

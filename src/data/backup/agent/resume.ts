@@ -68,7 +68,7 @@ async function continueHistory(
   // If the compaction came after `feedAfter` was chosen, the feed's changes would directly follow a
   // state that was not compared with the cluster.
   if (verdict.kind === 'disjoint' && feedAfter <= verdict.revision) {
-    throw new Error('the cluster compacted changes that the backup lacks')
+    throw new Error('the cluster compacted some revisions before they were backed up')
   }
   if (hasAllRevisions) log.info('backup resumed', { 'after-revision': lastRevision })
   else {

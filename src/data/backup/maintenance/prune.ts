@@ -36,7 +36,7 @@ export async function planPrune(
     if (files !== undefined && damage === undefined) {
       const reason =
         `keeping ${file} and all later files: ` +
-        'they are needed to restore the start of the retention period'
+        'they are needed to restore the oldest state in the retention period'
       return { files, reasons: [...reasons, reason] }
     }
     const problem = damage ?? `${file} or the changes after it cannot be read`
@@ -51,8 +51,8 @@ function explainNoExpiredSnapshot({ histories }: Chain, { keepForMs, now }: Rete
     .flatMap(({ coverages }) => coverages)
     .some(({ snapshot }) => snapshot.time < now - keepForMs)
   return looksOld
-    ? `${reason}; clock jumps and pauses of more than a day do not count toward the age of a ` +
-        'snapshot'
+    ? `${reason}; the age of a snapshot excludes clock jumps, ` +
+        'and backup outages of more than a day'
     : reason
 }
 

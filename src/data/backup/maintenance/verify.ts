@@ -131,9 +131,9 @@ export async function compareWithPrevious(
   const rebuiltHash = await hashAt(store, moment, options)
   const storedHash = await hashAt(store, { revision, snapshot, segments: [] }, options)
   if (rebuiltHash === storedHash) return { chain, comparison: { kind: 'same' } }
-  const inputs = `${moment.snapshot.file} and the changes since then`
-  const mismatch = `hash ${rebuiltHash}, not ${storedHash}, at revision ${revision}`
-  const problem = `${inputs} do not reproduce ${snapshot.file}: ${mismatch}`
+  const inputs = `replaying the recorded changes on ${moment.snapshot.file}`
+  const mismatch = `the hash at revision ${revision} is ${rebuiltHash}, expected ${storedHash}`
+  const problem = `${inputs} does not reproduce ${snapshot.file}: ${mismatch}`
   return { chain, comparison: { kind: 'different', problem } }
 }
 

@@ -172,8 +172,10 @@ export class BucketStore implements Store {
         await this.#bucket
           .remove([object])
           .catch(() => this.#bucket.write(object, Buffer.from(nextName)))
-        const problem = 'does not prevent two backup agents from overwriting each other'
-        const advice = 'use a server with conditional writes (If-None-Match), or --single-writer'
+        const problem = "does not prevent two backup agents from overwriting each other's files"
+        const advice =
+          'use an S3 server with conditional writes (If-None-Match), ' +
+          'or pass --single-writer if only one agent will run'
         throw new BucketError(`${this.#bucket.name} ${problem}: ${advice}`, { code: 'ENOTSUP' })
       }
       this.#isConditionalWriteVerified = true

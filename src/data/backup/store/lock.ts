@@ -133,10 +133,11 @@ export async function lockBucket(
   checkIsBackupOrEmpty(store.name, names)
   // A key that is limited to `PREFIX/*` cannot see an object named PREFIX, nor read it by mistake.
   if (prefix !== '' && (await bucket.stat(prefix).catch(ignoreDenial)) !== undefined) {
-    const problem = `${store.name} is also the name of an object, such as a snapshot`
-    if (names.length === 0) throw new FolderError(`${problem}: rename it, or use another prefix`)
-    const advice = 'rename the object, or add a slash to the location to read the backup'
-    uploadOptions.log.warn(`an object has the same name as the backup; ${advice}`, {
+    const problem = `${store.name} is already the name of an S3 object, such as a snapshot`
+    if (names.length === 0)
+      throw new FolderError(`${problem}: rename that object, or use another prefix`)
+    const advice = 'rename the object, or end the location with / to read the backup'
+    uploadOptions.log.warn(`an S3 object has the same name as the backup; ${advice}`, {
       backup: store.name,
     })
   }

@@ -35,7 +35,7 @@ export async function rejectHiddenBackup(location: string, files: Files): Promis
   // MinIO lists nothing below the name of an object, but still serves what is there.
   const firstMarker = `${url}/${endMarkerName(undefined)}${endpointQueryOf(bucketLocation)}`
   if (await files.exists(firstMarker).catch(ignoreDenial))
-    throw new FolderError(`${problem}, which cannot be listed: rename the object`)
+    throw new FolderError(`${problem}, and the object hides the backup's files: rename the object`)
 }
 
 /** Opens the backup at `location` for reading. Use `lockStore` to write changes. */

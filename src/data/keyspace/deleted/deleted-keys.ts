@@ -158,7 +158,8 @@ export async function resolveSince(
 
 function describeGap(from: number, to: number): string {
   const revisions = from === to ? `revision ${from}` : `revisions ${from} to ${to}`
-  const consequence = 'keys deleted in that range get their last recorded value, if any'
+  const consequence =
+    'for keys deleted in that gap, the last recorded value is used, if there is one'
   return `the changes of ${revisions} are not recorded: ${consequence}`
 }
 

@@ -116,7 +116,7 @@ async function parseOtherFormat(
     // The error of another format would only confuse the author.
     throw error instanceof WrittenProblem ? problem : error
   }
-  const advice = `reading it as with --format ${format} may change values`
+  const advice = `falling back to --format ${format} may change values`
   options.onMistake?.(new WrittenProblem(problem.line, `${problem.message}; ${advice}`))
   for (const mistake of mistakes) options.onMistake?.(mistake)
   return parsed

@@ -85,7 +85,7 @@ export function parseConsulExport({ items, line }: ListNode): ImportEntry[] {
       const hint = 'write one {"key":…,"value":…} line per key instead'
       throw new WrittenProblem(
         item.line,
-        `only exports of Consul can be imported as a list; ${hint}`,
+        `a top-level list can be imported only if it comes from \`consul kv export\`; ${hint}`,
       )
     }
     const bytes = value?.literal === 'null' ? Buffer.alloc(0) : value && decodeBase64(value.text)

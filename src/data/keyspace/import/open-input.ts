@@ -132,8 +132,10 @@ async function openAnyInput(
     })
     if (lines !== undefined && prefix.length > 0 && !separator.equals(jsonLinesSeparator)) {
       const problem =
-        '--separator does not apply to JSON Lines, whose keys are joined to the prefix with /'
-      findings.reportMistake(`${name}: ${problem}; remove --separator, or write whole keys`)
+        '--separator does not apply to JSON Lines, where prefix and key are always joined with /'
+      findings.reportMistake(
+        `${name}: ${problem}; remove --separator, or put the full keys in the file`,
+      )
     }
     return lines
   }
@@ -195,16 +197,17 @@ async function parseInMemory(
   const quoteKey = (name: WrittenName): string => JSON.stringify(`${toKey(name)}`)
   const wholeKey = findWholeKey(topNames, directory)
   if (wholeKey !== undefined) {
-    const problem = `the name already starts with the prefix, and becomes ${quoteKey(wholeKey)}`
+    const key = quoteKey(wholeKey)
+    const problem = `the name already starts with the prefix, so the key would be ${key}`
     findings.reportMistake(locate(wholeKey.line, `${problem}; remove the prefix from the names`))
   }
   for (const name of emptyNames) {
     const effect = `so the key ${quoteKey(name)} is neither written nor deleted`
     const advice =
       name.value === '[]'
-        ? '--lists index writes one key for each item, and this list has none'
+        ? 'with --lists index, each item becomes a key, and this list is empty'
         : 'write "" for an empty value'
-    findings.warn(locate(name.line, `${name.value} writes nothing, ${effect}; ${advice}`))
+    findings.warn(locate(name.line, `${name.value} has no value to import, ${effect}; ${advice}`))
   }
   if (origin === 'get') {
     const unused = format === 'json' ? { lists } : options

@@ -92,7 +92,9 @@ function describeDecomposedNames(files: readonly string[]): string[] {
   const [first] = files
   if (first === undefined) return []
   const problem = `${formatSubject(first, files.length)} named in decomposed Unicode (NFD)`
-  const effect = 'keys get the composed form (NFC), and --prune deletes a key in the other form'
+  const effect =
+    'keys are written in composed form (NFC), ' +
+    'and --prune deletes existing keys with the NFD spelling'
   return [`Warning: ${problem}; ${effect}`]
 }
 

@@ -72,7 +72,9 @@ async function countInBackup(opened: Backup, query: PastWritesQuery): Promise<Pa
     if (revision <= countedRevision) return
     const revisions = `revisions ${countedRevision + 1} to ${revision}`
     const when = await describeGapTime(backup, countedRevision, revision + 1)
-    notices.push(`the backup lacks the changes of ${revisions}${when}, so the rates are too low`)
+    notices.push(
+      `the backup lacks the changes of ${revisions}${when}, so the rates shown are underestimates`,
+    )
     countedRevision = revision
   }
   for (const span of spans.filter(({ to }) => to > start.revision)) {
@@ -132,7 +134,9 @@ async function findStart(backup: Backup, since: MomentSuffix | undefined): Promi
 /** Returns the start of a period that was to begin in an earlier history. */
 function withRestoreNotice(beginning: Bound): Bound {
   const time = formatLocalTime(beginning.time)
-  const counted = `only the writes since ${time} are counted (an earlier --until shows the others)`
+  const counted =
+    `only the writes since ${time} are counted ` +
+    '(for earlier writes, set --until before that time)'
   return { ...beginning, notice: `the cluster was restored or replaced; ${counted}` }
 }
 
@@ -149,7 +153,9 @@ async function timeOf(backup: Backup, { revision = 0 }: MomentSuffix): Promise<n
   }
   const time = await timeOfRevision(store, history, revision)
   if (time !== undefined) return time
-  throw new SourceError(`${path} has no time for revision ${revision}, so rates cannot be computed`)
+  throw new SourceError(
+    `${path} has no timestamp for revision ${revision}, so rates cannot be computed`,
+  )
 }
 
 /** If the revision at a time is not known, returns the nearest known one inside the period. */

@@ -81,9 +81,9 @@ function convertCustomResource(manifest: JsonObject, definition: JsonObject): Ve
   const { group, version: stored } = splitApiVersion(String(manifest.apiVersion))
   const versions = objectsAt(definition, 'spec', 'versions').filter(({ served }) => served === true)
   if (versions.some(({ name }) => name === stored)) return { manifest }
-  const problem = `it is stored as ${manifest.apiVersion}, which its definition does not serve`
+  const problem = `it is stored as ${manifest.apiVersion}, which its CRD does not serve`
   if (stringAt(definition, 'spec', 'conversion', 'strategy') === 'Webhook') {
-    return { manifest, problem: `${problem}, and only the definition's webhook can convert it` }
+    return { manifest, problem: `${problem}, and only the CRD's conversion webhook can convert it` }
   }
   const target = versions.find(({ storage }) => storage === true) ?? versions[0]
   if (target === undefined) return { manifest, problem }

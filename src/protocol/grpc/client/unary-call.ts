@@ -103,7 +103,12 @@ class UnaryAttempt implements CallDelegate {
 
   #cancel(): void {
     this.#isCanceled = true
-    this.#call.end(new RpcError(Status.canceled, 'another server responded first'))
+    this.#call.end(
+      new RpcError(
+        Status.canceled,
+        'canceled because another server responded to the same request first',
+      ),
+    )
   }
 
   #messageCountError(): RpcError | undefined {

@@ -70,7 +70,8 @@ function validateRegularName(name: string): string | undefined {
 
 function validateValue(name: string, value: string): string | undefined {
   if (!isValidFieldValue(value)) return `invalid value of header field ${name}`
-  if (name === 'te' && value.toLowerCase() !== 'trailers') return 'te is not trailers'
+  if (name === 'te' && value.toLowerCase() !== 'trailers')
+    return 'header field te must have the value "trailers"'
   return undefined
 }
 

@@ -49,7 +49,7 @@ export class SecureDialer {
     if (handshake === undefined) return new Error('the TLS handshake has not finished')
     // An empty CA list must trust nothing, but Bun falls back to its built-in CAs.
     if (ca === '')
-      return Object.assign(new Error('no certificate authority is trusted'), {
+      return Object.assign(new Error('the list of trusted CA certificates is empty'), {
         code: unknownIssuerCode,
       })
     const { verifyError } = handshake

@@ -134,7 +134,7 @@ test.each([
   ['B@3', 'x\n', 'an earlier history of the backup has that revision too: B@h1:3\n'],
   ['B@8', '', 'the newest is 3; an earlier history of the backup has that revision: B@h1:8\n'],
   ['B@h1:5', '', 'being backed up; the nearest moments are @h1:4 and @h1:7\n'],
-  ['B@h3', '', 'B has no history 3; it has @h1, @h2\n'],
+  ['B@h3', '', 'B has no history @h3; it has @h1, @h2\n'],
   ['B@14:01', 'a\nb\n', ''],
 ])('ls --from %s', async (source, keys, message) => {
   const { stdout, stderr } = await cli(`ls --from ${source}`)
@@ -150,7 +150,9 @@ test('history names the gaps and the earlier history', async () => {
   expect((await cli('history a --from B@h1')).stderr).toContain(
     'B has a gap: the changes of revisions 5 to 7 are missing (compacted before being backed up)',
   )
-  expect((await cli('history a --from B')).stderr).toMatch(/an earlier history .*: B@h1\n/)
+  expect((await cli('history a --from B')).stderr).toMatch(
+    /an earlier history .*; to read it, use B@h1\n/,
+  )
 })
 
 test('a restore says what it restored, and bumps from the highest revision of any history', async () => {
@@ -160,7 +162,7 @@ test('a restore says what it restored, and bumps from the highest revision of an
   expect(stderr).toContain(
     'restored history 2, revision 2, 2026-12-23 14:06:00: 1 key; ' +
       'the backup also has an earlier history (each cluster restore begins a new one), ' +
-      'up to revision 8, 2026-12-23 14:04:00: B@h1\n',
+      'up to revision 8, 2026-12-23 14:04:00; to read it, use B@h1\n',
   )
   expect((await cli('export --from D/new')).stdout).toContain('"revision":108')
 })
@@ -218,6 +220,6 @@ test('prune does not count a long pause, which may be a jump of the clock', asyn
   now += 30 * 86_400_000
   expect(await cli('backup prune B --keep-for 14d')).toMatchObject({
     stdout: '0 files removed, 0 B\n',
-    stderr: expect.stringContaining('clock jumps and pauses'),
+    stderr: expect.stringContaining('excludes clock jumps, and backup outages'),
   })
 })

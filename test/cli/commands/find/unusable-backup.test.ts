@@ -99,16 +99,21 @@ test('a backup of another history is not read without a warning', async () => {
   for (const line of readers) {
     const { stderr } = await otherCli(line, later)
     expect(
-      stderr.match(/from B, which belongs to another cluster, or predates a restore/g),
+      stderr.match(
+        /from B, which belongs to another cluster, or was made before this cluster was restored/g,
+      ),
       line,
     ).toHaveLength(1)
-    expect((await cli(line)).stderr, line).not.toContain('predates a restore')
+    expect((await cli(line)).stderr, line).not.toContain(
+      'was made before this cluster was restored',
+    )
   }
   const named = await otherCli(`get /app/old --print-value-only --from ${cluster.folder}@2`)
   expect(named).toEqual({ code: 0, stdout: 'in-snapshot\n', stderr: '' })
   const { stderr } = await otherCli('find /app --deleted --since 1h')
   expect(stderr).toContain(
-    'Error: the backup in B belongs to another cluster, or predates a restore',
+    'Error: the backup in B belongs to another cluster, ' +
+      'or was made before this cluster was restored',
   )
 })
 

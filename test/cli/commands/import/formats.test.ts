@@ -80,7 +80,7 @@ describe('the format', () => {
   })
 
   test.each<[string, string, string[], string, string]>([
-    ['a.json', '{"header":{},"b":1}', [], 'b=1', '{} writes nothing'],
+    ['a.json', '{"header":{},"b":1}', [], 'b=1', '{} has no value to import'],
     [
       'a.json',
       '{"key":"a","value":"1"}',
@@ -90,14 +90,14 @@ describe('the format', () => {
     ],
     ['a.json', exported, ['--format=env'], 'a=1', 'is an export, so --format does not apply'],
     ['a.json', `{${header},${kvs}}`, ['--lists=index'], 'a=1', '--lists does not apply'],
-    ['a.yaml', 'A=1', [], 'A=1', 'as with --format env'],
-    ['a.jsonl', '{"a":1}', [], 'a=1', 'as with --format json may'],
+    ['a.yaml', 'A=1', [], 'A=1', 'falling back to --format env'],
+    ['a.jsonl', '{"a":1}', [], 'a=1', 'falling back to --format json may'],
     [
       'a.yaml',
       'a: 1\ns: []',
       ['--lists=index'],
       'a=1',
-      '--lists index writes one key for each item, and this list has none',
+      'with --lists index, each item becomes a key, and this list is empty',
     ],
   ])('of %s with %j and %j gives %s and a warning', async (name, content, flags, keys, warning) => {
     expect(await tsctl('import', await write(name, content), ...flags)).toContain(warning)
@@ -125,16 +125,16 @@ describe('the format', () => {
 
 test.each([
   ['a.json', '{"v": "C:\\apps"}', 'invalid escape sequence'],
-  ['a.json', 'v: 1', 'as with --format yaml'],
-  ['a.json', 'v=1', 'as with --format env'],
+  ['a.json', 'v: 1', 'falling back to --format yaml'],
+  ['a.json', 'v=1', 'falling back to --format env'],
   ['a', '{"v": [1\n2]}', 'line 2: invalid JSON'],
   ['a', 'db.url=jdbc\\:h2', 'read this value differently'],
   ['a', `{${header},${kvs},"more":true}`, 'truncated by --limit'],
-  ['a.yaml', 'A=1', 'as with --format env'],
-  ['a.jsonl', '{"a":1}', 'as with --format json'],
+  ['a.yaml', 'A=1', 'falling back to --format env'],
+  ['a.jsonl', '{"a":1}', 'falling back to --format json'],
   ['a.yaml', 'db:\n  port:5433', 'line 2: a space is missing'],
   ['a.env', 'PW = #x7', '# starts a comment'],
-  ['a.properties', 're=^\\d+\\.txt$', 'a backslash that starts no escape'],
+  ['a.properties', 're=^\\d+\\.txt$', 'a backslash that is not part of an escape'],
   ['a.properties', 'dir=C:\\new', 'Windows path'],
   ['a.properties', '[db]', 'no [sections]'],
   ['a.properties', '# a\n\ufeffb=1', 'line 2: the line starts with a byte-order mark'],
@@ -227,7 +227,8 @@ test.each([
   async (value, lists) => {
     await putAll('/app/web/tls', '/app/web/tls/stale')
     const file = await write('a.yaml', `web:\n  port: 1\n  tls: ${value}\n  new: ${value}`)
-    const warning = `Warning: ${file}, line 4: ${value} writes nothing, so the key "/app/web/new"`
+    const problem = `${value} has no value to import, so the key "/app/web/new"`
+    const warning = `Warning: ${file}, line 4: ${problem}`
     expect(await tsctl('import', file, '--lists', lists, ...prune('/app'))).toContain(warning)
     expect(await allKeys()).toBe('/app/web/port=1 /app/web/tls=old')
     for (const sides of [

@@ -94,7 +94,7 @@ test('it is accepted within a cluster and from its backup, and refused otherwise
     `import ${file}`,
   ]
   for (const line of refused) {
-    const refusal = { code: 1, stderr: expect.stringContaining('works only within one cluster') }
+    const refusal = { code: 1, stderr: expect.stringContaining('kept only within one cluster') }
     expect(await cli(`${line} --leases keep`), line).toMatchObject(refusal)
   }
 })

@@ -117,7 +117,10 @@ describe('several members', () => {
     const exact = 'D/b@2026-12-23T14:01:00.000Z'
     expect((await restore(`D/b@9m ${members}`)).stderr).toContain(`members from ${exact}\n`)
     expect((await restore(`${exact} ${members}`)).stderr).toMatch(
-      /authentication enabled\nusers or roles changed between that .* one, of .* 14:02:00\n$/,
+      new RegExp(
+        'authentication enabled\\nusers or roles changed between that .* one ' +
+          '\\(.* 14:02:00\\), so they may be out of date\\n$',
+      ),
     )
   })
 
@@ -245,7 +248,7 @@ describe('users and roles', () => {
 
   test('a moment that may follow the enabling of authentication needs --yes', async () => {
     await writeBackup('b', { auths: [noUsers, withUsers] })
-    const stderr = expect.stringContaining('authentication was enabled between')
+    const stderr = expect.stringContaining('authentication was turned on at some point between')
     expect(await restore('D/b@14:01')).toMatchObject({ code: 7, stderr })
     expect(await restore('D/b@14:01 --yes')).toMatchObject({ code: 0, stderr })
   })

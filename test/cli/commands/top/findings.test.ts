@@ -204,7 +204,9 @@ test('the remedy for a full database first ends an open snapshot', () => {
   const text = 'go_goroutines 1\ngrpc_server_started_total{grpc_method="Snapshot"} 1'
   expect(findingsOf({ alarms: ['NOSPACE'], members: periodsOf([text, text]) })).toMatchObject([
     {
-      remedy: expect.stringMatching(/^first stop the client .* from member a, .* defrag --cluster/),
+      remedy: expect.stringMatching(
+        /^first stop the snapshot download from member a, .* defrag --cluster/,
+      ),
     },
   ])
 })

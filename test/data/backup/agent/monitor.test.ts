@@ -37,7 +37,7 @@ test('the agent reports a snapshot that the recorded changes do not lead to', as
   await run(3)
   cluster.corruptLastWrite()
   await run(6)
-  expect(logLines).toContainEqual(expect.stringMatching(/backup is damaged .* do not reproduce /))
+  expect(logLines).toContainEqual(expect.stringMatching(/backup is damaged .* does not reproduce /))
 })
 
 test.each([

@@ -140,7 +140,11 @@ test.each<[string, string, string]>([
   ['half a character', '{"a":"\\ud83d"}', 'unpaired surrogate'],
   ['excessive nesting', '['.repeat(100_000), 'nesting exceeds 500 levels'],
   ['a list', '[\n1,2]', 'line 1: expected an object'],
-  ['a list of something else', '[{"key":"a","value":"b"}]', 'only exports of Consul'],
+  [
+    'a list of something else',
+    '[{"key":"a","value":"b"}]',
+    'only if it comes from `consul kv export`',
+  ],
 ])('rejects %s with a precise error', async (_what, text, expectedError) => {
   await expect(importedEntries(text)).rejects.toThrow(expectedError)
 })

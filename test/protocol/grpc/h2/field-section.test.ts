@@ -62,7 +62,11 @@ describe('a request is malformed', () => {
           `connection-specific header field ${name}`,
         ] as const,
     ),
-    ['with te other than trailers', [...post, ['te', 'gzip']], 'te is not trailers'],
+    [
+      'with te other than trailers',
+      [...post, ['te', 'gzip']],
+      'header field te must have the value "trailers"',
+    ],
     [
       'with CONNECT and a :path',
       [[':method', 'CONNECT'], authority, path],
