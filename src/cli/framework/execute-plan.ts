@@ -400,8 +400,8 @@ function reportSkipped(ctx: CommandContext, { omitted }: PlanSummary): void {
  */
 async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSummary): Promise<void> {
   const { written, replaced, deleted, listedDeletions, listedOverwrites } = summary
-  // A script may overwrite without --yes. A move needs --yes anyway, because it deletes keys.
-  const needsConfirmation = ctx.isInteractive || plan.move !== undefined
+  // A script may overwrite without --yes. If it needs --yes for deletions, it learns of both.
+  const needsConfirmation = ctx.isInteractive || deleted > 0
   const overwritten = plan.overwrites === 'confirm' && needsConfirmation ? replaced : 0
   const { targetName } = plan
   if (deleted + overwritten === 0) {

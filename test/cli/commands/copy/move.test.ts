@@ -70,6 +70,15 @@ test('renames one key to a name that begins with the old one', async () => {
   expect(await dump()).toBe(initial.replace('/ab=', '/abc='))
 })
 
+test('a refused `rollback --prune` names the overwritten keys, as a move does', async () => {
+  const { header } = JSON.parse(await direct('get /a -w json'))
+  await direct('put /a/y changed')
+  await direct('put /a/new 1')
+  const { code, stderr } = await tsctl(`rollback /a --from ${header.revision} --prune`)
+  expect(code).toBe(7)
+  expect(stderr).toContain('  ~ /a/y\n  - /a/new\nError: nothing written')
+})
+
 test.each([
   ['/a/y /b/y --dry-run', 0, '~ /b/y\n- /a/y\n'],
   ['/a /b', 7, 'use --yes'],
