@@ -82,7 +82,7 @@ function startFollowing(location: string, env: Env) {
 const withCurrentWording = (recorded: string): string =>
   recorded.replace(
     /, (\d+) made again from the changes/,
-    ' checked, $1 rebuilt from the change log',
+    ' checked, $1 compared with a replay of the change log',
   )
 
 const withBackup = releases.filter(({ folder }) => existsSync(path.join(folder, 'backup.json')))

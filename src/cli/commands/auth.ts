@@ -73,13 +73,13 @@ export const authCommand = defineGroup({
     },
   }),
   export: {
-    summary: 'Prints all users, roles and permissions as a file',
+    summary: 'Prints all users, roles and permissions for `auth import`',
     isTsctlOnly: true,
     command: defineCommand({
       declareArgs: (command) =>
         command.option(
           '--from <source>',
-          'read from a snapshot, a backup (FOLDER@20m), a data directory, or another cluster',
+          'read from a snapshot, a backup (FOLDER[@TIME]), a data directory, or another cluster',
           parseSourceFlag,
         ),
       options({ from }, args) {

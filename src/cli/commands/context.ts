@@ -40,7 +40,10 @@ const declareContextFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
     .option('--read-only', 'reject all writes to this cluster')
     .option('--protect <prefix>', 'reject deletions under this prefix (repeatable)', appendPrefixes)
     .option('--password-command <command>', 'command that prints the password of the user')
-    .option('--backup <folder>', 'continuous backup of this cluster, for reads like --from @20m')
+    .option(
+      '--backup <folder>',
+      'folder or S3 URL of the continuous backup, which --from uses to read past times',
+    )
 
 /** Persisted format: the fields of a saved context that are not global flags. */
 type StoredContextFields = {
@@ -347,9 +350,7 @@ export const contextCommand = defineGroup({
       const [name, ...rest] = args
       if (rest.length > 0) throw new UsageError('show takes one context')
       if (effective && name !== undefined) {
-        throw new UsageError(
-          '--effective shows the settings of this command line; choose the context with --context',
-        )
+        throw new UsageError('--effective takes no context name; use --context NAME')
       }
       return { name, isEffective: effective }
     },

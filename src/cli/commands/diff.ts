@@ -56,7 +56,7 @@ export const diffCommand = defineCommand({
       .argument('[other-prefix]')
       .option(
         '--from <source>',
-        'state to compare from: a revision, a backup (FILE@REV), a file of keys or a cluster',
+        'state to compare from: a revision, a backup (FILE@REV), a file to import, or a cluster',
         parseSourceFlag,
       )
       .option(
@@ -64,8 +64,11 @@ export const diffCommand = defineCommand({
         "state to compare to, written like --from; both default to the cluster's current keys",
         parseSourceFlag,
       )
-      .option('--files', 'read an ordinary folder: one key for each file', false)
-      .option('--file-prefix <prefix>', 'prefix for the keys of a file, as in `import --to-prefix`')
+      .option('--files', 'read a folder of plain files, not an export: each file is one key', false)
+      .option(
+        '--file-prefix <prefix>',
+        'prefix to add to the keys of a --from or --to file, like `import --to-prefix`',
+      )
       .option('--to-prefix <prefix>', 'same as --file-prefix')
       .option(...inputFormatFlag)
       .option(...listsFlag)
@@ -137,7 +140,9 @@ export const diffCommand = defineCommand({
         const columns = changeColumns({ names: changeNames, hasValues: !keysOnly, decode })
         await ctx.printRows(columns, rows(), createChangeWriter(valueDiff, await ctx.loadPaint()))
         if (ignored.count > 0)
-          ctx.warn(`keys of ignored files are not compared: ${ignored.format(displayText)}\n`)
+          ctx.warn(
+            `keys of ignored files (.* and *~) are not compared: ${ignored.format(displayText)}\n`,
+          )
       }),
     )
     if (count > 0 && failsOnDifference)

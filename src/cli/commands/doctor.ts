@@ -30,13 +30,13 @@ export const doctorCommand = defineCommand({
     command
       .option(
         '--from <source>',
-        'check a data directory, snapshot, backup, or Kubernetes objects in a cluster',
+        'check a data directory, snapshot or backup; for a cluster, check its Kubernetes objects',
       )
       .option('--all', 'also print the checks that passed', false)
       .option('--strict', 'also exit with code 1 on warnings', false)
       .option(
         '--for <duration>',
-        'measure the disks for this long; --strict then also counts warnings from metrics',
+        'measure disk latency for this long; --strict then also fails on warnings from metrics',
         parseShortDurationMs,
       )
       .option(...metricsEndpointsFlag)

@@ -35,7 +35,7 @@ export const downgradeCommand = defineGroup({
     options: (): DowngradeOptions => ({ action: 'cancel', version: '' }),
     run: runDowngrade,
   }),
-  enable: subcommand('Allows members of an older version to join', {
+  enable: subcommand('Starts a downgrade, so that members can run an older version', {
     declareArgs: (command) => command.argument('<TARGET_VERSION>'),
     options: createDowngradeOptionsParser('enable'),
     run: runDowngrade,

@@ -123,7 +123,7 @@ function requireEditable({ key, value }: { key: Buffer; value: Buffer }): void {
   if (kubectlCommand !== undefined) {
     const message = `${displayText(key)} is a Kubernetes object`
     throw new CommandError(
-      `${message}, which the API server must validate: ${kubectlCommand}`,
+      `${message}, which must be edited through the API server: ${kubectlCommand}`,
       generalFailure,
     )
   }

@@ -49,13 +49,25 @@ export const exportCommand = defineCommand({
         '--crd <name>',
         'with --manifest: export this CRD, its custom resources and the objects that they own',
       )
-      .option('--deleted', 'with --manifest: export the last state before a deletion', false)
+      .option(
+        '--deleted',
+        'with --manifest: export deleted objects as they were just before their deletion',
+        false,
+      )
       .option(...sinceFlag)
-      .option('--all', 'with --manifest: also export generated objects and finished Jobs', false)
-      .option('--list-left-out', 'with --manifest: only list the objects that are left out', false)
+      .option(
+        '--all',
+        'with --manifest: also export finished Jobs and objects that controllers recreate',
+        false,
+      )
+      .option(
+        '--list-left-out',
+        'with --manifest: instead of exporting, list the objects that the export skips',
+        false,
+      )
       .option(
         '--field-managers',
-        'with --manifest: only print the commands that restore the field managers',
+        'with --manifest: instead of exporting, print kubectl commands that restore managedFields',
         false,
       )
       .option(
@@ -215,7 +227,7 @@ function parseManifestFlags(flags: ManifestFlags, prefix: string) {
   if (since !== undefined && container) {
     throw new UsageError(
       `--since cannot be used with ${container}, ` +
-        'which always exports the state before the last deletion',
+        'which always exports the objects as of the last deletion of the namespace or CRD',
     )
   }
   const outputFlags = [
@@ -240,7 +252,7 @@ function checkNestedFlags(flags: {
   if (format !== 'yaml') throw new UsageError('--nested always writes YAML')
   if (folder !== undefined) throw new UsageError('--nested cannot be used with --to-dir')
   if (isManifest) throw new UsageError('--nested cannot be used with --manifest')
-  if (prefix === '') throw new UsageError('--nested needs a prefix, as `import --prune` does')
+  if (prefix === '') throw new UsageError('--nested needs a prefix argument')
 }
 
 interface ExportEncoder {

@@ -70,7 +70,7 @@ export const findCommand = defineCommand({
       .option('-l, --long', 'also print the size of the value and the last revision')
       .option(
         '--sort-by <order>',
-        'size (largest first), revision (newest first) or version (most often written first); ' +
+        'sort by size (largest first), revision (newest first) or version (most writes first); ' +
           'reads all keys before it prints',
         parseSortOrder,
       )

@@ -52,10 +52,13 @@ export const historyCommand = defineCommand({
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option(
         '--since <moment>',
-        'only changes from this revision or time on (1800, 2h, 14:05)',
+        'only changes since this revision (1800) or time (2h, 14:05)',
         parsePeriodBound,
       )
-      .option('--who', 'print who made each change (user names need --from DIR)')
+      .option(
+        '--who',
+        'print who made each change (user names need --from with the data directory of a member)',
+      )
       .option('--separator <string>', 'separator between key path segments', '/'),
   /** `/app` selects that key, and `/app/` selects all keys under it. */
   options(flags, args) {
@@ -260,8 +263,11 @@ class PreviousValues {
     else this.#encodedKvs.set(name, kv.bytes.toString('latin1', kv.from, kv.to))
     this.#sizeBytes += (kv?.valueSize ?? 0) - (previous?.value.length ?? 0)
     if (this.#sizeBytes <= previousValuesBytesMax) return previous
-    throw new CommandError('too many values for --diff: specify a key or a longer prefix', {
-      exitCode: ExitCode.failure,
-    })
+    throw new CommandError(
+      'too much data to compare with --diff: specify a key or a narrower prefix',
+      {
+        exitCode: ExitCode.failure,
+      },
+    )
   }
 }

@@ -51,7 +51,11 @@ export const importCommand = defineCommand({
         .option('--to-prefix <prefix>', 'write the keys under this prefix instead of the original')
         .option('--if-absent', 'skip keys that already exist', false)
         .option('--prune', 'delete keys under the prefix that are not in the file', false)
-        .option('--files', 'read an ordinary folder: one key for each file', false)
+        .option(
+          '--files',
+          'read a folder of plain files, not an export: each file is one key',
+          false,
+        )
         .option(...inputFormatFlag)
         .option(...listsFlag)
         .option('--exit-code', 'with --dry-run: exit with code 7 if there are changes', false)
@@ -109,7 +113,7 @@ function reportNotableKeys(ctx: CommandContext, keys: NotableKeys): void {
       keys.keepingLease,
       'Warning: these keys are not written, so they keep their leases and will expire',
     ],
-    [keys.ignored, 'keys of ignored files are kept'],
+    [keys.ignored, 'keys of ignored files (.* and *~) are not pruned'],
   ] as const
   for (const [sample, message] of messages) {
     if (sample.count > 0) ctx.warn(`${message}: ${sample.format(displayText)}\n`)

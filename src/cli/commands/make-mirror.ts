@@ -46,7 +46,7 @@ const declareFlags = (command: ArgsDeclaration) =>
   command
     .argument('<destination>')
     .option('--prefix <string>', 'copy only keys with this prefix', '')
-    .option('--rev <int>', 'copy only changes from this revision on', parseInt64, 0n)
+    .option('--rev <int>', 'copy only changes, starting at this revision', parseInt64, 0n)
     .option(
       '--max-txn-ops <uint>',
       'maximum operations per destination transaction',
@@ -178,7 +178,10 @@ async function runMirror(
   const watchOptions = { signal, waitsForLeader: true, baseline }
   for await (const response of source.watch(watchRequest, watchOptions)) {
     for (const success of groupIntoTransactions(response.events, options)) await write(success)
-    if (isCausedBySlowReader(response)) warn('the destination fell behind the source\n')
+    if (isCausedBySlowReader(response))
+      warn(
+        'the destination was too slow, and the source compacted changes that were not yet copied\n',
+      )
     if (response.canceled) throw new Error(cancelReason(response))
   }
 }

@@ -48,7 +48,10 @@ const declareFlags = (command: ArgsDeclaration) =>
     )
     .option('--if-value <string>', 'write only if the key has this value')
     .option('--ttl <duration>', 'delete the key after this time: 30s, 5m', parseTtlSeconds)
-    .option('--while', 'keep the key while a command runs: put <key> <value> --while -- command')
+    .option(
+      '--while',
+      'create the key, run a command, then delete the key: put <key> <value> --while -- command',
+    )
 
 export const putCommand = defineCommand({
   declareArgs: declareFlags,

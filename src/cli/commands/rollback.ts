@@ -54,7 +54,10 @@ export const rollbackCommand = defineCommand({
           'undo these revisions, e.g. 1835-1841',
           parseRevisionRanges,
         )
-        .option('--moved-from <prefix>', 'with --changes: undo a `copy --move` from this prefix')
+        .option(
+          '--moved-from <prefix>',
+          'with --changes: undo a `copy --move`; give the prefix that the keys had before the move',
+        )
         .option('--deleted', 'restore only the keys that no longer exist', false)
         .option(...sinceFlag)
         .option('--prune', 'delete keys that do not exist in the source', false)
@@ -80,7 +83,9 @@ export const rollbackCommand = defineCommand({
     if (changes !== undefined && from === undefined && !prune)
       return { ...planFlags, directory, to: { changes, move } }
     if (from === undefined || changes !== undefined) {
-      throw new UsageError('specify one of --deleted, --from 20m [--prune] or --changes 1835')
+      throw new UsageError(
+        'specify one of --deleted, --from TIME|REVISION [--prune] or --changes REVISIONS',
+      )
     }
     if (args.length === 0) throw new UsageError(needsPrefixMessage('--from'))
     return { ...planFlags, directory, to: { from, prune } }
@@ -145,10 +150,14 @@ function parseMove(oldPrefix: string, to: KeyDirectory): Move {
   const from = { ...to, prefix: argToBytes(oldPrefix) }
   const isDirectory = (one: KeyDirectory): boolean => childPrefix(one).equals(one.prefix)
   if (isOverlapping({ from, to })) {
-    throw new UsageError('--moved-from needs the new prefix, and neither may contain the other')
+    throw new UsageError(
+      '--moved-from OLD needs the new prefix as the argument; neither prefix may contain the other',
+    )
   }
   if (isDirectory(from) !== isDirectory(to)) {
-    throw new UsageError('both prefixes of --moved-from must end with the separator, or neither')
+    throw new UsageError(
+      'with --moved-from, either both prefixes or neither must end with the separator',
+    )
   }
   return { from, to }
 }

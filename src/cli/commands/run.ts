@@ -188,7 +188,7 @@ export const runCommand = defineCommand({
         )
         .option(
           '--load-lists <rule>',
-          'how to store the lists of --load-keys: json or index',
+          'how to store arrays in --load-keys files: json (one key) or index (one key per item)',
           parseListRule,
         )
         .option('--load-access <file>', 'import users and roles before the command starts')

@@ -111,7 +111,9 @@ function parseServerOptions(flagLookup: FlagLookup, unknownKeys: readonly string
   const warnings = [
     // With an empty --data-dir, etcd uses its default directory, but this server keeps its data in
     // memory. Warn in case a variable was left empty by mistake.
-    ...(config.dataDir === undefined ? ['data-dir was empty; nothing is kept on disk'] : []),
+    ...(config.dataDir === undefined
+      ? ['--data-dir is an empty string, so data is kept in memory only']
+      : []),
     ...ignored.map((name) => etcdWarningFor(name) ?? `--${name} has no effect in this server`),
     ...unknownKeys.map((key) => `${key} in the configuration file is not a server setting`),
   ]

@@ -118,7 +118,7 @@ export const table: readonly CommandEntry[] = [
   },
   {
     name: 'version',
-    summary: 'Prints the compatible etcd version; --version adds that of tsctl',
+    summary: 'Prints the compatible etcd version (for tsctl, use --version)',
     helpSection: utility,
     load: async () => (await import('./version.js')).versionCommand,
   },

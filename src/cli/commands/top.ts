@@ -16,15 +16,15 @@ export const topCommand = defineCommand({
     command
       .argument('[prefix]')
       .option('--for <duration>', 'measure for this long and print one report', parseDurationMs)
-      .option('--depth <int>', 'number of path segments in a prefix', parseSafeInt, 2)
-      .option('--sort-by <order>', 'bytes (the default) or writes', parseOrder)
+      .option('--depth <int>', 'group keys by this many path segments', parseSafeInt, 2)
+      .option('--sort-by <order>', 'sort prefixes by bytes (the default) or writes', parseOrder)
       .option('--limit <int>', 'number of prefixes in a report', parseSafeInt, 20)
       .option('--separator <string>', 'separator between key path segments', '/')
       .option(...metricsEndpointsFlag)
-      .option('--from <backup>', 'report on a continuous backup instead', parseSourceFlag)
+      .option('--from <backup>', 'report past writes from this continuous backup', parseSourceFlag)
       .option(
         '--since <moment>',
-        'start of the period in the backup (2h, 14:00, 1800)',
+        'start of the period in the backup: a time (2h, 14:00) or a revision (1800)',
         parsePeriodBound,
       )
       .option('--until <moment>', 'end of the period in the backup', parsePeriodBound),

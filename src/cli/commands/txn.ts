@@ -38,14 +38,14 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option('-i, --interactive', 'prompt for each section of the transaction', false)
     .option(
       '--if <compare>',
-      'condition, written as on standard input, which it replaces (repeatable)',
+      'comparison such as value("k") = "v"; standard input is then not read (repeatable)',
       appendValue,
       [],
     )
     .option('--then <request>', 'operation to run if all comparisons succeed', appendValue, [])
     .option(
       '--else <request>',
-      'operation to run if a comparison fails; without it, exit code 7',
+      'operation to run if a comparison fails; without --else, that exits with code 7',
       appendValue,
       [],
     )

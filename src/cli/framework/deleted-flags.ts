@@ -22,7 +22,7 @@ export type Since = NonNullable<DeletedKeysQuery['since']>
 /** The declaration of --since. */
 export const sinceFlag = [
   '--since <moment>',
-  'with --deleted: only deletions from this revision or time on (1800, 2h, 14:05, yesterday)',
+  'with --deleted: only keys deleted since this revision (1800) or time (2h, 14:05, yesterday)',
   parsePeriodBound,
 ] as const
 
@@ -77,7 +77,7 @@ async function describeUnsearchedRevisions(
   }
   if (target !== undefined) {
     const revision = await source.revision()
-    sentences.push(`keys that were created after revision ${revision} of ${name} are not searched`)
+    sentences.push(`${name} ends at revision ${revision}, so keys created later are not searched`)
   }
   return sentences
 }
@@ -86,14 +86,15 @@ function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirecto
   const [prefix, below] = [directory.prefix, childPrefix(directory)].map(displayText)
   if (keys === undefined) {
     return [
-      `this user may not search all keys that begin with ${prefix} but are not below ${below}`,
+      `only keys below ${below} are searched: ` +
+        `this user may not read all other keys that begin with ${prefix}`,
     ]
   }
   if (keys.count === 0) return []
   const subject =
     keys.count === 1
-      ? `1 deleted key begins with ${prefix} but is not below ${below}, and is`
-      : `${keys.count} deleted keys begin with ${prefix} but are not below ${below}, and are`
+      ? `1 deleted key begins with ${prefix} but not with ${below}, and is`
+      : `${keys.count} deleted keys begin with ${prefix} but not with ${below}, and are`
   // A prefix that ends with the separator selects every key that begins with it.
   const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
   return [`${subject} left out: ${keys.format(displayText)}; ${flag} includes such keys`]
@@ -108,7 +109,8 @@ export function reportSearch(
   if (!ctx.stderr.isTTY) return
   const keys = `${keyCount === 0 ? 'no' : keyCount} deleted ${keyCount === 1 ? 'key' : 'keys'}`
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
-  const time = fromTime === undefined ? '' : `, with times since ${formatLocalTime(fromTime)}`
+  const time =
+    fromTime === undefined ? '' : `; deletion times are known since ${formatLocalTime(fromTime)}`
   ctx.warn(`${keys}${location}; searched back to revision ${afterRevision + 1}${time}\n`)
 }
 

@@ -44,7 +44,7 @@ export async function withSide(
   try {
     if (kind === 'export' && toPrefix !== undefined) {
       const problem = `--file-prefix does not apply to ${source.name}, which is an export`
-      throw new UsageError(`${problem}; pass both prefixes as arguments`)
+      throw new UsageError(`${problem}; pass the prefix of each side as an argument instead`)
     }
     printNotices(ctx, source.notices)
     await action(source, namedKeys)

@@ -367,8 +367,8 @@ const skipMessages: Readonly<Record<SkipReason, PluralForms>> = {
   ],
   newer: ['was modified later and is not reverted', 'were modified later and are not reverted'],
   renamed: [
-    'keeps its new name, because its old name cannot be restored',
-    'keep their new names, because their old names cannot be restored',
+    'is not moved back, because the original key cannot be restored',
+    'are not moved back, because the original keys cannot be restored',
   ],
   there: ['already exists and is kept', 'already exist and are kept'],
 }

@@ -177,7 +177,7 @@ export const globalFlags: readonly GlobalFlag[] = [
     'dial-timeout',
     'dialTimeoutMs',
     durationKind(2),
-    'timeout for authentication only (0 means no limit)',
+    'timeout for logging in, not for connecting (0 means no limit)',
   ),
   valueFlag(
     'command-timeout',
@@ -189,7 +189,7 @@ export const globalFlags: readonly GlobalFlag[] = [
     'keepalive-time',
     'keepaliveTimeMs',
     durationKind(2),
-    'keepalive ping interval during a request (raised to 10s; 0 disables)',
+    'keepalive ping interval during a request (at least 10s is used; 0 disables)',
   ),
   valueFlag(
     'keepalive-timeout',

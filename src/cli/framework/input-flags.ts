@@ -14,7 +14,7 @@ const parseChoice =
 
 export const inputFormatFlag = [
   '--format <format>',
-  'format of a file, whatever its extension: json, jsonl, yaml, env or properties',
+  'format of the input file, overriding its extension: json, jsonl, yaml, env or properties',
   parseChoice(inputFormats),
 ] as const
 
@@ -22,7 +22,7 @@ export const parseListRule = parseChoice(listRules)
 
 export const listsFlag = [
   '--lists <rule>',
-  'how to store the lists of a file: json (one key) or index (one key per item: LIST/0, LIST/1)',
+  'how to store arrays in the file: json (one key) or index (one key per item: LIST/0, LIST/1)',
   parseListRule,
   'json',
 ] as const

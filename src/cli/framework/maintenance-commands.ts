@@ -46,8 +46,8 @@ export async function maintenanceCommands(deps: RemedyDeps): Promise<Observation
 
 /** Where certificates identify the users, root may have no password. */
 const certificatePrecondition =
-  'the commands need the role root, so type the password of root, or replace --user root with ' +
-  '--cert and --key for the certificate of root'
+  'the suggested commands run as the etcd user root: enter its password, ' +
+  'or replace --user root with its --cert and --key'
 
 /** Says what to do before a command that changes the cluster, if the context would refuse it. */
 export function readOnlyPrecondition({ settings: { context } }: ClusterSettings) {

@@ -45,7 +45,8 @@ function guardWithWarning(
     if (hasWarned) return
     hasWarned = true
     const problem = `the context ${name} has unknown fields, which have no effect`
-    warn(`${problem}: ${unknownFields.join(', ')}; the guards are readOnly and protect\n`)
+    const hint = 'the fields that restrict writes are "readOnly" and "protect"'
+    warn(`${problem}: ${unknownFields.join(', ')}; ${hint}\n`)
   }
   const noRules = { change: '', isReadOnly: false, protected: [], describeUnprotecting: () => '' }
   return { context: name, ...noRules, ...guard, onWrite }

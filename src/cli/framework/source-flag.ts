@@ -5,7 +5,7 @@ import { ValueError } from './flag-values.js'
 
 /** The description of --from. */
 export const fromFlagHelp =
-  'read a revision, time, backup, export or other cluster (see "help sources")'
+  'read from a past revision or time, a backup, an export or a cluster (see "help sources")'
 
 /**
  * Parses the value of --from or --to.

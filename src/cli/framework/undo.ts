@@ -156,8 +156,8 @@ function formatUnconfirmedWarning(keys: readonly Buffer[]): string {
   const names = keys.slice(0, listedKeysMax).map(displayText).join(', ')
   const more = keys.length > listedKeysMax ? ', …' : ''
   return (
-    `a response was lost, so ${count} may have been changed in a way that the undo command ` +
-    `does not revert: ${names}${more}\n`
+    `a response was lost, so ${count} may have been changed, and the undo command would not ` +
+    `revert that; check by hand: ${names}${more}\n`
   )
 }
 

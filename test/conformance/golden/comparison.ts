@@ -57,7 +57,7 @@ const ignoredLinePatterns = [
   /^stty: /,
   // These are the hints for interactive users that precede an error.
   ...explanationPatterns.map(({ source }) => new RegExp(source.replaceAll('tsctl', 'etcdctl'))),
-  /^If this request is the one that filled the database/,
+  /^The request may have been applied if it was the one that exceeded the space quota/,
   /^unknown format /,
   /^txn, line \d+: /,
   /^a transaction has three sections/,

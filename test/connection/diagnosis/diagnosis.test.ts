@@ -105,7 +105,10 @@ async function checkExplanation(scenario: Scenario, setup: ScenarioSetup): Promi
     })
     return ''
   }
-  const stderr = result.stderr.replace(/^If this request is the one that filled .*\n/m, '')
+  const stderr = result.stderr.replace(
+    /^The request may have been applied if it was the one .*\n/m,
+    '',
+  )
   const [line = '', last, ...more] = stderr.split('\n')
   expect(line).toMatch(explanationPattern(get))
   expect(line).not.toMatch(unfilledPlaceholder)

@@ -51,7 +51,10 @@ const snapshotSituations: readonly Situation[] = [
   {
     name: 'a stalled snapshot keeps compactions from freeing space',
     args: top,
-    finding: { problem: 'quotaForecast', message: /^compactions do not free .* in \/app\/ / },
+    finding: {
+      problem: 'quotaForecast',
+      message: /^old revisions .* in \/app\/ .* despite compactions/,
+    },
     alsoAllowed: ['stalledSnapshot'],
     skipReasons: etcdOnly,
     async create(resources) {
@@ -101,7 +104,7 @@ const snapshotSituations: readonly Situation[] = [
       args,
       finding:
         args === top
-          ? { problem: 'quotaForecast', message: /^compactions do not free/ }
+          ? { problem: 'quotaForecast', message: /^old revisions .* despite compactions/ }
           : { problem: 'growthNotFreed' },
       async create(resources) {
         const { connection, endpoints } = await startMember(resources, 200e6)

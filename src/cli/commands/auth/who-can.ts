@@ -39,7 +39,8 @@ async function findAccessRows(ctx: CommandContext, { operation, range }: Permiss
   const requiredType = Permission_Type[operation === 'read' ? 'READ' : 'WRITE']
   if ((await isAuthEnabled(auth, budget())) === false)
     ctx.warn(
-      'authentication is disabled, so every client has access; if enabled, it would allow:\n',
+      'authentication is disabled, so every client has access; ' +
+        'if it were enabled, these would have access:\n',
     )
   const grants = new Map<string, readonly Grant[]>()
   for (const role of (await auth.roleList(budget())).roles) {

@@ -18,7 +18,7 @@ const toSeconds = (time: number | undefined): number | undefined => time && time
 const metrics: readonly Metric[] = [
   {
     name: 'reached_timestamp_seconds',
-    help: 'The time up to which the backup is complete. It is 0 if that state cannot be restored.',
+    help: 'The time up to which the backup is complete; 0 if its newest revision is unrestorable.',
     value: ({ reachedSample, failure }) => (failure ? 0 : toSeconds(reachedSample?.time)),
   },
   {

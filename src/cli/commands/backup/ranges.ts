@@ -26,8 +26,8 @@ function toRows({ histories, clockJumps }: Chain): RangeRow[] {
 function toJumpRow({ revision, fromTime, toTime }: ClockJump): Omit<RangeRow, 'history'> {
   const cause =
     toTime < fromTime
-      ? 'the clock was set back, so these times are ambiguous'
-      : 'the clock of the agent jumped forward, so no revision has one of these times'
+      ? 'the clock of the backup host was set back, so these times occur twice'
+      : 'the clock of the backup host jumped forward, so this period has no revisions'
   return { state: 'clockJump', cause, from: revision, to: revision, fromTime, toTime }
 }
 
@@ -62,7 +62,7 @@ const stateNames: Readonly<Record<RangeRow['state'], string>> = {
 
 const describeHistoryStart = ({ histories }: Chain, number: number): string =>
   histories.some((history) => history.number === number && isAfterDamage(history))
-    ? 'the backup started again, because its earlier part was damaged'
+    ? 'a new full backup begins here, because earlier files were damaged'
     : 'the cluster was restored or replaced'
 
 /** Formats the ranges as aligned columns, with local times. */

@@ -43,7 +43,8 @@ export const backupStatusCommand = defineCommand({
     const status = summarizeChain(chain, { now, verification: await readVerification(store) })
     if (status === undefined) {
       const [problem] = chain.problems
-      const state = problem === undefined ? 'has no changes yet' : `cannot be read: ${problem}`
+      const state =
+        problem === undefined ? 'contains no revisions yet' : `cannot be read: ${problem}`
       throw new CommandError(`${folder} ${state}`, { exitCode: ExitCode.failure })
     }
     const lagMs = status.reachedSample && now - status.reachedSample.time

@@ -50,12 +50,13 @@ export const verifyCommand = defineCommand({
     for (const problem of problems) await writeText(`${problem}\n`)
     for (const { file, wasNamed } of findUnnamedSnapshots(chain.inventory)) {
       const causes =
-        '`backup follow` has not recorded this snapshot, ' +
-        'or the change log file that records it is lost'
-      if (!wasNamed) ctx.warn(`${file} is not used: ${causes}\n`)
+        'the change log does not list this snapshot ' +
+        '(`backup follow` has not added it, or a change log file is missing)'
+      if (!wasNamed) ctx.warn(`${file} is not used for restores: ${causes}\n`)
     }
     const snapshots = formatCount(snapshotCount, 'snapshot')
-    const summary = `${snapshots} checked, ${comparedCount} rebuilt from the change log`
+    const compared = `${comparedCount} compared with a replay of the change log`
+    const summary = `${snapshots} checked, ${compared}`
     const problemCount = formatCount(problems.length, 'problem')
     const isIntactOnTerminal = problems.length === 0 && ctx.isTerminal
     await writeText(

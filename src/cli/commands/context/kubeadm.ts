@@ -51,11 +51,10 @@ export async function readKubeadmFields(location: string, files: Files): Promise
   )
   if (manifest !== undefined) return readManifestFields(manifest, files)
   if (stat === undefined) throw new UsageError(`${location} does not exist`, ExitCode.failure)
-  const missingFiles =
-    `no ca.crt with a client certificate beside it, ` +
-    `no ${etcdManifest} and no ${apiServerManifest}`
+  const expected = `ca.crt with a client certificate, ${etcdManifest} or ${apiServerManifest}`
   throw new UsageError(
-    `${location} has ${missingFiles}: is this a kubeadm control plane node?`,
+    `no kubeadm files in ${location} (expected ${expected}): ` +
+      'is this a kubeadm control plane node?',
     ExitCode.failure,
   )
 }

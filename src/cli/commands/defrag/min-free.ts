@@ -57,7 +57,11 @@ export function shouldDefragment(
   if ('percent' in minFree ? percent >= minFree.percent : freeBytes >= minFree.bytes) return true
   // etcd 3.4 counts the pages of a compaction as free only after further writes.
   if (status !== undefined && writeBlockersOf(status).includes('NOSPACE')) {
-    warnUnmeasured(ctx, name, 'the NOSPACE alarm blocks the writes that would update it')
+    warnUnmeasured(
+      ctx,
+      name,
+      'only a write updates the figure, and the NOSPACE alarm blocks writes',
+    )
     return true
   }
   const caveat = status?.version.startsWith('3.4.')

@@ -105,7 +105,9 @@ function formatPlan(selected: readonly MemberView[], views: readonly MemberView[
     return `${order}${name} is the only voting member, so ${consequence}\n`
   }
   const condition =
-    others.length === 0 ? '' : ` if another member takes longer than ${leaderPauseMsMax / 1000}s`
+    others.length === 0
+      ? ''
+      : ` if defragmenting another member takes over ${leaderPauseMsMax / 1000}s`
   return `${order}${name} will transfer leadership first${condition}\n`
 }
 

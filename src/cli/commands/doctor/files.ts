@@ -53,10 +53,10 @@ async function checkBackup(ctx: CommandContext, path: string): Promise<FileFindi
   })
   const [firstProblem] = problems
   const checked = `${formatCount(snapshotCount, 'snapshot')} checked`
-  const rebuilt = `${comparedCount} rebuilt from the change log`
+  const compared = `${comparedCount} compared with a replay of the change log`
   const backupFinding: FileFinding =
     firstProblem === undefined
-      ? okFileFinding('database', `intact, ${checked}, ${rebuilt}`)
+      ? okFileFinding('database', `intact, ${checked}, ${compared}`)
       : {
           step: 'database',
           result: 'failure',
@@ -114,7 +114,7 @@ function* checkIntegrity(
       seen: wal.problem,
       remedy:
         'remove the member and add it again. If it is the only member, restore from its ' +
-        'database, which loses the changes that are only in the WAL: ' +
+        'database file (changes that are only in the WAL are lost): ' +
         formatSuggestedCommand(['snapshot', 'restore', file, '--skip-hash-check']),
     }
   } else if (database !== undefined && database.consistentIndex > wal.lastIndex) {
@@ -220,8 +220,8 @@ function* checkSnapshotMembers({ storageVersion, members }: DatabaseInfo): Itera
     seen:
       learners.length > 0
         ? `the snapshot lists ${formatCount(learners.length, 'learner')}; ` +
-          'etcd 3.6 relies on that list, which may wrongly include promoted members'
-        : 'a snapshot does not show whether an upgrade to 3.6 brings back removed members',
+          'if one was already promoted, etcd 3.6 will treat it as a learner again'
+        : 'cannot tell from a snapshot whether removed members would reappear in etcd 3.6',
     remedy:
       'check the data directory of a stopped member, or upgrade to etcd 3.5.26 or a later ' +
       '3.5 first',

@@ -163,7 +163,7 @@ function explainUnmeasuredDisk({ counts }: MemberPeriod, { isReadOnly }: Summary
   const count = observationCount(counts?.fsync ?? [])
   if (count >= (isReadOnly ? syncCountMin : 1)) return undefined
   const reason = count === 0 ? 'no fsync occurred' : 'too few fsyncs occurred'
-  return isReadOnly ? `${reason}, and the context forbids the test write` : reason
+  return isReadOnly ? `${reason}, and a read-only context allows no test write` : reason
 }
 
 function summarize(periods: readonly MemberPeriod[], options: SummaryOptions): Finding[] {
@@ -206,7 +206,7 @@ function describeStep(
     const diskReason = explainUnmeasuredDisk(period, options)
     const callRate = callRates([period]).reduce((sum, { perSecond }) => sum + perSecond, 0)
     const watcherCount =
-      watchers === undefined ? 'an unknown number of watchers' : formatCount(watchers, 'watcher')
+      watchers === undefined ? 'watcher count not reported' : formatCount(watchers, 'watcher')
     const figures = {
       disk: diskReason
         ? `not measured (${diskReason})`
@@ -220,7 +220,7 @@ function describeStep(
       load:
         measuredMs < loadPeriodMsMin
           ? 'use --for to measure request rates'
-          : `${Math.round(callRate)} calls a second`,
+          : `${Math.round(callRate)} calls per second`,
     }
     return `${name}: ${figures[step]}`
   })

@@ -52,7 +52,7 @@ function assessLoginTime({ ctx, facts }: ClusterCheckDeps, loginMs: number): Fin
   const { dialTimeoutMs } = ctx.globals
   if (dialTimeoutMs > 0 && loginMs > dialTimeoutMs) {
     const finding = problemFinding({ symptom: 'loginTimeout', facts })
-    const times = `it takes ${Math.round(loginMs)} ms, and --dial-timeout is ${dialTimeoutMs} ms`
+    const times = `login takes ${Math.round(loginMs)} ms, and --dial-timeout is ${dialTimeoutMs} ms`
     return { ...finding, seen: `${finding.seen}: ${times}` }
   }
   if (loginMs <= slowLoginMs) return undefined

@@ -143,7 +143,7 @@ function assessTypes(counts: Map<string, number>): FileFinding[] {
           {
             ...okFileFinding(
               'kubernetes',
-              `cannot check the type of ${formatCount(encryptedCount, 'encrypted object')}`,
+              `cannot check the API version of ${formatCount(encryptedCount, 'encrypted object')}`,
             ),
             isIncomplete: true,
           },
@@ -165,7 +165,7 @@ function assessTypes(counts: Map<string, number>): FileFinding[] {
       seen:
         `${formatCount(count, 'object')} stored as ${type}, ` +
         `which Kubernetes ${version} and later cannot read`,
-      remedy: `before that upgrade, rewrite them: ${formatRewriteCommand(type)}`,
+      remedy: `before you upgrade to ${version}, rewrite them: ${formatRewriteCommand(type)}`,
     }),
   )
   return [...encryptedFindings, ...warnings]

@@ -109,7 +109,9 @@ async function requireReplaceableFolder({ files }: CommandContext, folder: strin
   const message = stat?.isDirectory
     ? 'is not empty and is not an earlier export'
     : 'is not a folder'
-  throw new CommandError(`${folder} ${message}: choose another one`, { exitCode: ExitCode.failure })
+  throw new CommandError(`${folder} ${message}: choose another folder`, {
+    exitCode: ExitCode.failure,
+  })
 }
 
 type Files = CommandContext['files']

@@ -81,7 +81,7 @@ async function exportObjects(
   if (deleted !== undefined && unreadable.length > 0) {
     // In a pipe, kubectl would apply the rest, and an operator would replace a missing password.
     printNotices(ctx, unreadable)
-    const since = input.areLastStates ? 'leave out older deletions with --since, or ' : ''
+    const since = input.areLastStates ? 'select only recent deletions with --since, or ' : ''
     const advice = `to export the others, ${since}replace --deleted with --from and a revision`
     throw exportError(`nothing exported, because some objects cannot be read; ${advice}`)
   }
@@ -101,7 +101,9 @@ async function exportObjects(
   printNotices(ctx, problems)
   if (problems.length > 0) {
     const countText = problems.length === 1 ? '1 object is' : `${problems.length} objects are`
-    throw exportError(`${countText} missing, incomplete or in an API version that is not served`)
+    throw exportError(
+      `${countText} unreadable, incomplete or in an API version that is not served (see above)`,
+    )
   }
   if (output === 'manifests' && written.length + selection.finished.length === 0) {
     const reason = selection.exported.length === 0 ? '' : ', because they exist in the cluster'

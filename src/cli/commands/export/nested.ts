@@ -50,7 +50,7 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
     const keys = entries.length === 1 ? 'this key' : 'these keys'
     throw cannotExport(
       first.key,
-      `import would mistake a file with only ${keys} for an error message`,
+      `a file with only ${keys} looks like an error response, which \`import --prune\` rejects`,
     )
   }
   const { prefix, separator } = directory
@@ -63,7 +63,7 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   const { key } = entries.find(({ name }) => name.startsWith(wholeKey.name)) ?? first
   throw cannotExport(
     key,
-    'the key contains the prefix twice, which `import` would report as a mistake',
+    'the key repeats the prefix, so `import` would reject the file; export without --nested',
   )
 }
 
@@ -106,8 +106,8 @@ function nameOf(key: Buffer, directory: KeyDirectory): string {
   const { separator } = directory
   const prefix = childPrefix(directory)
   if (!startsWith(key, prefix)) {
-    const remedy = `export ${displayText(prefix)} to leave it out`
-    throw cannotExport(key, `the file cannot hold a value for the prefix itself; ${remedy}`)
+    const remedy = `to export only the keys under it, use the prefix ${displayText(prefix)}`
+    throw cannotExport(key, `the file cannot hold a key that equals the prefix; ${remedy}`)
   }
   const path = key.subarray(prefix.length)
   // `import` removes one leading separator from a name.

@@ -55,8 +55,8 @@ export async function loadAuthorLookup(
 }
 
 const unconfirmedManagerWarning = (revision: string): string =>
-  `the oldest change of an object, such as revision ${revision}, has no earlier version to ` +
-  'compare with; it shows the last recorded field manager, which may have made an earlier change\n'
+  `the author of an object's oldest change, such as revision ${revision}, may be wrong: with no ` +
+  'earlier version to compare, the last recorded field manager is shown\n'
 
 async function loadUserLookup(
   ctx: CommandContext,
@@ -66,19 +66,21 @@ async function loadUserLookup(
   const { files } = ctx
   const isDirectory = async (name: string) => (await files.stat(name))?.isDirectory === true
   if (path === undefined || !(await isDirectory(path)) || !(await isDirectory(`${path}/member`))) {
-    ctx.warn('users are recorded only in the log of a stopped member: use --from DIR\n')
+    ctx.warn(
+      'user names are only in the WAL: pass the data directory of a stopped member to --from\n',
+    )
     return undefined
   }
   await using records = await openMemberRecords(path, { files })
   const { firstRevision, hasUsers, findUsers } = await readAuthors(path, records, { files })
-  if (firstRevision === undefined) ctx.warn(`the log in ${path} has no changes\n`)
+  if (firstRevision === undefined) ctx.warn(`the WAL in ${path} has no key changes\n`)
   else if (hasUsers)
-    ctx.warn(`the log in ${path} records users from revision ${firstRevision} on\n`)
+    ctx.warn(`the WAL in ${path} has user names only since revision ${firstRevision}\n`)
   else {
-    const since = `from revision ${firstRevision} on`
+    const since = `since revision ${firstRevision}`
     ctx.warn(
       'no users can be shown: ' +
-        `authentication was disabled for all changes in the log in ${path} (${since})\n`,
+        `authentication was disabled for all changes in the WAL in ${path} (${since})\n`,
     )
   }
   return (revision) =>

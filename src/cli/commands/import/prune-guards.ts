@@ -36,7 +36,7 @@ export async function requirePrunableInput(
       `its keys already start with ${displayText(prefix)}, ` +
       'so --to-prefix would add that prefix twice'
     throw new UsageError(
-      `${name}: ${problem}; use the output of \`tsctl export\``,
+      `${name}: ${problem}; import a file written by \`tsctl export\` instead`,
       ExitCode.failure,
     )
   }
@@ -48,7 +48,7 @@ export async function requirePrunableInput(
   }
   if (isErrorMessage(settings, `${directory.separator}`))
     throw new UsageError(
-      `${name} holds only an error message, and may be incomplete`,
+      `${name} holds only an error message; the command that wrote it may have failed`,
       ExitCode.failure,
     )
 }
@@ -77,7 +77,9 @@ export async function requirePrunablePrefix(plan: PrunePlan): Promise<void> {
   for (const { cause, findKeyAtRisk } of suspicions) {
     const key = await findKeyAtRisk()
     if (key === undefined) continue
-    const problem = `--prune would delete ${displayText(key)}, and no key of the file exists yet`
+    const problem =
+      `--prune would delete ${displayText(key)}, ` +
+      'and none of the keys in the file is in the cluster'
     const advice = 'if the prefix is right, import once without --prune'
     throw new UsageError(
       `${plan.input.source.name}: ${problem}; ${cause}; ${advice}`,
@@ -101,7 +103,7 @@ function suspectUnsetVariable(plan: PrunePlan): Suspicion | undefined {
   )
     return undefined
   if (input.kind === 'export' && input.source.directory.prefix.equals(toPrefix)) return undefined
-  const cause = `--to-prefix is only ${displayText(toPrefix)}, so a shell variable may be unset`
+  const cause = `--to-prefix is only ${displayText(toPrefix)}, as if a shell variable were unset`
   return { cause, findKeyAtRisk: () => findDeletedKey(plan, () => true) }
 }
 
@@ -126,7 +128,9 @@ function suspectUnsetLastVariable(plan: PrunePlan): Suspicion | undefined {
     }
     return findDeletedKey(plan, (key) => segmentEnd(key) >= 0 && !named.has(firstSegment(key)))
   }
-  const cause = `--to-prefix ends with ${displayText(separator)}, so a shell variable may be unset`
+  const cause =
+    `--to-prefix ends with ${displayText(separator)}, ` +
+    'as if a shell variable at its end were unset'
   return { cause, findKeyAtRisk }
 }
 
@@ -147,7 +151,7 @@ async function suspectDoubledPrefix(plan: PrunePlan): Promise<Suspicion | undefi
   }
   if (originalKeys.length < source.keyCount) return undefined
   const cause =
-    `its names already start with ${displayText(prefix)}, ` +
+    `the keys in the file already start with ${displayText(prefix)}, ` +
     'so --to-prefix would add that prefix twice'
   return { cause, findKeyAtRisk: () => findDeletedKey(plan, matchKeys(originalKeys)) }
 }

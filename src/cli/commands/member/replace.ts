@@ -80,8 +80,10 @@ export async function repeatNextSteps(
   const hexId = BigInt(id).toString(16)
   if (peerUrlList.some((url) => !peerUrls.includes(url))) {
     const args = ['member', 'update', hexId, '--peer-urls', peerUrlList.join(',')]
-    const problem = `the learner ${hexId} was already added at ${peerUrls.join(',')}`
-    throw nothingChangedError(`${problem}; to move it, run ${formatSuggestedCommand(args, ctx)}`)
+    const problem = `the learner ${hexId} was already added with peer URLs ${peerUrls.join(',')}`
+    throw nothingChangedError(
+      `${problem}; to change them, run ${formatSuggestedCommand(args, ctx)}`,
+    )
   }
   ctx.warn(`Nothing was changed: no member is named ${name}, and the learner ${hexId} `)
   ctx.warn(

@@ -62,7 +62,7 @@ async function confirmDeletions(
   ctx.warn(lines.map((line) => `  ${line}\n`).join(''))
   const { revision } = groups[0]?.deletion ?? {}
   if (revision !== undefined)
-    ctx.warn(`--since ${revision} restores only the keys of the last deletion\n`)
+    ctx.warn(`to restore only the keys of the last deletion, add --since ${revision}\n`)
   const origin = groups.length > 1 ? 'several deletions' : 'deletions whose revision is unknown'
   const action = `restore ${keyCount} keys from ${origin}`
   await confirmAction(ctx, { action, targetName })

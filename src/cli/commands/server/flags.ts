@@ -148,7 +148,7 @@ function requestsUnsupportedBehavior(setting: UnsupportedSetting, flagLookup: Fl
   if (text === '' || allowedValues.includes(text)) return false
   const allowedSuffix = allowedValues.map((candidate) => `, only ${candidate}`).join('')
   throw new UsageError(
-    `--${flag}=${text} is not supported here${allowedSuffix}: ${about}`,
+    `--${flag}=${text} is not supported by this server${allowedSuffix}: ${about}`,
     ExitCode.failure,
   )
 }

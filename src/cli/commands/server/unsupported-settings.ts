@@ -66,7 +66,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
     ],
   ),
   ...ignoredGroup(
-    'this server never shares a port, and a released port can be reused immediately',
+    'this server never sets SO_REUSEPORT, and can rebind its ports immediately after a restart',
     [
       { ...withConfigKey('socket-reuse-port', 'socket-options.reuse-port'), isSwitch: true },
       { ...withConfigKey('socket-reuse-address', 'socket-options.reuse-address'), isSwitch: true },
@@ -79,7 +79,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
   ...ignoredGroup('the first election is not delayed', [
     booleanFlag('initial-election-tick-advance'),
   ]),
-  ...ignoredGroup('a downgrade is checked immediately', [
+  ...ignoredGroup('this server does not poll the downgrade status at a configurable interval', [
     formerlyExperimental('downgrade-check-time'),
   ]),
   ...ignoredGroup('compaction has no configurable pauses', [
@@ -170,7 +170,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
   ...rejectedGroup('this server has no v2 API, so clients of the etcd v2 API would find no keys', [
     { flag: 'experimental-enable-v2v3', former: ['enable-v2v3'] },
   ]),
-  ...ignoredGroup('only a Go program can set it', [
+  ...ignoredGroup('this setting is only for Go programs that embed etcd', [
     configKeyOnly('grpc-additional-server-options'),
   ]),
   ...ignoredGroup(

@@ -58,7 +58,9 @@ export async function prepareRestore(
 async function requireStoppedBackup(ctx: CommandContext, { path }: MomentSpec): Promise<void> {
   const store = await openStore(path, ctx)
   if (!(await isBeingWritten({ store, chain: await readChain(store), clock: ctx.clock }))) return
-  const problem = `${path} is still being written, so --bump-revision could differ between members`
+  const problem =
+    `${path} is still being written, ` +
+    'so --bump-revision could give each member a different revision'
   const advice = 'stop `backup follow` until all members are restored'
   throw new CommandError(`nothing restored: ${problem}; ${advice}`, { exitCode: ExitCode.failure })
 }

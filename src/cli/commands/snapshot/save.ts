@@ -38,7 +38,7 @@ export const saveCommand = defineCommand({
       .argument('<filename>')
       .option(
         '--from <source>',
-        'read from a backup (FOLDER@14:05), a stopped member or a file',
+        'read from a backup (FOLDER@14:05), the data directory of a stopped member, or a snapshot',
         parseSourceFlag,
       )
       .option(...yesFlag),
@@ -126,7 +126,7 @@ export function parseSaveOptions(args: readonly string[], from?: SourceSpec): Sa
   parseObjectLocation(file)
   if (from === undefined) return { file }
   if (file !== standardOutput) return { file, from }
-  throw new UsageError('--from needs the name of a file to write')
+  throw new UsageError('with --from, the snapshot cannot go to standard output; specify a file')
 }
 
 /**

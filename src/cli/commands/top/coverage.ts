@@ -80,7 +80,7 @@ export function activityCoverage(activity: Activity): Coverage {
 function writeSubjects(activity: Activity): [subject: string, reason: string | undefined][] {
   const { writes, unwatchedMs = 0 } = activity
   const subject = describeWrites(activity)
-  const reason = 'no member served the watch'
+  const reason = 'top could not watch any member'
   if (writes.error !== undefined) return [[subject, 'no watch']]
   if (unwatchedMs > 0 && unwatchedMs >= writes.durationMs) return [[subject, reason]]
   const subjects: ReturnType<typeof writeSubjects> = [[subject, undefined]]

@@ -24,7 +24,7 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
   const { members, writes, alarms = [], lacksRoot, maintenanceFacts } = activity
   // The remedies maintain the cluster or read all keys.
   const admin = lacksRoot ? settingsAsUser('root', ctx) : ctx
-  const keysHint = `\`doctor\` checks that${lacksRoot ? ' as root' : ''}`
+  const keysHint = `to find out, run \`doctor\`${lacksRoot ? ' as the etcd user root' : ''}`
   const observations = [
     ...assessSpace(alarms, members).map((it) => ({
       ...it,
@@ -69,7 +69,7 @@ function leaderFindings(members: readonly MemberPeriod[]): TopFinding[] {
     (member) => !member.sample?.metrics.isLeader && countLateHeartbeats(member, members) > 0,
   )
   const cause = stalled ? `, after member ${stalled.name} sent its heartbeats late` : ''
-  const remedy = stalled && `give ${stalled.name} more processor time, and check its disk`
+  const remedy = stalled && `give ${stalled.name} more CPU time, and check its disk`
   const message = `the leader changed ${times}${cause}; writes wait during an election`
   return [warning('leaderChanged', message, remedy)]
 }

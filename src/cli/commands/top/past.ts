@@ -27,7 +27,9 @@ export async function reportOnBackup(ctx: CommandContext, options: PastOptions):
   const spec = await resolveStoredSpec(ctx, from)
   const backup = spec.kind === 'path' ? spec : await contextBackupSpec(ctx, spec)
   if (backup === undefined) {
-    throw new UsageError('past writes need a continuous backup; name one with --from FOLDER')
+    throw new UsageError(
+      'a report on past writes needs a continuous backup; specify one with --from FOLDER',
+    )
   }
   const { path } = backup
   if (parseS3Location(path) === undefined && !(await isBackup(path, ctx.files))) {
@@ -50,7 +52,7 @@ export async function reportOnBackup(ctx: CommandContext, options: PastOptions):
     calls: [],
     dominantKeys: buildKeyRows({ tally, durationMs }, ranking),
     examined: [describeWrites({ grouping, readableRanges: undefined })],
-    notMeasured: ['members, calls and alarms (not in a backup)'],
+    notMeasured: ['members, request rates and alarms (not recorded in a backup)'],
     prefixes: buildPrefixRows({ tally, durationMs }, ranking),
     findings: [
       ...massDeletionFindings(tally, []),

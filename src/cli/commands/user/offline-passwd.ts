@@ -31,7 +31,7 @@ export async function changePasswordOffline(
   const target = endpoint === undefined ? undefined : { endpoints: [endpoint] }
   const command = formatSuggestedCommand(['--user', user, 'user', 'passwd', user], ctx, target)
   await ctx.write(
-    `Of the ${memberCount} members, only this one has the new password. Start it, and set ` +
-      `the password again with this command, so that all members get it:\n  ${command}\n`,
+    `Of the ${memberCount} members, only this one has the new password. Start it, and then run ` +
+      `the following command to set the password on all members:\n  ${command}\n`,
   )
 }

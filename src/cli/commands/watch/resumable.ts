@@ -154,10 +154,13 @@ async function* watchSteps(
     })
     if (resumeFailure === undefined) return
     if (!initial) {
-      const problem = `${resumeFailure.reason}; use --initial to restart from the current keys`
+      const advice = 'use --initial to print the existing keys and watch from there'
+      const problem = `${resumeFailure.reason}; ${advice}`
       throw new CommandError(problem, { exitCode: ExitCode.failure })
     }
-    ctx.warn(`${resumeFailure.reason}: deletions since then may be missed\n`)
+    ctx.warn(
+      `${resumeFailure.reason}: keys that were deleted in the meantime may not be reported\n`,
+    )
     const since = resumeFailure.isRestored ? 0n : position.revision
     position = { revision: 0n, extraEvents: 0, list: { since, after: undefined } }
   }
@@ -186,7 +189,7 @@ async function* resumeWatch(
   const startRevision = String(revision + 1n)
   const clusterRevision = await fetchCurrentRevision(ctx, params)
   if (clusterRevision < revision) {
-    const evidence = `it is at revision ${clusterRevision}, before ${revision}`
+    const evidence = `it is at revision ${clusterRevision}, but this watch had reached ${revision}`
     const reason = `the cluster was restored: ${evidence}`
     return { reason, isRestored: true }
   }

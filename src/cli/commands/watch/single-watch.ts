@@ -55,7 +55,7 @@ export const declareWatchFlags = (command: ArgsDeclaration) =>
     .argument('[range_end]')
     .argument('[-- command…]')
     .option('-i, --interactive', 'read watches from standard input', false)
-    .option('--prefix', 'watch all keys that begin with the key', false)
+    .option('--prefix', 'watch all keys with the given prefix', false)
     .option('--rev <revision>', 'start at this revision instead of now', parseInt64, 0n)
     .option('--prev-kv', 'also print the previous key and value', false)
     .option('--progress-notify', 'request periodic progress notifications from the server', false)

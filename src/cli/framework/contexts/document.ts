@@ -74,7 +74,7 @@ function resolveContent(
     return yaml.toJS()
   } catch {
     // The aliases expand excessively, or merge something that is not a mapping.
-    throw new UsageError(`${file}: cannot resolve its aliases (*)`, ExitCode.failure)
+    throw new UsageError(`${file}: cannot resolve its YAML aliases (*name)`, ExitCode.failure)
   }
 }
 

@@ -65,7 +65,11 @@ function setContext(
   const keyPath = ['contexts', name]
   const existingNode = yaml.getIn(keyPath, true)
   if (!isMap(existingNode) && !isEmpty(existingNode)) {
-    throw createConfigError(file, lineOf(keyPath), `${name} is an alias (*); edit the file by hand`)
+    throw createConfigError(
+      file,
+      lineOf(keyPath),
+      `${name} is a YAML alias (*name), which tsctl cannot update; edit the file by hand`,
+    )
   }
   if (isEmpty(yaml.get('contexts', true))) yaml.set('contexts', yaml.createNode({}))
   if (!isMap(existingNode)) yaml.setIn(keyPath, yaml.createNode({}))

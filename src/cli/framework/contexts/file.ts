@@ -158,7 +158,10 @@ const emptyContexts = (missing: string): Contexts => ({
   currentName: undefined,
   names: [],
   getContext(name) {
-    throw new UsageError(`no context ${name}: there is no ${missing}`, ExitCode.failure)
+    throw new UsageError(
+      `no context ${name}: the configuration file ${missing} does not exist`,
+      ExitCode.failure,
+    )
   },
 })
 

@@ -87,9 +87,9 @@ as JSON in one key, or with --lists index as numbered keys, such as servers/0/ur
 {}, writes nothing, and its key is not pruned. docs/reference/file-formats.md has the rules of each
 format.
 
-With --files, it reads an ordinary folder: the path of each file is a key, and its content is the
-value. A single line of text loses its line ending; any other file is stored byte for byte. Names
-that start with a dot or end with ~ are ignored.
+With --files, it reads a folder of plain files: the path of each file is a key, and its content is
+the value. A single line of text loses its line ending; any other file is stored byte for byte.
+Names that start with a dot or end with ~ are ignored.
 
 Only an export has a marker that shows that it is complete. With any other input, --prune needs
 --to-prefix and never deletes a key that has a lease. A plan shows values only with --diff.
@@ -128,7 +128,7 @@ Skipped keys are reported on standard error.
 terminal, it asks before it overwrites a value. Newer keys are kept unless --prune is set.
 
 --changes undoes the given revisions. With --moved-from, it undoes a \`copy --move\`, and a key
-keeps its new name unless its old one can be restored.
+is moved back only if the original key can be restored.
 
 --leases keep attaches keys to their original leases, and skips those whose lease has expired or was
 revoked. It works only within one cluster and from its continuous backup.

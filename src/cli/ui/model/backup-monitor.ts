@@ -11,7 +11,7 @@ const warnings: Readonly<Record<BackupState, string | undefined>> = {
   stopped: 'backup stopped',
   damaged: 'backup damaged',
   unrestorable: 'backup cannot be restored',
-  otherHistory: 'backup of a different or restored cluster',
+  otherHistory: 'backup is of another cluster, or predates a restore',
   unreadable: 'backup unreadable',
 }
 

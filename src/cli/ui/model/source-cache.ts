@@ -156,5 +156,5 @@ function specAtMoment(spec: SourceSpec | undefined, at: Moment): SourceSpec | un
 
 /** The timeline of the UIs has the revisions of one history only, the newest. */
 export const earlierHistoryMessage =
-  'to browse an earlier history of the backup, first save it as a snapshot: ' +
+  'to browse a backup from before the cluster was restored, first save it as a snapshot: ' +
   'snapshot save FILE --from FOLDER@h1'

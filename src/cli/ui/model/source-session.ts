@@ -411,7 +411,8 @@ const fileHandlers = {
   findings: async () => ({ findings: [] }),
   access: async () => rejectRequest('only a cluster has users and permissions'),
   file: async () => undefined,
-  oldRevisions: async () => rejectRequest('the old revisions of a file are already shown'),
+  oldRevisions: async () =>
+    rejectRequest('the sizes shown for a file already include old revisions'),
 }
 
 /** A read-only session gets these handlers, so it has no code path that writes. */

@@ -433,7 +433,7 @@ function restoreSelection(state: State): Transition {
   if (entry === undefined || moment === undefined) {
     return withMessage(
       state,
-      'Select what to restore first: x deleted keys, h history, @ revision or time',
+      'To restore, first press x (deleted keys), h (history) or @ (revision or time)',
     )
   }
   const { path, isDirectory } = entry

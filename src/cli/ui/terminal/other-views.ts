@@ -104,7 +104,9 @@ function renderSpaceUsage(
     return cells.slice(0, shown.length)
   })
   const rest =
-    remainingKeys === 0 ? [] : [[` and ${formatCount(remainingKeys, 'key')} in smaller entries`]]
+    remainingKeys === 0
+      ? []
+      : [[` and ${formatCount(remainingKeys, 'key')} under smaller prefixes`]]
   const heading = `${formatSize(total.bytes)} in ${formatCount(total.keyCount, 'key')}`
   return [[' ', ['heading', heading]], [], ...lines, ...rest]
 }

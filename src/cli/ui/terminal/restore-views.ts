@@ -159,7 +159,7 @@ export function recentDeletionsNote(state: State): string | undefined {
   const { result } = cachedResult(state, 'deleted', { prefix: state.prefix, isRecent: true })
   const newest = result?.rows[0]
   if (result === undefined || newest === undefined) return undefined
-  const start = `x shows ${formatCount(result.count, 'deleted key')}, last `
+  const start = `press x for ${formatCount(result.count, 'deleted key')}, last `
   const moment = ` (${formatDeletionMoment(newest, state.now)})`
   // The note stands in a horizontal line, which takes two columns at each end.
   const keyWidth = state.size.columns - 4 - start.length - moment.length

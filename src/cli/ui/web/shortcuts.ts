@@ -15,7 +15,7 @@ export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = 
   ['← Backspace', 'go to the parent prefix'],
   ['h', 'show the history'],
   ['D', 'compare with another revision'],
-  ['[ ]', 'select an earlier, a later change'],
+  ['[ ]', 'select an earlier or a later change'],
   ['@', 'go to a revision or time'],
   ['c', 'switch to another cluster or backup'],
   ['y Y', 'copy the value, copy the key'],

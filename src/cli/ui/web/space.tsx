@@ -92,6 +92,7 @@ function OldRevisionsButton({
   const article = role === 'leader' ? 'the' : 'a'
   const member = `${escapeInvisible(memberName)}, ${article} ${role}`
   const downloadText = `${formatSize(bytes)} from ${member}`
+  const action = revision === undefined ? 'Measure old revisions' : 'Refresh'
   return (
     <>
       {revision !== undefined && <span class="dim">as of revision {revision}</span>}
@@ -101,9 +102,7 @@ function OldRevisionsButton({
         title="Downloads a member's database to measure the old revisions of each prefix"
         onClick={download}
       >
-        {isDownloading
-          ? `Reading ${downloadText}…`
-          : `${revision === undefined ? 'Show old revisions' : 'Refresh'} (reads ${downloadText})`}
+        {isDownloading ? `Reading ${downloadText}…` : `${action} (reads ${downloadText})`}
       </button>
     </>
   )
@@ -143,7 +142,7 @@ function DatabaseFileBar({
           [
             'room',
             Math.max(0, quota - file.size),
-            `Left of the ${formatSize(quota)} quota`,
+            `Remaining of the ${formatSize(quota)} quota`,
             '',
           ] as const,
         ]),

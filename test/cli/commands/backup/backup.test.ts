@@ -89,7 +89,7 @@ test(
   async () => {
     const { code, stdout } = await cli('backup', 'verify', folder, '--live')
     expect(stdout).toMatch(
-      /^\d+ snapshots checked, [1-9]\d* rebuilt from the change log, 0 problems\n/,
+      /^\d+ snapshots checked, [1-9]\d* compared with a replay of the change log, 0 problems\n/,
     )
     expect(stdout).toContain('the cluster has the same hash at revision 3\n')
     expect(code).toBe(0)

@@ -155,7 +155,7 @@ test.each([false, true])('an undo keeps the only copy of a value; compacted: %s'
   const result = await tsctl('copy /a /b --move --yes', { terminal })
   await direct('put /a/x theirs')
   if (is) await compact()
-  expect(await undo(result, 7)).toContain('1 key keeps its new name')
+  expect(await undo(result, 7)).toContain('1 key is not moved back')
   expect(await dump()).toBe('/a=0 /a/x=theirs /a/y=2 /a/z=3 /ab=4 /b/x=1 /b/y=old /b/z=3')
 })
 

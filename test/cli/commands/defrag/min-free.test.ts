@@ -46,7 +46,7 @@ test.each([
 
 test.each([
   ['unreported:1', 'the server does not report it'],
-  ['full:1', 'the NOSPACE alarm blocks the writes that would update it'],
+  ['full:1', 'only a write updates the figure, and the NOSPACE alarm blocks writes'],
   ['failing:1', 'status failed'],
 ])('%s is defragmented with a warning', async (endpoint, reason) => {
   const problem = `the free space of ${endpoint} is unknown (${reason})`

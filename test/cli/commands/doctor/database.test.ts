@@ -62,7 +62,9 @@ test('a full database has one remedy, which says what the context and the user l
     rows.filter(({ problem }) => problem === name).map(({ remedy }) => remedy ?? '')
   expect(remedyOf('quotaNearlyFull')).toEqual([''])
   expect(remedyOf('noSpace')).toEqual([
-    expect.stringMatching(/^the context ro is read-only.* as root.* --user root alarm disarm$/),
+    expect.stringMatching(
+      /^the context ro is read-only.* as the etcd user root.* --user root alarm disarm$/,
+    ),
   ])
 })
 
@@ -87,7 +89,9 @@ describeWithEtcd('etcd', () => {
     const remedyFor = async (certificate: string) =>
       parseRows(await runAs(certificate, doctor)).find(({ problem }) => problem === 'noSpace')
         ?.remedy
-    expect(await remedyFor('server')).toMatch(/need the role root.* --user root alarm disarm$/)
+    expect(await remedyFor('server')).toMatch(
+      /run as the etcd user root.* --user root alarm disarm$/,
+    )
     expect(await remedyFor('client')).not.toContain('--user')
     expect((await runAs('server', ['get', 'k'])).stderr).toMatch(
       /^user localhost has no read permission .* user grant-role localhost localhost /,

@@ -74,7 +74,7 @@ describe('the data directory of a healthy member', () => {
     const args = ['doctor', '--from', server.endpoint, '-w', 'json']
     const { stdout } = await run(args, { connection: 'real' })
     expect(problems(JSON.parse(`${stdout}`))).toEqual(['oldStoredVersion'])
-    expect(`${stdout}`).toContain('cannot check the type of 1 encrypted object')
+    expect(`${stdout}`).toContain('cannot check the API version of 1 encrypted object')
     const running = await run(['doctor', '--from', server.dataDir])
     expect(running.stderr).toMatch(/^Error: .* is in use by process \d+: stop it/)
     await server.stop()

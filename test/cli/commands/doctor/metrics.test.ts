@@ -53,7 +53,7 @@ test('a disk is not measured if the context forbids the test write', async () =>
   const clock = { ...systemClock, now: () => systemClock.now() / 100 }
   const options = { connection: 'real', clock, terminal: { columns: 200 } } as const
   const { code, stdout } = await contexts.run([...args, '--color=never'], options)
-  expect(`${stdout}`).toMatch(/^unknown +disk +a: not measured .* forbids the test write/m)
+  expect(`${stdout}`).toMatch(/^unknown +disk +a: not measured .* allows no test write/m)
   expect(`${stdout}`).toMatch(/^Not measured: write, disk/m)
   expect(code).toBe(0)
 })

@@ -224,7 +224,9 @@ test('the snapshot commands say what to use in place of a context that they cann
   })
   const files = { ...systemFiles, exists: async (file: string) => file === 'prod' }
   const { stderr } = await cli(`snapshot save ${cluster.dir}/new.db --from prod@1s`, { files })
-  expect(stderr).toMatch(/\.\/prod takes precedence over the context prod, .* B@1s/)
+  expect(stderr).toMatch(
+    /prod is both a context and a local path; the path takes precedence, .* B@1s/,
+  )
 })
 
 test('a reader says so if the cluster has no key left to compare', async () => {

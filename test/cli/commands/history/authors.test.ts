@@ -42,7 +42,7 @@ async function readAuthors(dataDir: string): Promise<unknown> {
   ])
   expect([code, stderr]).toEqual([
     0,
-    expect.stringMatching(/ records users from revision \d+ on\n$/),
+    expect.stringMatching(/ has user names only since revision \d+\n$/),
   ])
   const rows = `${stdout}`
     .trimEnd()
@@ -132,7 +132,7 @@ test('warns if the field manager of the oldest change cannot be confirmed', asyn
     metadata: { name: 'g', managedFields },
   }
   for (const spec of [{ size: 1 }, {}]) await tsctl('put', key, JSON.stringify({ ...object, spec }))
-  const warning = 'such as revision 3, has no earlier version'
+  const warning = 'such as revision 3, may be wrong'
   expect((await tsctl('history', key, '--who')).stderr).not.toContain(warning)
   await tsctl('compaction', '3')
   expect((await tsctl('history', key, '--who')).stderr).toContain(warning)
@@ -148,5 +148,8 @@ test('does not look for a log below a source that is a file', async () => {
   ])
     await run(args, { env, connection: 'real' })
   const { code, stderr } = await run(['history', 'a', '--who', '--from', file])
-  expect([code, stderr]).toEqual([0, expect.stringContaining('use --from DIR')])
+  expect([code, stderr]).toEqual([
+    0,
+    expect.stringContaining('data directory of a stopped member to --from'),
+  ])
 })

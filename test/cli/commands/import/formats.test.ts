@@ -205,7 +205,7 @@ describe('a prefix of only separators', () => {
   ])('is not pruned by %j at %s before one of its keys exists', async (content, prefix) => {
     await putAll(`${prefix}billing/mode`)
     const file = await write('a', content)
-    const refusal = /^1 \| Error: .*so a shell variable may be unset/
+    const refusal = /^1 \| Error: .*as if a shell variable( at its end)? were unset/
     expect(await tsctl('import', file, ...prune(prefix), '--dry-run')).toMatch(refusal)
     expect(await tsctl('import', file, ...prune(prefix))).toMatch(refusal)
     await tsctl('import', file, '--to-prefix', prefix)
@@ -264,7 +264,7 @@ describe('a prefix that ends with the separator', () => {
   test('does not prune other subdirectories before a key of the file exists', async () => {
     await putAll('/prod/shop/mode', '/prod/billing/mode')
     const file = await write('a.yaml', 'mode: live')
-    const refusal = /^1 \| Error: .*delete \/prod\/billing\/mode.*so a shell variable/
+    const refusal = /^1 \| Error: .*delete \/prod\/billing\/mode.*as if a shell variable/
     expect(await tsctl('import', file, ...prune('/prod/'))).toMatch(refusal)
     await putAll('/prod/mode')
     expect(await tsctl('import', file, ...prune('/prod/'))).toBe('0 | 1 written, 2 deleted')
@@ -304,11 +304,11 @@ test('--prune keeps the keys of ignored files, and diff agrees', async () => {
   const folder = path.join(dir, 'dots')
   const keys = '/f/.htpasswd, /f/.well-known/s'
   expect(await tsctl('import', folder, '--files', ...prune('/f'))).toBe(
-    `0 | 1 written, 1 deleted | keys of ignored files are kept: ${keys}`,
+    `0 | 1 written, 1 deleted | keys of ignored files (.* and *~) are not pruned: ${keys}`,
   )
   for (const side of ['--to', '--from']) {
     expect(await tsctl('diff', '/f', side, folder, '--files', '--exit-code')).toBe(
-      `0 | keys of ignored files are not compared: ${keys}`,
+      `0 | keys of ignored files (.* and *~) are not compared: ${keys}`,
     )
   }
 })

@@ -46,7 +46,7 @@ test('restores one deletion after a compaction, and keeps a later change', async
 test('several deletions need a confirmation', async () => {
   const groups =
     '  revision 11, TIME: 1 key (/two/b)\n  revision 10, TIME: 1 key (/two/a)\n' +
-    '--since 11 restores only the keys of the last deletion\n'
+    'to restore only the keys of the last deletion, add --since 11\n'
   const inScript = await cli('rollback /two/ --deleted')
   expect([inScript.code, inScript.stderr.replaceAll('by TIME', 'TIME')]).toEqual([
     7,
@@ -123,5 +123,5 @@ test('a script learns which revisions were not searched, even if keys were resto
     stderr: expect.stringContaining('begins after revision 12'),
   })
   const { stderr } = await cli(`rollback /cut/ --deleted --from ${cluster.folder}`)
-  expect(stderr).toContain('keys that were created after revision 12 of B are not searched')
+  expect(stderr).toContain('B ends at revision 12, so keys created later are not searched')
 })

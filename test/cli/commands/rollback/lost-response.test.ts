@@ -113,7 +113,7 @@ test('the undo is called incomplete if the revision of a lost deletion is compac
   const { shown } = await throughProxy(['copy', 'one', 'old', '--prune'])
   expect(shown).toContain('1 written, 129 deleted')
   expect(shown).toContain(
-    '2 keys may have been changed in a way that the undo command does not revert: old/228, old/229',
+    '2 keys may have been changed, and the undo command would not revert that; check by hand: old/228, old/229',
   )
 })
 
@@ -122,7 +122,7 @@ test('the undo is called incomplete if no attempt gets a response', async () => 
   const { code, stderr } = await throughProxy(['copy', 'one', 'new'])
   expect(code).toBe(1)
   expect(stderr).toContain(
-    '1 key may have been changed in a way that the undo command does not revert: new/100',
+    '1 key may have been changed, and the undo command would not revert that; check by hand: new/100',
   )
 })
 

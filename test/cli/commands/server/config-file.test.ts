@@ -91,7 +91,7 @@ test.each([
 ])('rejects %s, because ignoring it would split the cluster', (content, setting) => {
   const { flagLookup } = parseConfigFile(content)
   expect(() => parseServerSettings(flagLookup, { logLevel: 'info' })).toThrow(
-    `--${setting} is not supported here: this server has no discovery, so each member would start its own cluster`,
+    `--${setting} is not supported by this server: this server has no discovery, so each member would start its own cluster`,
   )
 })
 

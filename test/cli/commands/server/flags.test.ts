@@ -117,7 +117,7 @@ describe('the configuration is set by', () => {
 
 test('an empty --data-dir gives a warning that nothing is kept on disk', () => {
   const work = resolveServerAction({ dataDir: '' }, [], { env: {} })
-  const warnings = ['data-dir was empty; nothing is kept on disk']
+  const warnings = ['--data-dir is an empty string, so data is kept in memory only']
   expect(work).toMatchObject({ kind: 'serve', options: { warnings } })
 })
 
@@ -239,7 +239,7 @@ test.each([
   ['discovery-endpoints', 'http://a:1', ''],
   ['proxy', 'on', ', only off, only false'],
 ])('--%s=%s is rejected because it cannot be safely ignored', (flag, text, allowedValues) => {
-  const message = `--${flag}=${text} is not supported here${allowedValues}`
+  const message = `--${flag}=${text} is not supported by this server${allowedValues}`
   expect(() => parseSettings({ [camelCase(flag)]: text })).toThrow(message)
   expect(() => parseSettings({}, { [variableName(flag)]: text })).toThrow(message)
 })

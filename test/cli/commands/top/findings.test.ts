@@ -50,7 +50,7 @@ test.each([
   ])
 })
 
-describe('a database that grows by 100 kB a second', () => {
+describe('a database that grows by 100 kB per second', () => {
   const membersOf = (
     compactRevisionAt: (second: number) => number,
     quotaBytes = 2e8,
@@ -90,7 +90,7 @@ describe('a database that grows by 100 kB a second', () => {
     ['never', [history]],
     ['three hours ago', [history]],
     ['five minutes ago', []],
-    ['every second', [expect.stringMatching(/^compactions do not free the history of .* \/a\/ /)]],
+    ['every second', [expect.stringMatching(/^old revisions of .* \/a\/ .* despite compactions/)]],
   ] as const)('and was compacted %s', (when, expected) => {
     const members = membersOf(compactions[when])
     expect(messagesOf({ members, writes: rewrites })).toEqual(expected)
@@ -99,7 +99,7 @@ describe('a database that grows by 100 kB a second', () => {
         kind: 'warning',
         problem: 'quotaForecast',
         message:
-          'current keys in /jobs/ grow by 100 kB a second, and the quota will be reached in about ' +
+          'current keys in /jobs/ grow by 100 kB per second, and the quota will be reached in about ' +
           '33 minutes',
         remedy: expect.stringMatching(/: tsctl --endpoints a:1 du \/jobs\/$/),
       },
@@ -114,8 +114,8 @@ describe('a database that grows by 100 kB a second', () => {
   })
 
   test.each([
-    [1200, /^the database grows by 1,200 leases a second/],
-    [0, /^the database grows by 100 kB a second, more than the writes explain/],
+    [1200, /^the number of leases grows by 1,200 per second/],
+    [0, /^the database grows by 100 kB per second, more than the writes explain/],
   ])('without writes, and with %i new leases a second', (rate, message) => {
     const members = membersOf(compactions.never, 2e8, (second) => ({
       etcd_mvcc_put_total: 0,
@@ -171,7 +171,7 @@ describe('a dominant key', () => {
       ...tenOf((n) => change('/app/counter', `${n}`, n + 2)),
       ...tenOf((n) => change('/registry/pods/shop/damaged', `k8s\0\xff${n}`, n + 2)),
     ])
-    expect(messagesOf({ writes })).toEqual([`${named} is rewritten 10 times a second`])
+    expect(messagesOf({ writes })).toEqual([`${named} is rewritten 10 times per second`])
   })
 })
 
@@ -234,21 +234,25 @@ test('an impossible gauge and unreadable alarms are no findings, but are not exa
 test('an interrupted watch is a warning, and the time that it missed is not examined', () => {
   const interrupted = { ...idle, writes: { ...idle.writes, isInterrupted: true } }
   expect(findingsOf(interrupted)).toMatchObject([
-    { kind: 'missing', problem: 'watchInterrupted', message: expect.stringMatching(/^no member/) },
+    {
+      kind: 'missing',
+      problem: 'watchInterrupted',
+      message: expect.stringMatching(/^top cannot watch writes/),
+    },
     { kind: 'warning', problem: 'unavailable', remedy: expect.stringMatching(/a:1 doctor$/) },
   ])
   const missed = { ...interrupted, unwatchedMs: 5000 }
   const coverageOf = (...periods: Activity[]) => activityCoverage(sumActivities(periods) ?? idle)
   expect(coverageOf(missed, missed)).toEqual({
     examined: ['alarms'],
-    notMeasured: ['writes to all keys (no member served the watch)'],
+    notMeasured: ['writes to all keys (top could not watch any member)'],
   })
   expect(coverageOf(idle, missed, missed).notMeasured).toEqual([
-    'writes of the last 10 s (no member served the watch)',
+    'writes of the last 10 s (top could not watch any member)',
   ])
   expect(coverageOf(missed, idle).notMeasured).toEqual([])
 })
 
 test('the general remedy for a full database points to doctor', () => {
-  expect(findingsOf({ alarms: ['NOSPACE'] })[0]?.remedy).toContain('`doctor` checks that')
+  expect(findingsOf({ alarms: ['NOSPACE'] })[0]?.remedy).toContain('to find out, run `doctor`')
 })

@@ -147,7 +147,7 @@ test.each([
   [['--for=0'], 1, 'must be more than 0'],
   [['--sort-by=keys'], 1, 'must be one of bytes, writes'],
   [['--for=1s', '--since=1h'], 128, '--for is for a running cluster'],
-  [['--since=1h'], 128, 'name one with --from'],
+  [['--since=1h'], 128, 'specify one with --from'],
   [['-w', 'fields'], 4, 'fields not supported'],
   [['-w', 'csv', '--columns=nope'], 4, 'unknown column "nope"'],
 ])('%j is rejected without connecting', async (args, code, message) => {

@@ -205,6 +205,6 @@ contexts:
 
   test('refuses to modify a context that is a YAML alias', () => {
     const text = 'x: &x { endpoints: x:1 }\ncontexts:\n  a: *x\n'
-    expect(() => set(text, { user: 'u' })).toThrow('f:3: a is an alias (*)')
+    expect(() => set(text, { user: 'u' })).toThrow('f:3: a is a YAML alias (*name)')
   })
 })

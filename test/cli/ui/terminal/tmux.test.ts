@@ -110,7 +110,7 @@ describeWithTmux('in a real terminal', () => {
       .map((entry) => entry.join('='))
       .join(' ')
     press(`env -u ETCDCTL_ENDPOINTS ${variables} $TSCTL --context prod browse /app/`, 'Enter')
-    await waitForScreen(/x shows 3 deleted keys, last \/app\/db\/host/)
+    await waitForScreen(/press x for 3 deleted keys, last \/app\/db\/host/)
     press('x')
     await waitForScreen(/\[x\] db\/host.*\n.*\[x\] db\/port.*\n.*\[ \] old/)
     press('b')

@@ -132,7 +132,7 @@ test('a backup that is too damaged for the comparison starts a new history', asy
   start()
   await idle(8)
   expect(count('to compare it with the cluster')).toBe(1)
-  expect(formatRangesTable(await readBackup(), 0)).toContain('its earlier part was damaged')
+  expect(formatRangesTable(await readBackup(), 0)).toContain('earlier files were damaged')
   expect((await restore())?.matches).toEqual([cluster.position])
 })
 

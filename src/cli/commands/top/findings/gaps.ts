@@ -19,7 +19,7 @@ function watchFindings({ writes, readableRanges, isWatchStalled }: Activity): To
   if (writes.error !== undefined) {
     const isDenied = writes.error instanceof EtcdError && writes.error.code === 'permissionDenied'
     const cause = isDenied ? 'this user may not read these keys' : writes.error.message
-    const remedy = isDenied ? 'name a prefix that this user may read' : undefined
+    const remedy = isDenied ? 'specify a prefix that this user may read' : undefined
     return [missingFinding('noWatch', `writes cannot be counted by prefix: ${cause}`, remedy)]
   }
   const findings: TopFinding[] = []
@@ -29,9 +29,9 @@ function watchFindings({ writes, readableRanges, isWatchStalled }: Activity): To
     findings.push(missingFinding('partlyReadable', message))
   }
   const consequence = 'so the rates shown for prefixes are too low'
-  const remedy = 'name a longer prefix, or run top closer to the cluster'
+  const remedy = 'specify a narrower prefix, or run top on a host with a faster link to the cluster'
   if (writes.isInterrupted) {
-    const message = `no member with a leader serves the watch, ${consequence}`
+    const message = `top cannot watch writes on any member with a leader, ${consequence}`
     findings.push(missingFinding('watchInterrupted', message))
   } else if (isWatchStalled) {
     const message = `the watch connection is not responding, ${consequence}`

@@ -80,8 +80,8 @@ export function growthFindings(ctx: ClusterSettings, activity: Activity): TopFin
   } else if (isDue && unwatched > current + history) {
     const time = formatRoughDuration(totalMs)
     const message =
-      'keys that top does not watch are growing the database; unless a compaction frees that ' +
-      `space, the quota will be reached in about ${time}`
+      'the database is growing because of keys that top does not watch; unless a compaction ' +
+      `frees that space, the quota will be reached in about ${time}`
     findings.push(
       isCompactedInTime
         ? missingFinding('growthNotWatched', message, unwatchedRemedy(ctx))
@@ -97,7 +97,8 @@ export function growthFindings(ctx: ClusterSettings, activity: Activity): TopFin
 }
 
 const unwatchedRemedy = (ctx: ClusterSettings): string =>
-  'to see whether current keys or the history grow, run this as a user who may read all keys: ' +
+  'to see whether the growth is in current keys or in old revisions, ' +
+  'run this as a user who may read all keys: ' +
   formatSuggestedCommand(['top'], ctx)
 
 /** Returns the growth of a member's database by its cause, in bytes per millisecond. */
@@ -160,14 +161,14 @@ function currentKeysForecast(
   const prefix = findMainPrefix(activity, (row) => row.growthBytes)
   const message =
     `current keys${describePrefix(prefix)} grow by ${humanSize(Math.round(1000 * bytesPerMs))} ` +
-    `a second, and the quota will be reached in about ${formatRoughDuration(remainingMs)}`
+    `per second, and the quota will be reached in about ${formatRoughDuration(remainingMs)}`
   const { separator } = activity.grouping.directory
   const flags = separator.toString() === '/' ? [] : [`--separator=${bytesToArg(separator)}`]
   const args = prefix === undefined ? [] : [bytesToArg(prefix)]
   const terminator = args[0]?.startsWith('-') ? ['--'] : []
   const remedy =
-    'stop the client that writes them, or make it delete old keys or use leases, because ' +
-    'compaction does not free current keys; to see what is stored: ' +
+    'compaction does not free current keys, so stop the client that writes them, ' +
+    'or make it delete old keys or use leases; to see what is stored: ' +
     formatSuggestedCommand(['du', ...flags, ...terminator, ...args], ctx)
   return warning('quotaForecast', message, remedy)
 }
@@ -185,12 +186,15 @@ function historyForecast(
   const revisionsPerSecond = (1000 * (member.counts?.revisions ?? 0)) / member.measuredMs
   const keep = String(Math.min(keptRevisionsMax, Math.ceil(revisionsPerSecond)))
   const remedy =
-    'write less, or start the members with a shorter --auto-compaction-retention; to gain time, ' +
-    `remove all but the newest ${keep} revisions: ` +
+    'reduce writes, or restart the members with a shorter --auto-compaction-retention; ' +
+    `to free space now, remove all but the newest ${keep} revisions: ` +
     formatSuggestedCommand(['compaction', '--keep', keep], ctx)
   const precondition = readOnlyPrecondition(ctx)
   return warning('quotaForecast', message, precondition ? `${precondition}; ${remedy}` : remedy)
 }
+
+const openReadRemedy =
+  'check for a snapshot download or a long read, which prevents the reuse of freed space'
 
 function unfreedForecast(
   activity: Activity,
@@ -198,12 +202,12 @@ function unfreedForecast(
 ): TopFinding {
   const prefix = findMainPrefix(activity, (row) => row.bytes - row.growthBytes)
   const message =
-    `compactions do not free the history of the keys${describePrefix(prefix)} on member ` +
-    `${member.name}, and the quota will be reached in about ${formatRoughDuration(remainingMs)}`
+    `old revisions of the keys${describePrefix(prefix)} accumulate on member ${member.name} ` +
+    'despite compactions, and the quota will be ' +
+    `reached in about ${formatRoughDuration(remainingMs)}`
   const remedy = hasStalledSnapshot(member)
-    ? 'stop the client of the stalled snapshot, which keeps freed pages from being reused'
-    : 'write less, or make compactions keep fewer revisions; a snapshot or a long read also ' +
-      'keeps freed pages from being reused until it ends'
+    ? 'a stalled snapshot download prevents the reuse of freed space; stop its client'
+    : `reduce writes, or make compactions keep fewer revisions; also ${openReadRemedy}`
   return warning('quotaForecast', message, remedy)
 }
 
@@ -216,16 +220,15 @@ function otherForecast(
   const forecast = `the quota will be reached in about ${formatRoughDuration(remainingMs)}`
   if (unexplainedFactor * leasesPerMs * leaseRecordBytes >= bytesPerMs) {
     const rate = Math.round(1000 * leasesPerMs).toLocaleString('en')
-    const message = `the database grows by ${rate} leases a second, and ${forecast}`
+    const message = `the number of leases grows by ${rate} per second, and ${forecast}`
     const remedy =
       'make clients reuse or revoke their leases, because compaction does not free them'
     return warning('quotaForecast', message, remedy)
   }
   const size = humanSize(Math.round(1000 * bytesPerMs))
-  const growth = `the database grows by ${size} a second, more than the writes explain`
+  const growth = `the database grows by ${size} per second, more than the writes explain`
   const message = `${growth}, and ${forecast}`
-  const remedy = 'look for a snapshot or a long read, which keeps freed pages from being reused'
-  return warning('quotaForecast', message, remedy)
+  return warning('quotaForecast', message, openReadRemedy)
 }
 
 const describePrefix = (prefix: Buffer | undefined): string =>

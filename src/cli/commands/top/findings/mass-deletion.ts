@@ -33,8 +33,8 @@ export function massDeletionFindings(
   const keys =
     prefix === '' ? 'keys' : `keys with the prefix ${displayText(Buffer.from(prefix, 'latin1'))}`
   const message =
-    `${subject} removed ${count.toLocaleString('en')} ${keys} in revision ${revision}; other ` +
-    'requests wait until such a deletion ends'
+    `${subject} removed ${count.toLocaleString('en')} ${keys} in revision ${revision}; ` +
+    'such a large deletion blocks other requests'
   return [warning('massDeletion', message, remedy)]
 }
 

@@ -51,7 +51,7 @@ function assessHotObject(counts: WriteCounts, durationMs: number): TopFinding | 
   const dominant = findDominantKey(counts)
   if (dominant?.object === undefined) return undefined
   const rate = formatRate((1000 * dominant.writes) / durationMs)
-  const message = `${describeKey(dominant)} is rewritten ${rate} times a second`
+  const message = `${describeKey(dominant)} is rewritten ${rate} times per second`
   const remedy = "look for a controller that loops, or for two that undo each other's changes"
   return startingWithName(warning('hotObject', message, remedy))
 }

@@ -27,8 +27,8 @@ export async function explainAbsence(
     for await (const kv of createStateReader(source, { directory, namespace }).scan()) {
       if (!isTerminating(kv, scope.keys)) continue
       return (
-        `${noObjects}; ${displayText(kv.key)} is still Terminating, and waits for a finalizer ` +
-        'or for the deletion of its objects; repeat the export when the deletion has finished'
+        `${noObjects}; ${displayText(kv.key)} is still Terminating (waiting for a finalizer ` +
+        'or for dependent objects); repeat the export when it is gone'
       )
     }
   }

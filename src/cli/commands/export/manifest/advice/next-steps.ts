@@ -57,9 +57,9 @@ function describeCommands(plan: RestorePlan): string[] {
       : `  kubectl ${args} -f ${quoteForLocalShell(options.folder)}`
   if (comparisons === undefined) {
     return [
-      'the source does not show which objects exist now; if they do not exist, apply them:',
+      'cannot tell which objects exist in the cluster now; to create missing objects, apply them:',
       sendAll(applyArgs),
-      `if they exist, replace them, ${replaceReason}:`,
+      `to restore existing objects, replace them, ${replaceReason}:`,
       sendAll('replace'),
     ]
   }
@@ -73,14 +73,14 @@ function describeCommands(plan: RestorePlan): string[] {
         .toSorted((a, b) => getApplyRank(a.groupKind) - getApplyRank(b.groupKind))
         .map(({ key }) => pipeLine(exports.single(key), applyArgs))
   const unchangedCount = withPresence(plan, 'unchanged').length
-  const treatment = omitsExisting ? ' and left out' : ''
+  const treatment = omitsExisting ? ' (not exported)' : ''
   return [
     ...(unchangedCount === 0
       ? []
       : [`${countObjects(unchangedCount)} unchanged in the cluster${treatment}`]),
     ...describeUndoSteps(differences, { exports, treatment }),
     ...titled(
-      `${countObjects(missing.length)} not in the cluster; use apply:`,
+      `${countObjects(missing.length)} not in the cluster; use kubectl apply:`,
       missing.length === 0 ? [] : applyLines,
     ),
     ...section(
@@ -112,9 +112,9 @@ function describeLastApplied(plan: RestorePlan): string[] {
   const count = written.filter(({ hasLastApplied }) => hasLastApplied).length
   if (count === 0) return []
   return [
-    `${countObjects(count)} managed with client-side apply; \`kubectl apply --server-side\` ` +
-      `needs \`--field-manager ${restoreManager}\`, or it overwrites last-applied-configuration, ` +
-      'and the next `kubectl apply` removes the fields of other writers',
+    `${countObjects(count)} managed with client-side apply, so pass ` +
+      `\`--field-manager ${restoreManager}\` to \`kubectl apply --server-side\`; ` +
+      'otherwise the next `kubectl apply` removes fields that other tools have set',
   ]
 }
 
@@ -124,7 +124,7 @@ function describeOwners({ comparisons, differences }: RestorePlan): string[] {
     return isWritten && owners.length > 0 ? [patchLine(object, { ownerReferences: owners })] : []
   })
   return titled(
-    'the manifests omit ownerReferences; restore those to existing owners afterwards:',
+    'the manifests omit ownerReferences; afterwards, link the objects to the owners that exist:',
     patches,
   )
 }
@@ -138,7 +138,7 @@ function describeCustomResources(plan: RestorePlan): string[] {
     `  kubectl wait ${quoteForLocalShell(`crd/${name}`)} --for condition=Established`
   if (hasResources && definitions.length > 0 && !isPresentState) {
     return [
-      'kubectl rejects custom resources until their definition is established; ' +
+      'kubectl rejects custom resources until their CRD is established; ' +
         'if it does, wait and apply the export again:',
       ...definitions.map(waitLine),
     ]
@@ -147,16 +147,17 @@ function describeCustomResources(plan: RestorePlan): string[] {
   if (deleted === undefined || namespace !== undefined || definition !== undefined) return []
   if (hasResources) {
     return [
-      'the Secrets and other objects that these custom resources owned are not exported, and the ' +
-        'garbage collector may have deleted them; `find --deleted` lists deleted keys, and ' +
-        '--crd NAME --deleted exports everything that was deleted with a definition',
+      'objects that these custom resources owned, such as Secrets, are not exported and may have ' +
+        'been garbage-collected; list them with `find --deleted`, or, if the CRD was deleted, ' +
+        'export everything with --crd NAME --deleted',
     ]
   }
   const hint = options.encryptionConfig
     ? ''
     : ', and add --encryption-provider-config if the cluster encrypts objects'
   return titled(
-    `deleting a definition also deletes its objects and what they own; restore them next${hint}:`,
+    'deleting a CRD also deletes its custom resources and the objects that they own; ' +
+      `restore them next${hint}:`,
     definitions.flatMap((object) => [
       waitLine(object),
       pipeLine(exports.deletedDefinition(object.name, object.key), applyArgs),
@@ -182,12 +183,12 @@ function describeManagers(plan: RestorePlan): string[] {
       `the next server-side apply by ${managers.join(', ')} can fail with a conflict`,
     restored.some((object) => object.hasLastApplied && isCreatedOrReplaced(object)) &&
       'kubectl replace and create overwrite last-applied-configuration, so the next ' +
-        '`kubectl apply` would remove the fields of other writers',
+        '`kubectl apply` would remove fields that other tools have set',
   ].filter(Boolean)
   if (risks.length === 0) return []
   const shell = localShell() === 'windows' ? 'Invoke-Expression' : 'sh'
   return [
-    `${risks.join('; ')}; after the restore, return the fields to their earlier managers:`,
+    `${risks.join('; ')}; after the restore, reset the field ownership (managedFields):`,
     `  ${exports.whole('--field-managers')} | ${shell}`,
   ]
 }

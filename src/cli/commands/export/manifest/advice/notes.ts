@@ -104,12 +104,13 @@ export function describeSelection(
       },
     ),
     ...section(
-      'left out, because an operator manages them; check that they return (--all keeps them)',
+      'left out, because an operator manages them; check that it recreates them (--all keeps them)',
       operated,
       { remarkOf: ownerOf },
     ),
     ...section(
-      'left out unfinished; their CronJob runs again only at its next time (--all keeps them)',
+      'left out, although they had not finished; ' +
+        'their CronJob starts a new Job at its next scheduled time (--all keeps them)',
       recreated.filter(isCronRun),
       { remarkOf: ownerOf },
     ),
@@ -140,8 +141,8 @@ export function describeSelection(
       { namesMax: listedNamesMax, remarkOf: ({ apiVersion }) => apiVersion },
     ),
     ...section(
-      'exported twice: first with the Pod Security level privileged, ' +
-        'so that their Pods are admitted, and then with their original level',
+      'these namespaces are exported twice: first with the Pod Security level "privileged", ' +
+        'so that the restored Pods are admitted, and then with the original level',
       restricted,
     ),
     ...section('exported, and will run from the beginning when applied', running),
@@ -150,11 +151,11 @@ export function describeSelection(
       exported.filter(({ hasOutdatedPods, isPaused }) => hasOutdatedPods && !isPaused),
     ),
     ...section(
-      'exported, although their own deletion had begun; delete them again if it was intended',
+      'exported, although they were already Terminating; delete them again if they are not wanted',
       areLastStates ? [] : exported.filter(({ isTerminating }) => isTerminating),
     ),
     ...section(
-      'exported without their token; give the new token to the clients that use the old one',
+      'exported without their token; Kubernetes issues a new one, so update the clients',
       created.filter(({ isAccountToken }) => isAccountToken),
     ),
   ]
@@ -177,8 +178,8 @@ export function describeVolumes(
     .filter(({ state }) => state.kind === 'held')
     .map(({ claim }) => `  ${formatKubectl(freeVolumeArgs(claim))}`)
   const title = areClaimsDeleted
-    ? 'these volumes still refer to the deleted claims; free them, or the new claims stay Pending:'
-    : 'if the claims have been deleted, free their volumes, or the new claims stay Pending:'
+    ? 'these volumes are bound to the deleted claims; unbind them, or the new claims stay Pending:'
+    : 'if the claims have been deleted, unbind their volumes, or the new claims stay Pending:'
   return [
     ...volumes.flatMap((volume) => describeVolumeProblem(volume, { areClaimsDeleted })),
     ...(commands.length === 0 ? [] : [title, ...commands]),
@@ -191,7 +192,7 @@ function describeVolumeProblem(
 ): string[] {
   const volume = `the volume ${claim.volumeName} of the claim ${claim.namespace}/${claim.name}`
   const remedy =
-    'the claim stays Pending; to get an empty volume, ' +
+    'the restored claim will stay Pending. To get an empty volume, ' +
     'remove volumeName from the claim before you apply it'
   switch (state.kind) {
     case 'free':
@@ -207,13 +208,13 @@ function describeVolumeProblem(
           'export that PersistentVolume with --deleted too',
       ]
     case 'taken':
-      return [`${volume} now belongs to another claim, ${state.owner}; ${remedy}`]
+      return [`${volume} is now bound to ${state.owner}; ${remedy}`]
     case 'held': {
       if (state.policy === 'Retain') return []
       if (state.policy === undefined) {
         return [
-          `${volume} is not in the source; ` +
-            'deleting the claim destroys the data unless the reclaim policy is Retain',
+          `${volume} is not in the source, so its reclaim policy is unknown; ` +
+            'deleting the claim destroys the data unless the policy is Retain',
         ]
       }
       const risk = areClaimsDeleted
@@ -221,7 +222,7 @@ function describeVolumeProblem(
         : 'deleting the claim destroys its data'
       return [
         `${volume} has the reclaim policy ${state.policy}, so ${risk}; ` +
-          'if the volume still exists, keep it:',
+          'if the volume still exists, set its policy to Retain now:',
         `  ${formatKubectl(retainVolumeArgs(claim))}`,
       ]
     }

@@ -7,14 +7,14 @@ import { patchLine, pipeLine } from './kubectl-commands.js'
 import { countObjects, createSectionFormatter, formatObjectName, titled } from './notes.js'
 import type { SuggestedExports } from './suggested-exports.js'
 
-export const replaceReason = 'because apply keeps the fields that were added later'
+export const replaceReason = 'because kubectl apply would keep newly added fields'
 
-/** `treatment` continues the phrase `different in the cluster`. */
+/** `treatment` continues the phrase `modified in the cluster`. */
 export function describeUndoSteps(
   differences: ReadonlyMap<Candidate, Difference>,
   { exports, treatment }: { exports: SuggestedExports; treatment: string },
 ): string[] {
-  const state = `different in the cluster${treatment}`
+  const state = `modified in the cluster${treatment}`
   const replacements: string[] = []
   const otherSteps: string[] = []
   for (const [object, { method }] of differences) {
@@ -24,17 +24,17 @@ export function describeUndoSteps(
       replacements.push(send('replace'))
     } else if (method.kind === 'patch') {
       otherSteps.push(
-        `${subject}; replace would fail, but only the metadata differs, so patch the object:`,
+        `${subject}; only the metadata differs and kubectl replace would fail, so patch it:`,
         patchLine(object, method.metadata),
       )
     } else {
-      const problem = `${subject}; replace fails because of ${method.fields.join(', ')}`
-      const rerun = object.groupKind === 'Job.batch' ? ', so that it runs again' : ''
+      const problem = `${subject}; kubectl replace cannot change ${method.fields.join(', ')}`
+      const rerun = object.groupKind === 'Job.batch' ? ', which runs the Job again' : ''
       otherSteps.push(
         ...(method.kind === 'none'
-          ? [`${problem}, and deleting it would destroy data; use kubectl edit for other fields`]
+          ? [`${problem}, and deleting it would destroy data; restore the rest with kubectl edit`]
           : [
-              `${problem}; this command deletes the object and creates it again${rerun}:`,
+              `${problem}; this command deletes and recreates the object${rerun}:`,
               send(recreateArgs(object.groupKind)),
             ]),
       )
@@ -50,11 +50,14 @@ export function describeUndoSteps(
   }
   return [
     ...titled(
-      `${countObjects(replacements.length)} ${state}; use replace, ${replaceReason}:`,
+      `${countObjects(replacements.length)} ${state}; use kubectl replace, ${replaceReason}:`,
       replacements,
     ),
     ...otherSteps,
     ...listMetadata('these commands remove metadata from', ({ added }) => added),
-    ...listMetadata('these objects have lost an owner', ({ lostOwners }) => lostOwners),
+    ...listMetadata(
+      'these objects are missing an ownerReference that they had',
+      ({ lostOwners }) => lostOwners,
+    ),
   ]
 }

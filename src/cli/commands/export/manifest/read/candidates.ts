@@ -61,7 +61,9 @@ export async function readCandidates(
         apiVersion: String(manifest.apiVersion),
         digest: digestManifest(manifest),
         applyDefect: findApplyDefect(manifest),
-        problem: isIncomplete ? 'it has fields that this version does not recognize' : problem,
+        problem: isIncomplete
+          ? 'it has fields that this version of tsctl does not recognize'
+          : problem,
       })
     } catch (error) {
       if (!(error instanceof RangeError)) throw error

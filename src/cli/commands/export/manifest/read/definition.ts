@@ -80,7 +80,8 @@ export async function findDefinitionKeys(
   for (const entry of unknown) if (state === source || entry.isDeleted) found.add(entry)
   if (survivors.length > 0) {
     ctx.warn(
-      `encrypted objects that still exist were not checked for an owner: ${survivors.length}\n`,
+      'existing objects that are not exported, because they are encrypted and their owner ' +
+        `cannot be read: ${survivors.length}\n`,
     )
   }
   return { keys: entries.filter((entry) => found.has(entry)).map(({ key }) => key), isRequested }

@@ -128,8 +128,8 @@ export async function chooseLastCompleteMoment(
   if (lastComplete === undefined) {
     if (isInUse) throw exportError(`${exists}: leave out --deleted to export it`)
     throw exportError(
-      `${source.name} has no complete state of ${label} from revision ${oldestRevision} on; ` +
-        'check the name, or name an older backup with --from',
+      `${source.name} has no intact version of ${label} since revision ${oldestRevision}; ` +
+        'check the name, or specify an older backup with --from',
     )
   }
   const { revision, isBeforeGap } = lastComplete
@@ -143,7 +143,9 @@ export async function chooseLastCompleteMoment(
   }
   printNotices(ctx, [
     `the deletion of ${label} began ${start}; exporting revision ${revision}`,
-    ...(isBeforeGap ? ['changes between that revision and the deletion are missing'] : []),
+    ...(isBeforeGap
+      ? ['the history has a gap after that revision, so the export may lack the last changes']
+      : []),
     ...(await describeEarlierDeletion(scope, container, revision)),
     ...(current !== undefined && !isInUse
       ? [`${label} is still Terminating: wait until it is gone before you apply the export`]
@@ -165,8 +167,8 @@ async function describeEarlierDeletion(
   const { lastComplete } = search
   if (lastComplete === undefined) return search.hasFailed ? search.warnings : []
   return [
-    `${container.label} was also deleted ${formatDeletionStart(lastComplete)}; for the ` +
-      'objects that it had then, ' +
+    `${container.label} was also deleted earlier, ${formatDeletionStart(lastComplete)}; ` +
+      'to export its objects from before that deletion, ' +
       `replace --deleted with --from and revision ${lastComplete.revision}`,
   ]
 }

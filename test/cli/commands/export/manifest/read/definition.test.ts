@@ -59,7 +59,7 @@ test('the deleted definition alone is a v1 manifest, and points to its objects',
 
 test('the deleted objects alone come with a warning about what they owned', async () => {
   const { stderr } = await exportManifest('/registry/example.com/databases', '--deleted')
-  expect(stderr).toMatch(/garbage collector.*--crd/)
+  expect(stderr).toMatch(/garbage-collected.*--crd/)
 })
 
 test('exports the objects of all namespaces, after the data that they owned', async () => {
@@ -78,7 +78,7 @@ test('exports the objects of all namespaces, after the data that they owned', as
   expect(stderr).toContain(`exporting revision ${complete}\n`)
   expect(stderr).toContain('StatefulSet.apps: a/db (owned by Database.example.com orders)')
   expect(stderr).toContain(`not-yet-collected --from ${complete} | kubectl replace -f -`)
-  expect(stderr).toContain('not checked for an owner: 1\n')
+  expect(stderr).toContain('their owner cannot be read: 1\n')
 })
 
 test('leaves out what has been created again, and offers to replace what differs', async () => {

@@ -132,9 +132,9 @@ describe('a namespace in use', () => {
 
   test.each([
     /an operator manages them.*\n {2}Note.example.com: child \(/,
-    /left out unfinished.*\n {2}Job.batch: cron-1 \(/,
+    /left out, although they had not finished.*\n {2}Job.batch: cron-1 \(/,
     /during a rollout.*\n {2}StatefulSet.apps: canary\n\S/,
-    /own deletion had begun.*\n {2}ConfigMap: held\n/,
+    /they were already Terminating.*\n {2}ConfigMap: held\n/,
     /without their token.*\n {2}Secret: token\n/,
   ])('is described by %s', (note) => {
     expect(result.stderr).toMatch(note)
@@ -211,7 +211,7 @@ describe('the volumes of a deleted namespace', () => {
     expect(stderr).toMatch(
       /pv-doomed .* about to be destroyed.*\n {2}kubectl patch pv pv-doomed .*Retain/,
     )
-    expect(stderr).toContain('v/taken now belongs to another claim, other/c')
+    expect(stderr).toContain('v/taken is now bound to other/c')
     expect(stderr).toContain('v/removed was deleted, but its storage may remain')
     expect(stderr).not.toMatch(/pv-freed|patch pv pv-(gone|erased|taken|removed)/)
   })
@@ -353,7 +353,7 @@ describe('--deleted', () => {
     const { stderr } = await exportManifest('-n', 'twice', '--deleted')
     expect(stderr).toMatch(
       new RegExp(
-        `exporting revision ${first + 2}\nthe namespace .* was also deleted .* revision ${first}\n`,
+        `exporting revision ${first + 2}\nthe namespace .* was also deleted earlier, .* revision ${first}\n`,
       ),
     )
   })
@@ -368,7 +368,7 @@ describe('--deleted', () => {
     const refused = await exportManifest('-n', 'd', '--deleted')
     expect([refused.code, refused.stderr]).toEqual([
       1,
-      expect.stringContaining('no complete state'),
+      expect.stringContaining('no intact version'),
     ])
     const { names, stderr } = await exportManifest('-n', 'd', '--deleted', '--from', dir)
     expect([names, stderr]).toEqual([
