@@ -214,7 +214,8 @@ class YamlConverter {
   #convertName(key: yaml.Node, isFlow: boolean): string {
     const line = this.lineOf(key)
     const name = this.convert(key, isFlow)
-    if (name.kind !== 'text' || name.bytes) throw new WrittenProblem(line, 'a name must be text')
+    if (name.kind !== 'text' || name.bytes)
+      throw new WrittenProblem(line, 'a mapping key must be a string')
     const isPlain = yaml.isScalar(key) && key.type === 'PLAIN'
     // The library reads `a: [b]: c` as two fields, the second of them without a name.
     if (isPlain && name.text === '')

@@ -261,7 +261,9 @@ const editingHint = 'to get a file that you can edit, use `export --nested`'
 const afterEndMessage = `the line with the field "end" must be the last; ${editingHint}`
 
 const missingValueMessage = (fields: RowFields): string =>
-  'value' in fields ? 'the value is not a string; are its quotes missing?' : 'there is no value'
+  'value' in fields
+    ? 'the value is not a string; are its quotes missing?'
+    : 'the field "value" is missing'
 
 export const lineError = (name: string, line: number, problem: string): SourceError =>
   new SourceError(`${name}, line ${line}: ${problem}`)
@@ -325,7 +327,7 @@ export const headerRevision = ({ revision }: RowFields): number =>
 function rowKey({ line, fields }: Row, name: string): Buffer {
   const key = rowBytes(fields, 'key')
   if (key !== undefined && key.length > 0) return key
-  throw lineError(name, line, 'there is no key')
+  throw lineError(name, line, 'the field "key" is missing, empty or not a string')
 }
 
 const noBytes = Buffer.alloc(0)

@@ -103,7 +103,8 @@ async function readMetadata(files: Files, folder: string): Promise<FolderMetadat
       else if ('end' in fields) isComplete = true
       else {
         const key = rowBytes(fields, 'key')
-        if (key === undefined) throw lineError(name, line, 'there is no key')
+        if (key === undefined)
+          throw lineError(name, line, 'the field "key" is missing or not a string')
         const lease = rowLease(fields)
         keys.set(key.toString('latin1'), { lease, endsLine: fields.endsLine === true })
         if (lease !== 0n) {

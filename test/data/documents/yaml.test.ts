@@ -139,7 +139,7 @@ test.each([
   ['a: @s3cret', '1: the text starts with a character that YAML reserves'],
   ['a: &x\n  <<: *x', '2: an alias refers to a value that contains'],
   ['a: &x [1]\nb:\n  <<: *x', '3: the value of << must be a mapping'],
-  ['!!binary aGk=: s3cret', '1: a name must be text'],
+  ['!!binary aGk=: s3cret', '1: a mapping key must be a string'],
 ])('the error for %j is %s', (text, expected) => {
   const results = read(text)
   expect(results).toEqual([expect.stringContaining(expected)])

@@ -50,7 +50,8 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
     const keys = entries.length === 1 ? 'this key' : 'these keys'
     throw cannotExport(
       first.key,
-      `a file with only ${keys} looks like an error response, which \`import --prune\` rejects`,
+      `\`import --prune\` would mistake a file with only ${keys} for a saved error message; ` +
+        'export without --nested',
     )
   }
   const { prefix, separator } = directory

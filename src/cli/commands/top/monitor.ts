@@ -134,7 +134,7 @@ export class ClusterMonitor {
 
   /** Ends the current period and starts the next. It must not be called concurrently. */
   async sample(): Promise<Activity> {
-    if (this.#keys === undefined) throw new Error('the monitor has not been started')
+    if (this.#keys === undefined) throw new Error('internal error: no watch was started')
     const { watch, grouping, readable, probeKey } = this.#keys
     const writes = watch.take()
     if (++this.#sampleCount % samplesPerMemberList === 0) void this.#refreshMembers()

@@ -136,7 +136,7 @@ function withRestoreNotice(beginning: Bound): Bound {
   const time = formatLocalTime(beginning.time)
   const counted =
     `only the writes since ${time} are counted ` +
-    '(for earlier writes, set --until before that time)'
+    '(to count the writes before the restore, pass an earlier time to --until)'
   return { ...beginning, notice: `the cluster was restored or replaced; ${counted}` }
 }
 

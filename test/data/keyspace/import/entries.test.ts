@@ -123,7 +123,7 @@ test.each<[string, string, string]>([
   ['an unknown anchor', 'a: 1\nb: *x', 'line 2: '],
   ['an anchor within itself', 'a: &x\n  b: *x', 'contains the alias itself'],
   ['a merge of text', 'a:\n  <<: 1', 'line 2: the value of << must be a mapping'],
-  ['a name that is a list', '? [a, b]\n: 1', 'line 1: a name must be text'],
+  ['a name that is a list', '? [a, b]\n: 1', 'line 1: a mapping key must be a string'],
   ['aliases that expand exponentially', aliasBomb(), 'aliases expand to more than'],
   ['a comment that YAML does not know', '{a: 1, // x\n b: 2}', 'line 1: a comment begins with #'],
   ['no base64', 'a: !!binary "-"', 'line 1: the value is not base64'],
