@@ -53,7 +53,7 @@ async function connectOptionsFor(args: string[], env: Record<string, string>) {
   const got = await contexts.run(args, { env, connection, stdin: 'typed\n' })
   expect(got.stderr).toBe('')
   const { endpoints, tls, user, guard }: Partial<ConnectOptions> = got.dialled[0] ?? {}
-  return { endpoints, tls, user: user?.name, guard }
+  return { endpoints, tls, user: user?.name, guard: JSON.stringify(guard) }
 }
 
 /**
