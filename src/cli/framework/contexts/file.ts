@@ -102,8 +102,13 @@ async function parseContexts(
   text: string | undefined,
   { file, home }: ContextsLocation,
 ): Promise<Contexts> {
-  if (file === undefined) return emptyContexts('home directory (HOME or XDG_CONFIG_HOME)')
-  if (text === undefined) return emptyContexts(file)
+  if (file === undefined) {
+    const missing = 'home directory (HOME or XDG_CONFIG_HOME)'
+    return emptyContexts({ file: missing, reason: `there is no ${missing}` })
+  }
+  if (text === undefined) {
+    return emptyContexts({ file, reason: `the configuration file ${file} does not exist` })
+  }
   const { createConfigError, parseContextsDocument } = await import('./document.js')
   const document = parseContextsDocument(text, file)
   const mappingAt = (value: unknown, keys: readonly string[]): Record<string, unknown> => {
@@ -153,15 +158,12 @@ const formatNames = (names: readonly string[]): string => names.join(', ') || 'n
 const isBlank = (value: unknown): value is undefined | null | '' =>
   value === undefined || value === null || value === ''
 
-const emptyContexts = (missing: string): Contexts => ({
-  file: missing,
+const emptyContexts = ({ file, reason }: { file: string; reason: string }): Contexts => ({
+  file,
   currentName: undefined,
   names: [],
   getContext(name) {
-    throw new UsageError(
-      `no context ${name}: the configuration file ${missing} does not exist`,
-      ExitCode.failure,
-    )
+    throw new UsageError(`no context ${name}: ${reason}`, ExitCode.failure)
   },
 })
 

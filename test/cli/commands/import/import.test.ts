@@ -150,7 +150,7 @@ describe('import fails and changes nothing, given', () => {
     ['duplicate keys', `${header}${a}${a}{"end":2}\n`, 'not in order'],
     ['data after the end marker', `${header}${a}${b}{"end":2}\n${a}`, 'must be the last'],
     ['a newer format', header.replace('1', '9'), 'newer tsctl'],
-    ['a row without a value', `${header}${a}{"key":"app/b"}\n{"end":2}\n`, 'no value'],
+    ['a row without a value', `${header}${a}{"key":"app/b"}\n{"end":2}\n`, '"value" is missing'],
     ['the error of a command', 'Error: context deadline exceeded\n', 'may have failed'],
     ['a duplicate name', '{"a":1,"a":2}', 'unique'],
     ['an empty name', '{"a":{"":1}}', 'empty field name'],
