@@ -226,8 +226,7 @@ function parseManifestFlags(flags: ManifestFlags, prefix: string) {
   }
   if (since !== undefined && container) {
     throw new UsageError(
-      `--since cannot be used with ${container}, ` +
-        'which always exports the objects as of the last deletion of the namespace or CRD',
+      `--since cannot be used with ${container}: only the last deletion is exported`,
     )
   }
   const outputFlags = [

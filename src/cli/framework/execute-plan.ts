@@ -27,6 +27,7 @@ import { requireIntendedSource } from '../../data/keyspace/source.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import { belongsToKubernetes } from '../../data/kubernetes/recognize.js'
 import { ExitCode } from '../../platform/exit-codes.js'
+import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { changeColumns, createChangeWriter } from '../output/change-rows.js'
 import { displayText } from '../output/display-text.js'
 import type { ValueChange } from '../output/value-diff.js'
@@ -339,9 +340,9 @@ export async function requireNonEmptySource(
 ): Promise<void> {
   const counts = await source.countKeys(directoryRanges(directory))
   if (counts.some((count) => count > 0)) return
-  const location = directory.prefix.length === 0 ? '' : ` below ${displayText(directory.prefix)}`
-  const message = `nothing written: ${source.name} has no keys${location}`
-  throw new CommandError(`${message}; to delete them all use \`tsctl del\``, {
+  const location = directory.prefix.length === 0 ? '' : ` below ${quoteGoString(directory.prefix)}`
+  const problem = `${source.name} has no keys${location}, so --prune could only delete keys`
+  throw new CommandError(`nothing written: ${problem}; if that is intended, use \`tsctl del\``, {
     exitCode: ExitCode.failure,
   })
 }
@@ -417,8 +418,10 @@ async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSumma
   ctx.warn(formatKeyList(listedOverwrites, { count: overwritten, mark: '~ ' }))
   ctx.warn(formatKeyList(listedDeletions, { count: deleted, mark: '- ' }))
   const created = written - overwritten
-  const actions = [overwriting, deleted > 0 && deleting, created > 0 && `create ${created}`]
-  await confirmAction(ctx, { action: actions.filter(Boolean).join(' and '), targetName })
+  const others = [deleted > 0 && deleting, created > 0 && `create ${created}`].filter(Boolean)
+  const last = others.pop()
+  const action = [overwriting, ...others].join(', ') + (last ? ` and ${last}` : '')
+  await confirmAction(ctx, { action, targetName })
 }
 
 const formatValueCount = (count: number): string =>

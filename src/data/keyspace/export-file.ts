@@ -10,6 +10,7 @@
 // Keys are sorted. Data that is not text is stored in base64, in a field whose name ends in
 // `Base64`. A file without the last line was truncated and is rejected as a whole.
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { conflictMessage, isConflictMarker } from '../documents/conflict-markers.js'
 import { compareToRange, createExportSource, type ExportSource } from './export-source.js'
 import { isInDirectory, type KeyDirectory } from './key-directory.js'
@@ -187,7 +188,7 @@ class ExportIndexer {
     let isIndexed = false
     for (const row of rows) {
       const { line, fields } = row
-      if (this.#endCount !== undefined) throw lineError(this.#name, line, afterEndMessage)
+      if (this.#endCount !== undefined) throw lineError(this.#name, line, afterEndMessage('data'))
       if (this.#header === undefined) this.#readHeader(fields)
       else if ('end' in fields) this.#readEnd(row)
       else {
@@ -206,12 +207,9 @@ class ExportIndexer {
 
   #readEnd({ line, fields }: Row): void {
     // In YAML, a `name: value` line that is appended to the file becomes a field of its last row.
-    if (Object.keys(fields).length > 1)
-      throw lineError(
-        this.#name,
-        line,
-        `the line with the field "end" must have no other fields; ${editingHint}`,
-      )
+    const extra = Object.keys(fields).find((name) => name !== 'end')
+    if (extra !== undefined)
+      throw lineError(this.#name, line, afterEndMessage(`field ${JSON.stringify(extra)}`))
     this.#endCount = fields.end
   }
 
@@ -219,11 +217,15 @@ class ExportIndexer {
     const { line, fields } = row
     const key = rowKey(row, this.#name)
     if (this.#lastKey !== undefined && this.#lastKey.compare(key) >= 0) {
-      const problem = 'the keys are not in order, or a key occurs twice'
-      throw lineError(this.#name, line, `${problem}; ${editingHint}`)
+      const problem = this.#lastKey.equals(key)
+        ? 'appears twice'
+        : `is out of order: it must come before ${quoteGoString(this.#lastKey)}`
+      throw lineError(this.#name, line, `the key ${quoteGoString(key)} ${problem}; ${editingHint}`)
     }
-    if (!isInDirectory(key, this.#directory))
-      throw lineError(this.#name, line, 'the key is not below the prefix')
+    if (!isInDirectory(key, this.#directory)) {
+      const prefix = `the export's prefix ${quoteGoString(this.#directory.prefix)}`
+      throw lineError(this.#name, line, `the key ${quoteGoString(key)} is not below ${prefix}`)
+    }
     if (!hasBytes(fields, 'value')) throw lineError(this.#name, line, missingValueMessage(fields))
     const lease = rowLease(fields)
     if (lease !== 0n) this.ttls.set(lease, typeof fields.ttl === 'number' ? fields.ttl : undefined)
@@ -241,7 +243,7 @@ class ExportIndexer {
     const { count } = this.#header
     const endCount = this.#endCount
     if (count === this.#count && endCount === count) return this
-    const countText = `it has ${this.#count} keys`
+    const countText = `it has ${this.#count} ${this.#count === 1 ? 'key' : 'keys'}`
     if (typeof count === 'number' && this.#count > count) {
       const problem = `${this.#name} was edited: ${countText}, but its header says ${count}`
       throw new SourceError(`${problem}; set "count" and "end" to ${this.#count}; ${editingHint}`)
@@ -257,8 +259,9 @@ class ExportIndexer {
   }
 }
 
-const editingHint = 'to get a file that you can edit, use `export --nested`'
-const afterEndMessage = `the line with the field "end" must be the last; ${editingHint}`
+const editingHint = '`export --nested` writes a file that you can edit'
+const afterEndMessage = (what: string): string =>
+  `unexpected ${what} after "end", which marks the end of the export; ${editingHint}`
 
 const missingValueMessage = (fields: RowFields): string =>
   'value' in fields

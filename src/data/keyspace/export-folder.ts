@@ -52,7 +52,7 @@ export async function openExportFolder(options: FolderOptions): Promise<ExportSo
   if (!mayLackFiles && entries.length < metadata.keyCount) {
     const problem = `${folder} has ${entries.length} of the ${metadata.keyCount} keys of the export`
     const metadataFile = path.join(folder, metadataFileName)
-    const advice = `set "count" in ${metadataFile} if you removed some on purpose`
+    const advice = `if that is intended, set "count" to ${entries.length} in ${metadataFile}`
     throw new SourceError(`${problem}; ${advice}`)
   }
   const readKeyValue = async ({ key, file }: KeyFile): Promise<KeyValueView> => {

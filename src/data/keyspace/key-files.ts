@@ -58,9 +58,10 @@ export async function findKeyFiles(
   }
   await walk([])
   entries.sort((one, other) => one.key.compare(other.key))
-  const duplicate = entries.find(({ key }, at) => entries[at + 1]?.key.equals(key))
-  if (duplicate !== undefined)
-    throw new SourceError(`${duplicate.file}: another file has the same key`)
+  for (const [at, { key, file }] of entries.entries()) {
+    const next = entries[at + 1]
+    if (next?.key.equals(key)) throw new SourceError(`${file} and ${next.file} have the same key`)
+  }
   return entries
 }
 
@@ -82,12 +83,11 @@ async function checkEntry(
   const realPath = await files.realPath(file)
   const isLink = realPath !== path.join(realRoot, ...segments)
   if (isLink && (stats.isDirectory || !realPath.startsWith(realRoot + path.sep))) {
-    throw new SourceError(
-      `${file} is a link ${stats.isDirectory ? 'to a folder' : `to ${realPath}`}`,
-    )
+    const target = stats.isDirectory ? 'a folder' : realPath
+    throw new SourceError(`${file} is a link to ${target}; links must lead to files in ${folder}`)
   }
   if (stats.isDirectory) return 'folder'
-  if (!stats.isFile) throw new SourceError(`${file} is not a file`)
+  if (!stats.isFile) throw new SourceError(`${file} is not a regular file`)
   if (stats.size > valueBytesMax) {
     throw new SourceError(`${file} has ${stats.size} bytes, which is too large for a value`)
   }

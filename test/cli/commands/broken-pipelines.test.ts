@@ -91,7 +91,7 @@ describe('import of a broken input', () => {
       /complete|already start with app\//,
     ],
     ['a sort that mixed the lines', () => lines(fullExport).toSorted().join('\n'), /invalid JSON/],
-    ['two exports in one', () => fullExport + fullExport, /must be the last/],
+    ['two exports in one', () => fullExport + fullExport, /unexpected data after "end"/],
     ['a compressed export', () => gzipSync(fullExport), /is compressed: unpack it first/],
     ['a backup instead of an export', () => readFile(tempPath('other.db')), /not UTF-8/],
     [
@@ -99,7 +99,7 @@ describe('import of a broken input', () => {
       () => '{"header":{"revision":3},"kvs":[]}\n',
       /complete|has no keys/,
     ],
-    ['an export of a prefix without keys', () => emptyExport, /has no keys below "?nothing/],
+    ['an export of a prefix without keys', () => emptyExport, /has no keys below "nothing"/],
     [
       'a value that is over the request limit',
       () => fullExport.replace('"new"', `"${'x'.repeat(2_000_000)}"`),
@@ -108,7 +108,7 @@ describe('import of a broken input', () => {
     [
       'a key outside the exported prefix',
       () => fullExport.replace('"app/a"', '"apart"'),
-      /not below the prefix/,
+      /the key "apart" is not below the export's prefix "app"/,
     ],
   ])('rejects %s and writes nothing', async (_what, input, expectedError) => {
     const before = await clusterState()
@@ -150,12 +150,12 @@ describe('a command that must not be executed', () => {
     [
       'a rollback to the backup of another cluster',
       ['rollback', 'new', '--from', 'BACKUP', '--prune', '--yes'],
-      /^1 .*has no keys below new/,
+      /^1 .*has no keys below "new"/,
     ],
     [
       'a rollback to another cluster',
       ['rollback', 'new', '--from', 'OTHER', '--prune', '--yes'],
-      /^1 .*has no keys below new/,
+      /^1 .*has no keys below "new"/,
     ],
     ['a missing backup', ['rollback', 'app', '--from', 'NONE', '--prune', '--yes'], /^1 /],
     ['a folder that is not an export', ['import', 'DIR', '--prune', '--yes'], /^1 .*interrupted/],

@@ -12,7 +12,7 @@ import { readEncryptionKeys } from '../../framework/encryption-config.js'
 import { printNotices, resolveSourceSpec } from '../../framework/sources.js'
 import { explainAbsence } from './manifest/advice/absence.js'
 import { describeNextSteps } from './manifest/advice/next-steps.js'
-import { describeSelection, describeVolumes } from './manifest/advice/notes.js'
+import { countObjects, describeSelection, describeVolumes } from './manifest/advice/notes.js'
 import { suggestExports } from './manifest/advice/suggested-exports.js'
 import { printLeftOut, printManagerPatches } from './manifest/listings.js'
 import { type Candidate, type ManifestDeps, readCandidates } from './manifest/read/candidates.js'
@@ -82,7 +82,8 @@ async function exportObjects(
     // In a pipe, kubectl would apply the rest, and an operator would replace a missing password.
     printNotices(ctx, unreadable)
     const since = input.areLastStates ? 'select only recent deletions with --since, or ' : ''
-    const advice = `to export the others, ${since}replace --deleted with --from and a revision`
+    const revision = input.earlier ? `revision ${input.earlier.revision}` : 'a revision'
+    const advice = `to export the others, ${since}replace --deleted with --from and ${revision}`
     throw exportError(`nothing exported, because some objects cannot be read; ${advice}`)
   }
   const isNamedByKey = candidates.length === 1 && candidates[0]?.key.equals(directory.prefix)
@@ -94,17 +95,17 @@ async function exportObjects(
   if (output === 'left-out') await printLeftOut(ctx, selection)
   else if (output === 'field-managers') await printManagerPatches(ctx, deps, selection.exported)
   else written = await writeSelection(ctx, deps, { selection, options })
-  const problems = [
-    ...unreadable,
-    ...written.flatMap(({ kind, name, problem }) => (problem ? `${kind} ${name}: ${problem}` : [])),
-  ]
-  printNotices(ctx, problems)
-  if (problems.length > 0) {
-    const countText = problems.length === 1 ? '1 object is' : `${problems.length} objects are`
-    throw exportError(
-      `${countText} unreadable, incomplete or in an API version that is not served (see above)`,
-    )
-  }
+  const defective = written.flatMap(({ kind, name, problem }) =>
+    problem ? `${kind} ${name}: ${problem}` : [],
+  )
+  printNotices(ctx, [...unreadable, ...defective])
+  const failures = [
+    unreadable.length > 0 && `${countObjects(unreadable.length)} unreadable and not exported`,
+    defective.length > 0 &&
+      `${countObjects(defective.length)} exported, ` +
+        'but incomplete or in an API version that is not served',
+  ].filter(Boolean)
+  if (failures.length > 0) throw exportError(`${failures.join('; ')} (see above)`)
   if (output === 'manifests' && written.length + selection.finished.length === 0) {
     const reason = selection.exported.length === 0 ? '' : ', because they exist in the cluster'
     throw exportError(`all objects are left out${reason}`)

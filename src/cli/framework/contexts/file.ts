@@ -317,6 +317,7 @@ function describeUnprotecting(
   }
   const flags = (others.length === 0 ? [''] : others).map((other) => `--protect=${other}`)
   const command = formatSuggestedCommand(['context', 'set', context, ...flags])
-  const rest = others.length === 0 ? '' : ', and keeps the others'
+  const rest =
+    others.length === 0 ? '' : '; --protect replaces the list, so it names the prefixes to keep'
   return `\`${command}\` lifts the protection of ${names}${rest}`
 }

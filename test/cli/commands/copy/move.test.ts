@@ -81,7 +81,7 @@ test('a refused `rollback --prune` names the overwritten keys, as a move does', 
 
 test.each([
   ['/a/y /b/y --dry-run', 0, '~ /b/y\n- /a/y\n'],
-  ['/a /b', 7, 'use --yes'],
+  ['/a /b', 7, 'overwrite 2 existing values, delete 4 keys and create 2; use --yes'],
   ['/a/y /b/y', 7, '  ~ /b/y\n  - /a/y\nError: nothing written: this would overwrite 1 existing'],
   ['/none /b --yes', 7, 'no keys to move'],
   ['/a /b --yes --context safe', 7, 'protects /a/z'],

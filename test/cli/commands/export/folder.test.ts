@@ -137,12 +137,16 @@ describe('import fails and changes nothing, given', () => {
     [
       'a copy that lost its files',
       () => rm(inFolder('a')).then(() => rm(inFolder('b'))),
-      /1 of the 3 keys/,
+      /1 of the 3 keys.*set "count" to 1 in/,
     ],
-    ['a link out of the folder', () => symlink('/etc/hostname', inFolder('link')), /a link to /],
+    [
+      'a link out of the folder',
+      () => symlink('/etc/hostname', inFolder('link')),
+      /a link to .*; links must lead to files in /,
+    ],
     ['a link to a folder', () => symlink('.', inFolder('link')), /a link to a folder/],
     ['a link to nothing', () => symlink('nothing', inFolder('link')), /is a broken symbolic link/],
-    ['a pipe', async () => execFileSync('mkfifo', [inFolder('pipe')]), /is not a file/],
+    ['a pipe', async () => execFileSync('mkfifo', [inFolder('pipe')]), /is not a regular file/],
     [
       'a file name that export would not produce',
       () => writeFile(inFolder('50%'), ''),
@@ -151,7 +155,7 @@ describe('import fails and changes nothing, given', () => {
     [
       'two files for one key',
       () => writeFile(inFolder('%61'), ''),
-      /another file has the same key/,
+      /(%61 and .*a|a and .*%61) have the same key/,
     ],
   ])('%s', async (_what, damage, expectedError) => {
     await damage()

@@ -164,9 +164,14 @@ test.each([
     '- key: /app/zone\n  value: eu\nend:',
     'it has 2 keys, but its header says 1; set "count"',
   ],
-  ['end:', '- key: /app/a\n  value: eu\nend:', 'the keys are not in order'],
-  ['end: 1', 'end: 1\nzone: eu', 'must have no other fields'],
+  [
+    'end:',
+    '- key: /app/a\n  value: eu\nend:',
+    '"/app/a" is out of order: it must come before "/app/mode"',
+  ],
+  ['end: 1', 'end: 1\nzone: eu', 'unexpected field "zone" after "end"'],
   ['- key: /app/mode\n  value: live\n', '', 'was it edited?'],
+  ['count: 1', 'count: 2', 'it has 1 key instead of 2'],
 ])('replacing %j by %j in a YAML export points to --nested', async (from, to, message) => {
   await setKeys([['/app/mode', 'live']])
   const { stdout } = await tsctl(['export', '/app', '--format=yaml'])

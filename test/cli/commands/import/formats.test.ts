@@ -356,7 +356,7 @@ test.each([
   ['a.yaml', 'users:\nroles: #a', 'line 2: the value is empty, because #'],
   ['a.yaml', 'users:\nroles:\n  \u00a0a:', 'line 3: a name starts with a no-break'],
   ['a.yaml', 'users:\nroles:\n  a:\n  - readwrite:\n      prefix: >\n', 'line 5: no text follows'],
-  ['a.json', '{"users": {}, "roles": {a: []}}', 'reading it as YAML'],
+  ['a.json', '{"users": {}, "roles": {a: []}}', 'reading the file as YAML'],
 ])('auth import treats %s with %j as a likely mistake', async (name, content, cause) => {
   const args = ['auth', 'import', await write(name, content), '--dry-run']
   expect(await tsctl(...args, '--prune')).toMatch(RegExp(`^1 \\| Error: .*${cause}`))

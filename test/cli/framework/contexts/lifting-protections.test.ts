@@ -28,7 +28,9 @@ test.each([
   const { code, stderr } = await runDeletion()
   const command = `context set p ${kept.replace(/\S+/g, '--protect=$&')}`
   expect(code).toBe(7)
-  expect(stderr).toContain(`\`tsctl ${command}\` lifts the protection of ${lifted}, and keeps`)
+  expect(stderr).toContain(
+    `\`tsctl ${command}\` lifts the protection of ${lifted}; --protect replaces`,
+  )
   await tsctl(command)
   expect((await runDeletion()).code).toBe(0)
 })

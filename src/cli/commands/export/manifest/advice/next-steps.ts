@@ -32,7 +32,7 @@ export interface RestorePlan {
 
 export function describeNextSteps(plan: RestorePlan): string[] {
   if (plan.objects.length === 0) return []
-  return [
+  const steps = [
     ...(plan.isPresentState ? [] : describeCommands(plan)),
     ...describeApplyDefects(plan),
     ...describeLastApplied(plan),
@@ -40,7 +40,14 @@ export function describeNextSteps(plan: RestorePlan): string[] {
     ...describeOwners(plan),
     ...describeManagers(plan),
   ]
+  const suggestsSearch = steps.some((line) => /^ {2}\S.* --deleted .*--from /.test(line))
+  return suggestsSearch ? [searchNote, ...steps] : steps
 }
+
+/** Explains why a suggested command names a later revision than the one that is exported. */
+const searchNote =
+  'in the commands below, --from is where --deleted starts to search back, ' +
+  'not the revision that is exported'
 
 const withPresence = ({ objects, comparisons }: RestorePlan, presence: Presence): Candidate[] =>
   objects.filter((object) => (comparisons?.get(object)?.presence ?? 'missing') === presence)
@@ -112,9 +119,9 @@ function describeLastApplied(plan: RestorePlan): string[] {
   const count = written.filter(({ hasLastApplied }) => hasLastApplied).length
   if (count === 0) return []
   return [
-    `${countObjects(count)} managed with client-side apply, so pass ` +
-      `\`--field-manager ${restoreManager}\` to \`kubectl apply --server-side\`; ` +
-      'otherwise the next `kubectl apply` removes fields that other tools have set',
+    `${countObjects(count)} managed with client-side apply; if you restore with ` +
+      `\`kubectl apply --server-side\`, pass \`--field-manager ${restoreManager}\`, ` +
+      'or a later client-side apply will remove fields that other tools have set',
   ]
 }
 
@@ -147,9 +154,9 @@ function describeCustomResources(plan: RestorePlan): string[] {
   if (deleted === undefined || namespace !== undefined || definition !== undefined) return []
   if (hasResources) {
     return [
-      'objects that these custom resources owned, such as Secrets, are not exported and may have ' +
-        'been garbage-collected; list them with `find --deleted`, or, if the CRD was deleted, ' +
-        'export everything with --crd NAME --deleted',
+      'the exported custom resources may have owned other objects, such as Secrets, that were ' +
+        'garbage-collected and are not exported; list them with `find --deleted`, or, ' +
+        'if the CRD was deleted, export everything with --crd NAME --deleted',
     ]
   }
   const hint = options.encryptionConfig
@@ -182,13 +189,14 @@ function describeManagers(plan: RestorePlan): string[] {
     managers.length > 0 &&
       `the next server-side apply by ${managers.join(', ')} can fail with a conflict`,
     restored.some((object) => object.hasLastApplied && isCreatedOrReplaced(object)) &&
-      'kubectl replace and create overwrite last-applied-configuration, so the next ' +
-        '`kubectl apply` would remove fields that other tools have set',
+      'kubectl replace and create overwrite the last-applied-configuration annotation, ' +
+        'so a later client-side apply would remove fields that other tools have set',
   ].filter(Boolean)
   if (risks.length === 0) return []
   const shell = localShell() === 'windows' ? 'Invoke-Expression' : 'sh'
   return [
-    `${risks.join('; ')}; after the restore, reset the field ownership (managedFields):`,
+    `${risks.join('; ')}; to prevent that, ` +
+      'reset the field ownership (managedFields) after the restore:',
     `  ${exports.whole('--field-managers')} | ${shell}`,
   ]
 }

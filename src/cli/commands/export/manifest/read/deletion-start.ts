@@ -128,8 +128,9 @@ export async function chooseLastCompleteMoment(
   if (lastComplete === undefined) {
     if (isInUse) throw exportError(`${exists}: leave out --deleted to export it`)
     throw exportError(
-      `${source.name} has no intact version of ${label} since revision ${oldestRevision}; ` +
-        'check the name, or specify an older backup with --from',
+      `cannot find ${label} as it was before its deletion: ` +
+        `the history in ${source.name} begins at revision ${oldestRevision}; ` +
+        'check the name, or use --from with a backup that goes back further',
     )
   }
   const { revision, isBeforeGap } = lastComplete

@@ -222,4 +222,5 @@ test('converts a beta version only if the APIServices show that it is not served
     1,
     expect.stringContaining('old: it is stored as policy/v1beta1'),
   ])
+  expect(stderr).toContain('Error: 1 object is exported, but incomplete or in an API version')
 })

@@ -101,6 +101,7 @@ test('writes nothing if a Secret that may have had an owner is gone and unreadab
     [],
     expect.stringContaining('survivor: it is encrypted'),
   ])
+  expect(stderr).toContain(`replace --deleted with --from and revision ${complete}\n`)
 })
 
 test('names a definition that does not exist', async () => {

@@ -251,6 +251,7 @@ describe('--deleted', () => {
     expect(stderr.split('\n')[0]).toBe(
       `the deletion of the namespace d began at revision ${complete + 1}; exporting revision ${complete}`,
     )
+    expect(stderr).toMatch(/--from is where --deleted starts to search.*--deleted --from \d/s)
   })
 
   test('is suggested for a moment during the deletion, where it still works', async () => {
@@ -368,7 +369,9 @@ describe('--deleted', () => {
     const refused = await exportManifest('-n', 'd', '--deleted')
     expect([refused.code, refused.stderr]).toEqual([
       1,
-      expect.stringContaining('no intact version'),
+      expect.stringMatching(
+        /cannot find the namespace d as it was before .* begins at revision \d/,
+      ),
     ])
     const { names, stderr } = await exportManifest('-n', 'd', '--deleted', '--from', dir)
     expect([names, stderr]).toEqual([
