@@ -34,7 +34,7 @@ test('find lists all keys, and export reads the keys under a prefix', async () =
 test('doctor and status report healthy although kine has no leader, alarms or transactions', async () => {
   expect(await tsctl('doctor')).toMatchObject({
     code: 0,
-    stderr: expect.stringMatching(/^not measured: disk, .*\n$/),
+    stderr: expect.stringMatching(/^not measured: disk, .*\n(not measured: .*\n)*$/),
   })
   const { code, stdout } = await tsctl('status')
   expect(code).toBe(0)

@@ -87,10 +87,12 @@ async function computeRevisionForKeep(
   const currentRevision = await readCurrentRevision(ctx, connection)
   const revision = currentRevision - keep
   if (revision > 0n) {
-    ctx.warn(`the newest revision is ${currentRevision}; discarding history before ${revision}\n`)
+    ctx.warn(`the newest revision is ${currentRevision}; requesting compaction at ${revision}\n`)
     return revision
   }
-  ctx.warn(`nothing to compact: there are only ${currentRevision} revisions\n`)
+  ctx.warn(
+    `nothing to compact: --keep ${keep} keeps all revisions; the newest is ${currentRevision}\n`,
+  )
   return undefined
 }
 

@@ -100,11 +100,21 @@ export const getCommand = defineCommand({
     // Scripts expect no output for an empty result, but on a terminal a notice avoids confusion.
     const { key = Buffer.alloc(0), range_end: end = Buffer.alloc(0) } = request
     const name = goQuote(String(key))
-    if (end.length > 0) return ctx.warn(`no keys in the range from ${name}\n`)
+    if (end.length > 0) return ctx.warn(`no keys found ${await describeRange(key, end)}\n`)
     ctx.warn(`there is no key ${name}\n`)
     if (options.snapshot === undefined) await reportKeysBelow(ctx, Buffer.from(key), options)
   },
 })
+
+async function describeRange(key: Uint8Array, end: Uint8Array): Promise<string> {
+  const { openEnd, prefixRange } = await import('../../connection/key-range.js')
+  const [from, to] = [key, end].map((bytes) => goQuote(Buffer.from(bytes).toString()))
+  const equals = (one: Uint8Array, other: Uint8Array) => Buffer.compare(one, other) === 0
+  if (equals(end, openEnd))
+    return equals(key, openEnd) ? 'in the whole keyspace' : `from ${from} on`
+  const isPrefix = equals(end, prefixRange(Buffer.from(key)).range_end)
+  return isPrefix ? `with the prefix ${from}` : `from ${from} to ${to}`
+}
 
 async function reportKeysBelow(ctx: CommandContext, prefix: Buffer, options: GetOptions) {
   const { openCommandSource } = await import('../framework/sources.js')
@@ -114,7 +124,7 @@ async function reportKeysBelow(ctx: CommandContext, prefix: Buffer, options: Get
   const source = await openCommandSource(ctx, spec)
   const directory = { prefix, separator: Buffer.from('/') }
   const text = await describeKeysBelow(source, directory).finally(() => source.close())
-  if (text !== undefined) ctx.warn(`${text}: --prefix prints them, and \`ls\` lists their names\n`)
+  if (text !== undefined) ctx.warn(`${text}; use --prefix for values, or \`ls\` for names\n`)
 }
 
 export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOptions {

@@ -101,7 +101,7 @@ export const historyCommand = defineCommand({
       let isPeriodEmpty = true
       async function* rows(): AsyncGenerator<Iterable<AuthoredRow>> {
         for await (const changes of source.changes(range)) {
-          isEmpty = false
+          isEmpty &&= changes.length === 0
           isPeriodEmpty &&= !changes.some(({ revision }) => revision > afterRevision)
           const eventRows = toEventRows(
             changes,
@@ -171,7 +171,7 @@ export const historyCommand = defineCommand({
       if (isEmpty) ctx.warn(`the key ${key} has no history in ${source.name}\n`)
       const keysBelow = await describeKeysBelow(source, directory)
       if (keysBelow === undefined) return
-      ctx.warn(`${keysBelow}; to see those changes, use ${key}${separator} instead of ${key}\n`)
+      ctx.warn(`${keysBelow}; to see changes there, use ${key}${separator} instead of ${key}\n`)
     })
   },
 })

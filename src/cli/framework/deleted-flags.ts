@@ -97,7 +97,7 @@ function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirecto
       : `${keys.count} deleted keys begin with ${prefix} but not with ${below}, and are`
   // A prefix that ends with the separator selects every key that begins with it.
   const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
-  return [`${subject} left out: ${keys.format(displayText)}; ${flag} includes such keys`]
+  return [`${subject} left out: ${keys.format(displayText)}; to include such keys, add ${flag}`]
 }
 
 /** Says on a terminal how many keys were found, and how far back the search went. */

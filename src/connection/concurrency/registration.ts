@@ -105,7 +105,7 @@ export class KeyRegistration implements Registration {
       const write = { key, computeValue, isRepeatable: true }
       const { isWritten, header, previous } = await compareAndSwap(this.#connection, write, call)
       if (!isWritten) {
-        const revision = `was last changed at revision ${previous?.mod_revision}`
+        const revision = `was last modified at revision ${previous?.mod_revision}`
         throw new KeyExistsError(`nothing written: ${quoteGoString(key)} ${revision}`)
       }
       this.#isRegistered = true

@@ -30,6 +30,13 @@ export const clusterDiagnoses = {
       'check --user and --password, or set a new password as root (`user list` shows the users): ' +
         '{root} user passwd {user}',
     ),
+    rootAuthFailed: variant(
+      'authFailed',
+      permanent(
+        'the password of user root is wrong',
+        'correct it; if it is lost, stop a member and reset it with `user passwd --data-dir`',
+      ),
+    ),
     userEmpty: permanent(
       'this cluster requires a user',
       'log in with --user=NAME; type the password at the prompt, or set ETCDCTL_PASSWORD',
@@ -60,9 +67,9 @@ export const clusterDiagnoses = {
     ),
   }),
   ...atStep('permissions', {
-    permissionDenied: permanent('user {user} has no {what}', 'to grant it {whom}, run: {grant}'),
+    permissionDenied: permanent('{caller} has no {what}', 'to grant it {whom}, run: {grant}'),
     rootNeeded: permanent(
-      'this request needs the role root, which user {user} does not have',
+      'this request needs the role root, which {caller} does not have',
       'run the command as a user with that role: --user=root',
     ),
   }),

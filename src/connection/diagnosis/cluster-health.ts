@@ -189,10 +189,15 @@ export const diagnoseUnformedCluster = (views: readonly EndpointView[]): readonl
 /**
  * When the real members are not listed, one healthy response shows that the cluster has a quorum.
  */
-const assessQuorumBehindProxy = (views: readonly MemberView[]): QuorumState => ({
-  voterCount: 0,
-  respondingCount: 0,
-  toleratedFailureCount: 0,
-  leaderName: undefined,
-  observations: views.some(isHealthy) ? [] : [{ symptom: 'noClusterBehind', facts: {} }],
-})
+function assessQuorumBehindProxy(views: readonly MemberView[]): QuorumState {
+  // Only the endpoint that returned this list is known to be a proxy.
+  const where = views[0]?.listedBy
+  const facts = where === undefined ? {} : { where }
+  return {
+    voterCount: 0,
+    respondingCount: 0,
+    toleratedFailureCount: 0,
+    leaderName: undefined,
+    observations: views.some(isHealthy) ? [] : [{ symptom: 'noClusterBehind', facts }],
+  }
+}

@@ -75,6 +75,8 @@ export interface MemberView {
    * rejected certificate.
    */
   readonly permanentProblem?: Observation | undefined
+  /** The endpoint whose member list has this member. Set by `queryKnownMembers`. */
+  readonly listedBy?: string
 }
 
 export async function queryEndpoint(
@@ -211,8 +213,10 @@ export async function queryKnownMembers(
   deps: StatusQueryDeps,
 ): Promise<readonly MemberView[]> {
   const views = await Promise.all(endpointViews.values())
-  const members = views.find((view) => view.members.length > 0)?.members ?? []
-  return queryMembers(members, endpointViews, deps)
+  const listing = views.find((view) => view.members.length > 0)
+  if (listing === undefined) return []
+  const members = await queryMembers(listing.members, endpointViews, deps)
+  return members.map((member) => ({ ...member, listedBy: listing.endpoint }))
 }
 
 /**

@@ -281,8 +281,10 @@ function diagnoseCertificate(
         }
       return { symptom: 'certificateRefused', facts }
     }
-    default:
-      return { symptom: 'tlsFailed', facts }
+    default: {
+      const detail = (facts.detail ?? '').replace(/^TLS failed: /, '')
+      return { symptom: 'tlsFailed', facts: { ...facts, detail } }
+    }
   }
 }
 
@@ -333,6 +335,8 @@ function diagnoseSingleError(error: Error, facts: Observation['facts']): readonl
   // etcd sends this text only for calls that need root.
   if (unnamedErrorCode(error) === 'permissionDenied') return [{ symptom: 'rootNeeded', facts }]
   if (code === 'permissionDenied') return [diagnosePermissionDenied(error, facts)]
+  // The usual remedy, to have root set a new password, cannot help root.
+  if (code === 'authFailed' && facts.user === 'root') return [{ symptom: 'rootAuthFailed', facts }]
   const symptom = code === undefined ? undefined : symptomsByErrorCode[code]
   if (symptom !== undefined) return [{ symptom, facts }]
   const httpStatus = error instanceof RpcError ? error.httpStatus : undefined

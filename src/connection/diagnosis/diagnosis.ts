@@ -6,7 +6,8 @@
 // In the texts, a name in braces is a placeholder for a fact, such as {where} for the endpoint. A
 // remedy names the command or flag that helps, and mentions any side effects first. {tsctl}, {root}
 // and {anyone} stand for a tsctl command line for this cluster: as the current user, as root, and
-// without a user. The CLI fills those three in. No two symptoms share a text.
+// without a user. The CLI fills those three in. {caller} names the current user, and describes one
+// whose name is unknown. No two symptoms share a text.
 
 import type { DialError } from '../../protocol/grpc/client/channel.js'
 import { clusterDiagnoses } from './cluster-diagnoses.js'
@@ -43,7 +44,7 @@ const placeholderDefaults: Readonly<Record<string, string>> = {
   voter: 'HOST:PORT',
   peers: 'see member list',
   member: 'a member',
-  user: 'of this certificate or token',
+  user: 'NAME',
   keysHint: '`du` shows their size',
   what: 'permission for the keys that this request uses',
   whom: 'to a role of that user',
@@ -63,8 +64,11 @@ export function diagnose(
   quote = identity,
 ): DiagnosisEntry & { symptom: Symptom } {
   const entry = diagnosisTable[symptom]
+  const caller = facts.user ? `user ${facts.user}` : 'the user of this certificate or token'
   const fact = (placeholder: string, name: string): string =>
-    facts[name] || (placeholderDefaults[name] ?? facts[name] ?? placeholder)
+    name === 'caller'
+      ? caller
+      : facts[name] || (placeholderDefaults[name] ?? facts[name] ?? placeholder)
   const cause = entry.cause.replace(placeholderPattern, fact)
   const remedy = entry.remedy.replace(placeholderPattern, (placeholder, name: string) =>
     argumentFacts.has(name) && facts[name] !== undefined

@@ -13,7 +13,7 @@ export const endpointDiagnoses = {
     ),
     noSuchHost: transient(
       'the host name {host} does not exist',
-      'correct it, or use the IP address: --endpoints=ADDRESS:{port}',
+      'correct the name, or use the IP address: --endpoints=ADDRESS:{port}',
     ),
     noNameServer: transient(
       'the DNS lookup of {host} failed or timed out',

@@ -143,7 +143,7 @@ export async function matchCluster(
         reason: 'the backup and the cluster have the same cluster ID, but no key could be compared',
       }
     }
-    const difference = `the keys of cluster and backup differ at revision ${evidence.revision}`
+    const difference = `the cluster and the backup differ at revision ${evidence.revision}`
     return { kind: 'different', reason: difference, isRestorePlausible: false }
   } catch (error) {
     if (!(error instanceof CorruptionError || error instanceof SnapshotError)) throw error

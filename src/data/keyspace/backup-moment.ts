@@ -130,7 +130,9 @@ async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<Resolved
     if (lookup.kind !== 'found') {
       const isFuture = lookup.kind === 'tooLate' && time > now
       if (isFuture)
-        throw new SourceError(`${spec.time} is in the future: it is ${formatLocalTime(now)}`)
+        throw new SourceError(
+          `${spec.time} is in the future: the current time is ${formatLocalTime(now)}`,
+        )
       const reason = explainMissingTime(chain, lookup)
       throw new SourceError(`${path} has no data for ${formatLocalTime(time)}: ${reason}`)
     }

@@ -47,7 +47,7 @@ interface OlderChangesDeps extends ClusterBackup, StoreDeps {
  */
 const readBytesMax = 512 * 1024 * 1024
 
-const consequence = 'timestamps and compacted revisions are not shown'
+const consequence = "only the cluster's own history is read, which has no timestamps"
 
 /**
  * Opens the newest history of the backup. Warns and returns undefined if the backup is unavailable,
@@ -58,7 +58,7 @@ async function openMatchingBackup(deps: OlderChangesDeps): Promise<BackupHistory
   // A backup that is damaged, has a newer format or is unreachable causes a warning instead of an
   // error, because the cluster's own history is still available.
   const backup = await openBackup(path, deps).catch((error) => {
-    warn(`${error.message}: ${consequence}`)
+    warn(`${error.message}; ${consequence}`)
     return undefined
   })
   if (backup === undefined) return undefined
@@ -67,7 +67,7 @@ async function openMatchingBackup(deps: OlderChangesDeps): Promise<BackupHistory
   const history = chain.histories.at(-1)
   if (history === undefined) {
     const [problem = 'it has no data yet'] = chain.problems
-    warn(`${path} cannot be read, because ${problem}: ${consequence}`)
+    warn(`${path} cannot be read, because ${problem}; ${consequence}`)
     return undefined
   }
   const match = await matchCluster({ store, chain, connection, clock })
@@ -75,14 +75,14 @@ async function openMatchingBackup(deps: OlderChangesDeps): Promise<BackupHistory
     const problem =
       `the backup in ${path} belongs to another cluster, ` +
       'or was made before this cluster was restored'
-    warn(`${problem}, because ${match.reason}: ${consequence}`)
+    warn(`${problem}: ${match.reason}; ${consequence}`)
     return undefined
   }
   if (match.kind === 'unknown' && history.coverages.length > 0) {
     warn(describeUncheckedBackup(path, match.reason))
   }
   if (history.coverages.length > 0) return { path, store, chain, history }
-  warn(`${path} cannot be read, because ${history.ranges.at(-1)?.cause}: ${consequence}`)
+  warn(`${path} cannot be read, because ${history.ranges.at(-1)?.cause}; ${consequence}`)
   return undefined
 }
 

@@ -14,7 +14,7 @@ import { timeOfRevision } from '../backup/read/timeline.js'
 import type { MomentSelection, MomentSpec } from './backup-moment.js'
 import { checkMemberMoment } from './member-moment.js'
 import { formatLocalTime } from './time-spec.js'
-import { describeAuth, findUnknownUsers } from './unknown-users.js'
+import { describeAuth, describeAuthLoss, findUnknownUsers } from './unknown-users.js'
 
 export interface RestoredUsers {
   /** Sentences that say from when the users and roles are. */
@@ -37,13 +37,9 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
   const notices = [`users and roles come from ${source}, ${describeAuth(snapshot.auth)}`]
   if (lost !== undefined && !isSameAuth(lost.snapshot.auth, snapshot.auth)) {
     const { time, auth } = lost.snapshot
-    const subject = `the snapshot of ${formatLocalTime(time)} is lost (${lost.cause})`
-    return {
-      notices,
-      fallback:
-        `${subject}; its users or roles differed from those that will be restored, ` +
-        `and it was taken ${describeAuth(auth)}`,
-    }
+    const name = `the snapshot of ${formatLocalTime(time)}`
+    const loss = describeAuthLoss(snapshot.auth, { snapshot: name, auth })
+    return { notices, fallback: `${loss}, which is lost: ${lost.cause}` }
   }
   if (lost !== undefined)
     notices.push(

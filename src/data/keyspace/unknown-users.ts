@@ -13,8 +13,22 @@ import { isUnreadableError, type Store } from '../backup/store/store.js'
 import { SnapshotError } from '../snapshot/errors.js'
 import type { MomentSelection } from './backup-moment.js'
 
-export const describeAuth = ({ isEnabled }: AuthState): string =>
-  `with authentication ${isEnabled ? 'enabled' : 'disabled'}`
+const formatAuthStatus = ({ isEnabled }: AuthState): string => (isEnabled ? 'enabled' : 'disabled')
+
+export const describeAuth = (auth: AuthState): string =>
+  `with authentication ${formatAuthStatus(auth)}`
+
+/** Says what a restore with the state `restored` lacks, compared with an unusable `snapshot`. */
+export const describeAuthLoss = (
+  restored: AuthState,
+  { snapshot, auth }: { snapshot: string; auth: AuthState },
+): string =>
+  restored.isEnabled === auth.isEnabled
+    ? `a restore will not have the users and roles of ${snapshot}`
+    : `a restore will have authentication ${formatAuthStatus(restored)}, ` +
+      `although it was ${formatAuthStatus(auth)} in ${snapshot}`
+
+const possibleLoss = 'a restore may have outdated users and roles'
 
 /** Returns a sentence that says why the users may differ, or undefined if they cannot. */
 export async function findUnknownUsers(selection: MomentSelection): Promise<string | undefined> {
@@ -38,19 +52,14 @@ async function compareUnnamedSnapshots(
     .filter((file) => file > after && (nextHistoryStart === undefined || file < nextHistoryStart))
     .filter((file) => time === undefined || creationTimeOf(file) <= time)
   for (const file of files.toReversed()) {
-    const subject = `no readable change log file refers to the snapshot ${file}`
+    const snapshot = `the snapshot ${file}`
+    const cause = 'no readable change log file refers to it'
     const found = chain.inventory.files.has(file) ? await readIfIntact(store, file) : undefined
-    if (found === undefined)
-      return (
-        `${subject}, which is lost too; ` +
-        'its users may have differed from those that will be restored'
-      )
+    if (found === undefined) return `${possibleLoss}: ${snapshot} is lost, and ${cause}`
     const { revision, auth } = found
     if ((isEnd || revision <= moment.revision) && !isSameAuth(auth, moment.snapshot.auth)) {
-      return (
-        `${subject}, so that snapshot cannot be used; its users or roles differ from those ` +
-        `that will be restored, and it was taken ${describeAuth(auth)}`
-      )
+      const loss = describeAuthLoss(moment.snapshot.auth, { snapshot, auth })
+      return `${loss}, which cannot be used: ${cause}`
     }
   }
   return undefined
@@ -77,10 +86,7 @@ function findLostHeader(selection: MomentSelection, after: string): string | und
     const next = segments.slice(index + 1).find((later) => later.header.snapshot)?.header.snapshot
     const isEnclosed = next !== undefined && moment.snapshot.file < next.file
     if (isEnclosed && isSameAuth(next.auth, moment.snapshot.auth)) continue
-    return (
-      `${lossAfter.cause}; a snapshot may be lost too, ` +
-      'so the restored users and roles may be out of date'
-    )
+    return `${possibleLoss}: ${lossAfter.cause}; a snapshot may be lost too`
   }
   return undefined
 }

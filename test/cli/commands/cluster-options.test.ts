@@ -121,6 +121,8 @@ describe('endpoint', () => {
     expect(result.stderr).toMatch(
       /^Failed to get the hash of endpoint b \(etcdserver: no leader\)\n/,
     )
+    // The fake lists members without IDs, as a proxy does. Only the source of that list is named.
+    expect(result.stderr).toMatch(/^a is a proxy, /m)
     expect(`${result.stdout}`).toBe('a, 7, 3\n')
   })
 

@@ -125,6 +125,12 @@ describe('on a terminal', () => {
     expect((await cli('context list', onTerminal())).stdout).toContain(`prod  ${cluster.endpoint}`)
   })
 
+  test('history says that a key has none, although the backup was read', async () => {
+    expect((await cli('history /app', onTerminal())).stderr).toMatch(
+      /^the key \/app has no history/,
+    )
+  })
+
   test.each(['get /app/', 'get /app', 'history /app'])(
     '%s mentions the keys below',
     async (line) => {

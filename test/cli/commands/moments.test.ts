@@ -134,7 +134,7 @@ test('a context with a backup serves compacted revisions and times from that bac
     expect(foreignBackupOutput).toMatch(
       new RegExp(
         '^the backup in .* belongs to another cluster, ' +
-          'or was made before this cluster was restored, because the cluster.*\\n$',
+          'or was made before this cluster was restored: the cluster.*\\n$',
       ),
     )
 
@@ -145,7 +145,7 @@ test('a context with a backup serves compacted revisions and times from that bac
     await outputOf('context', 'set', 'here', '--backup', home)
     const partialHistory = await outputOf('history', '/app/mode', '--from', 'here')
     expect(partialHistory).toMatch(
-      / PUT .*\n.* newer tsctl.*: timestamps and compacted revisions are not shown\n$/,
+      / PUT .*\n.* newer tsctl.*; only the cluster's own history is read, .* no timestamps\n$/,
     )
   } finally {
     await rm(home, { recursive: true })

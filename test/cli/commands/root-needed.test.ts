@@ -25,6 +25,17 @@ test.each(['compaction 1', 'compaction --keep 0', 'defrag'])('%s', async (line) 
   expect([code, stderr]).toEqual([1, expect.stringMatching(explanation)])
 })
 
+test('snapshot save', async () => {
+  const { code, stderr } = await runAs('shop', 'snapshot save -')
+  expect([code, stderr]).toEqual([5, expect.stringMatching(explanation)])
+})
+
+test('root with a wrong password is not told to log in as root', async () => {
+  const args = ['get', 'k', `--endpoints=${server.endpoint}`, '--user=root:wrong']
+  const { stderr } = await run(args, { connection: 'real' })
+  expect(stderr).toMatch(/^the password of user root is wrong; .*`user passwd --data-dir`\n/)
+})
+
 test('the text with which etcd 3.4 and 3.5 deny a maintenance call', async () => {
   const denial = new RpcError(Status.unknown, 'auth: permission denied')
   expect(mayHaveBeenApplied(denial, { needsLeader: false })).toBe(false)
@@ -39,7 +50,7 @@ test('doctor explains a denial to a user whose name it does not know', async () 
   denying.faults.fail('Maintenance/Status', { ...denial, times: Number.POSITIVE_INFINITY })
   const args = ['doctor', '--timeout=30s', `--endpoints=${denying.endpoint}`]
   const { stdout } = await run(args, { connection: 'real' })
-  expect(`${stdout}`).toContain('which user of this certificate or token does not have')
+  expect(`${stdout}`).toContain('which the user of this certificate or token does not have')
 })
 
 test('compaction --keep explains that it does not take a duration', async () => {

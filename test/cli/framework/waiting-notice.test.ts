@@ -18,9 +18,11 @@ test('get reports an empty result only to an interactive user', async () => {
   const terminal = { columns: 80 }
   const get = (args: string[], options: object) =>
     run(['get', ...args], { env, connection: 'real', ...options })
-  const [one, range] = ['there is no key "none"\n', 'no keys in the range from "none/"\n']
+  const [one, range] = ['there is no key "none"\n', 'no keys found with the prefix "none/"\n']
   expect(await get(['none'], { terminal })).toMatchObject({ code: 0, stderr: one })
   expect((await get(['none/', '--prefix'], { terminal })).stderr).toBe(range)
+  expect((await get(['x', 'z'], { terminal })).stderr).toBe('no keys found from "x" to "z"\n')
+  expect((await get(['x', '--from-key'], { terminal })).stderr).toBe('no keys found from "x" on\n')
   expect((await get(['none'], {})).stderr).toBe('')
   expect((await get(['none'], { terminal, program: 'etcdctl' })).stderr).toBe('')
   expect((await get(['none', '-w', 'json'], { terminal })).stderr).toBe('')

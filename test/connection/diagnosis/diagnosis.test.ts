@@ -112,6 +112,7 @@ async function checkExplanation(scenario: Scenario, setup: ScenarioSetup): Promi
   const [line = '', last, ...more] = stderr.split('\n')
   expect(line).toMatch(explanationPattern(get))
   expect(line).not.toMatch(unfilledPlaceholder)
+  expect(line).not.toContain('failed: TLS failed')
   expect(last).toMatch(/^Error: /)
   expect({ code: result.code, more, stdout: `${result.stdout}` }).toEqual({
     code,
@@ -194,6 +195,7 @@ describe('the diagnosis table', () => {
       'noAnswer',
       'other',
       'grpcOnly',
+      'rootAuthFailed',
       'loginTimeout',
       'slowLogin',
       'loginWithoutLeader',

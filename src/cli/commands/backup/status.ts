@@ -70,7 +70,7 @@ function findLagProblem(
   const advice = 'check that `backup follow` is running and can reach the cluster'
   if (reachedSample === undefined) return `the backup has not started: ${advice}`
   const state = `the backup ends at ${formatLocalTime(reachedSample.time)}`
-  if (now - reachedSample.time > maxLagMs) return `${state}: ${advice}`
+  if (now - reachedSample.time > maxLagMs) return `${state}, more than --max-lag ago: ${advice}`
   return reachedSample.time - now > maxLagMs
     ? `${state}, in the future: a clock is wrong`
     : undefined

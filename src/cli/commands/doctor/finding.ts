@@ -32,6 +32,8 @@ export interface Finding {
   readonly remedy?: string
   /** Whether the check has passed only because something could not be examined. */
   readonly isIncomplete?: boolean
+  /** Why the check is incomplete, if `seen` also has the figures of other members. */
+  readonly incompleteReasons?: readonly string[]
   /** Whether the check is incomplete because a member's metrics could not be read. */
   readonly lacksMetrics?: boolean
   /** The name of the member, if no given endpoint has returned its status. */

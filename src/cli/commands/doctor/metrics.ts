@@ -173,18 +173,35 @@ function summarize(periods: readonly MemberPeriod[], options: SummaryOptions): F
   const hasNoMetrics = periods.every(({ sample }) => sample === undefined)
   const passed = metricSteps
     .filter((step) => !problems.some((finding) => finding.step === step))
-    .map((step) => ({
-      ...okFinding(step, describeStep(step, periods, options)),
-      ...(step === 'disk' && hasNoMetrics && { remedy: metricsRemedy }),
-      isIncomplete: periods.some(
-        (period) =>
-          period.sample === undefined ||
-          (step === 'disk' && explainUnmeasuredDisk(period, options) !== undefined) ||
-          (step === 'watchers' && period.sample.metrics.slowWatchers === undefined),
-      ),
-      lacksMetrics: periods.some(({ sample }) => sample === undefined),
-    }))
+    .map((step) => {
+      const incompleteReasons = periods.flatMap((period) => {
+        const reason = explainUnmeasuredStep(step, period, options)
+        return reason === undefined ? [] : [`member ${period.name}: ${reason}`]
+      })
+      return {
+        ...okFinding(step, describeStep(step, periods, options)),
+        ...(step === 'disk' && hasNoMetrics && { remedy: metricsRemedy }),
+        isIncomplete: incompleteReasons.length > 0,
+        incompleteReasons,
+        lacksMetrics: periods.some(({ sample }) => sample === undefined),
+      }
+    })
   return [...problems, ...passed]
+}
+
+const noSlowWatcherCount = 'the number of slow watchers is missing or invalid'
+
+/** Returns why a step could not check a member, if that is so. */
+function explainUnmeasuredStep(
+  step: (typeof metricSteps)[number],
+  period: MemberPeriod,
+  options: SummaryOptions,
+): string | undefined {
+  const { sample, problem } = period
+  if (sample === undefined) return `no metrics (${problem})`
+  if (step === 'disk') return explainUnmeasuredDisk(period, options)
+  const lacksCount = step === 'watchers' && sample.metrics.slowWatchers === undefined
+  return lacksCount ? noSlowWatcherCount : undefined
 }
 
 /** Describes the figures of a step that has passed, and names the members that were not checked. */
@@ -213,10 +230,7 @@ function describeStep(
         : `fsync ${p99(period.counts?.fsync ?? [])}`,
       peers: periods.length === 1 ? 'no peers' : `round trips ${p99(roundTripsToAll)}`,
       elections: `${formatCount(counts.leaderChanges ?? 0, 'leader change')} in ${uptime}`,
-      watchers:
-        slowWatchers === undefined
-          ? 'the number of slow watchers is missing or invalid'
-          : `${watcherCount}, none lagging`,
+      watchers: slowWatchers === undefined ? noSlowWatcherCount : `${watcherCount}, none lagging`,
       load:
         measuredMs < loadPeriodMsMin
           ? 'use --for to measure request rates'

@@ -11,7 +11,7 @@ import { metricSteps } from './metrics.js'
 /** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
 export type FindingRow = Pick<
   Finding,
-  'result' | 'seen' | 'isIncomplete' | 'lacksMetrics' | 'otherMember'
+  'result' | 'seen' | 'isIncomplete' | 'incompleteReasons' | 'lacksMetrics' | 'otherMember'
 > & {
   readonly step: string
   readonly endpoint?: string
@@ -50,10 +50,7 @@ export async function reportFindings(
   await printRows(ctx, rows, { isForReader })
   const unmeasured = findings.filter(({ isIncomplete }) => isIncomplete)
   const unlisted = unmeasured.filter((row) => !rows.includes(row))
-  for (const member of new Set(unlisted.map(({ otherMember }) => otherMember))) {
-    const group = unlisted.filter(({ otherMember }) => otherMember === member)
-    ctx.warn(`not measured: ${listUnmeasured(group)}; ${group[0]?.seen}\n`)
-  }
+  for (const line of explainUnmeasured(unlisted)) ctx.warn(`${line}\n`)
 
   const failures = findings.filter(({ result }) => result === 'failure')
   const warnings = findings.filter(({ result }) => result === 'warning')
@@ -76,6 +73,19 @@ export async function reportFindings(
     throw new CommandError(`${message}; ${remedy}`, { exitCode: ExitCode.failure })
   }
   if (isForReader) await printVerdict(ctx, findings, { isBrief, isOfCluster })
+}
+
+/** Returns lines in which every reason applies to every check of its line. */
+export function explainUnmeasured(rows: readonly FindingRow[]): string[] {
+  const reasonsOf = ({ incompleteReasons, seen }: FindingRow) => incompleteReasons ?? [seen]
+  const reasonsBySteps = new Map<string, string[]>()
+  for (const reason of new Set(rows.flatMap(reasonsOf))) {
+    const steps = listSteps(rows.filter((row) => reasonsOf(row).includes(reason)))
+    reasonsBySteps.set(steps, [...(reasonsBySteps.get(steps) ?? []), reason])
+  }
+  return [...reasonsBySteps].map(
+    ([steps, reasons]) => `not measured: ${steps}; ${reasons.join('; ')}`,
+  )
 }
 
 const isFromMetrics = ({ step }: FindingRow): boolean => metricSteps.some((it) => it === step)

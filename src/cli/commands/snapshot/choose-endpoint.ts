@@ -25,20 +25,28 @@ export async function chooseHealthyEndpoint(ctx: CommandContext): Promise<string
     .filter((view) => findProblem(view) === undefined)
     .sort((one, other) => appliedIndex(other) - appliedIndex(one))
   if (chosen === undefined) {
-    const problems = views.map((view) => `${view.endpoint}: ${findProblem(view)}`).join('; ')
+    const problems = views.map(describeProblem).join('; ')
     throw new Error(
       `no member is healthy (${problems}); to use a member anyway, pass only its endpoint`,
     )
   }
   const memberId = chosen.result?.status.header?.member_id
-  const name = chosen.members.find(({ ID }) => ID === memberId)?.name || 'the member'
-  ctx.warn(`Saving the snapshot of ${name} at ${chosen.endpoint}\n`)
+  const name = chosen.members.find(({ ID }) => ID === memberId)?.name
+  const member = name ? `member ${name}` : 'the member'
+  ctx.warn(`Saving a snapshot of ${member} at ${chosen.endpoint}\n`)
   return chosen.endpoint
 }
 
 const statusTimeoutMs = 5000
 
 const appliedIndex = ({ result }: EndpointView): number => Number(result?.status.raftAppliedIndex)
+
+/** A dial error already begins with the address. */
+function describeProblem(view: EndpointView): string {
+  const problem = findProblem(view) ?? ''
+  const address = view.endpoint.replace(/^https?:\/\//, '')
+  return problem.startsWith(`${address}: `) ? problem : `${view.endpoint}: ${problem}`
+}
 
 /** Returns why a member's data may be unavailable, stale or wrong. A full database is no reason. */
 function findProblem({ result, error }: EndpointView): string | undefined {

@@ -71,8 +71,8 @@ async function summarize(saved: ResolvedMoment, { path }: MomentSpec): Promise<s
   const time = await readMomentTime(saved)
   const timeText = time === undefined ? '' : `, ${formatLocalTime(time)}`
   const keysText = `${keyCount} ${keyCount === 1 ? 'key' : 'keys'}`
-  const position = `history ${history.number}, revision ${moment.revision}`
-  const summary = `restored ${position}${timeText}: ${keysText}`
+  const origin = chain.histories.length > 1 ? ` of ${path}@h${history.number}` : ''
+  const summary = `restored revision ${moment.revision}${origin}${timeText}: ${keysText}`
   return [summary, ...describeEarlierHistory(chain, { path, history })].join('; ')
 }
 

@@ -145,7 +145,7 @@ function parseRequestLine(
     // The cast is safe: the parser sets the flags that `declareWatchFlags` declares, with their
     // declared types.
     const mergedFlags = { ...defaults, ...(values as Partial<WatchFlags>) }
-    if (mergedFlags.interactive) warn('--interactive has no effect on an input line\n')
+    if (mergedFlags.interactive) warn('--interactive is ignored: watch is already interactive\n')
     const watch = parseWatchOptions(
       mergedFlags,
       { args: positionals, countBeforeSeparator: positionalsBeforeSeparator },

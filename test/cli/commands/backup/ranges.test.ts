@@ -160,7 +160,7 @@ test('a restore says what it restored, and bumps from the highest revision of an
     'snapshot restore B@2 --data-dir D/new --bump-revision 100 --mark-compacted',
   )
   expect(stderr).toContain(
-    'restored history 2, revision 2, 2026-12-23 14:06:00: 1 key; ' +
+    'restored revision 2 of B@h2, 2026-12-23 14:06:00: 1 key; ' +
       'the backup also has an earlier history (each cluster restore begins a new one), ' +
       'up to revision 8, 2026-12-23 14:04:00; to read it, use B@h1\n',
   )

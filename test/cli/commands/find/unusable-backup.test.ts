@@ -128,7 +128,7 @@ describe.each([
     // The Raft index must not give the twin away.
     for (let count = 0; count < 3; count++) await twin.connection.lease.leaseGrant({ TTL: '60' })
     const twinCli = await createContextCli({ ...twin, folder: cluster.folder })
-    const warning = expect.stringContaining('the keys of cluster and backup differ at revision')
+    const warning = expect.stringContaining('the cluster and the backup differ at revision')
     for (const line of ['get /app/old --from @h1:2', 'rollback /app --deleted --yes']) {
       expect(await twinCli(line), line).toMatchObject({ code: 0, stderr: warning })
     }

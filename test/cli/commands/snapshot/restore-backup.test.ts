@@ -177,10 +177,15 @@ describe('users and roles', () => {
   ])('a fallback past a snapshot with other users needs --yes: %#', async ({ lose, auths }) => {
     const [, , newer = ''] = await writeBackup('b', { auths })
     await lose(newer)
+    const loss = auths[0]?.isEnabled
+      ? 'not have the users and roles of'
+      : 'have authentication disabled, although it was enabled in'
     for (const line of ['restore D/b --data-dir D/new', 'save D/new.db --from D/b']) {
       const refusal = {
         code: 7,
-        stderr: expect.stringContaining('its users or roles differed'),
+        stderr: expect.stringMatching(
+          `^a restore will ${loss} the snapshot of .*, which is lost: `,
+        ),
       }
       expect(await cli(`snapshot ${line}`)).toMatchObject(refusal)
       expect((await readdir(dir)).filter((name) => name !== 'new')).toEqual(['b'])
@@ -198,9 +203,9 @@ describe('users and roles', () => {
     test.each([rm, damageHeader])('its other users need --yes: %#', async (lose) => {
       const [, , , header = ''] = await writeBackup('b', { auths: [noUsers, withUsers] })
       await lose(header)
-      expect(await restore('D/b@h1:3')).toMatchObject(asks('with authentication enabled'))
+      expect(await restore('D/b@h1:3')).toMatchObject(asks('disabled, although it was enabled'))
       expect((await cli('auth export --from D/b@h1:3')).stderr).toContain(
-        'its users or roles differ from',
+        'a restore will have authentication disabled',
       )
       expect((await restore('D/b@h1:2')).code).toBe(0)
     })
@@ -208,7 +213,9 @@ describe('users and roles', () => {
     test('its equal users need no confirmation', async () => {
       const [, , , header = ''] = await writeBackup('b')
       await rm(header)
-      expect((await restore('D/b')).code).toBe(0)
+      // A backup with one history needs no history number.
+      const stderr = expect.stringMatching(/^restored revision \d+[,:] /m)
+      expect(await restore('D/b')).toMatchObject({ code: 0, stderr })
     })
 
     test.each([
@@ -229,7 +236,9 @@ describe('users and roles', () => {
       const stdout = expect.stringContaining(`follows ${path.basename(snapshot)} is missing`)
       expect(await cli('backup verify D/b')).toMatchObject({ code: 1, stdout })
       await rm(snapshot)
-      expect(await restore('D/b')).toMatchObject(asks('which is lost too'))
+      expect(await restore('D/b')).toMatchObject(
+        asks(`may have outdated users and roles: the snapshot ${path.basename(snapshot)} is lost`),
+      )
     })
 
     test('the newest state is refused with the damage as its cause', async () => {

@@ -32,7 +32,10 @@ test.each(flags)('--$name on an input line', async (flag) => {
   const without = await runSession([], 'watch a')
   const result = await runSession([], `watch a ${toArg(flag)}`)
   if (name === 'interactive') {
-    expect(result).toEqual({ ...without, stderr: '--interactive has no effect on an input line\n' })
+    expect(result).toEqual({
+      ...without,
+      stderr: '--interactive is ignored: watch is already interactive\n',
+    })
   } else if (etcdctlFlags.includes(name)) {
     expect(result).toMatchObject({ code: without.code, stderr: '' })
     expect(result.requests).not.toEqual(without.requests)

@@ -33,7 +33,7 @@ const tsctl = (...args: string[]) =>
 test('snapshot save chooses a healthy member of the context and names it', async () => {
   const file = path.join(folder, 'night.db')
   const { code, stderr } = await tsctl('--context', 'degraded', 'snapshot', 'save', file)
-  expect([code, stderr]).toEqual([0, `Saving the snapshot of default at ${server.endpoint}\n`])
+  expect([code, stderr]).toEqual([0, `Saving a snapshot of member default at ${server.endpoint}\n`])
   expect((await stat(file)).size).toBeGreaterThan(0)
 })
 
@@ -41,7 +41,7 @@ test('snapshot save fails if no member of the context is healthy', async () => {
   const result = await tsctl('--context', 'down', 'snapshot', 'save', path.join(folder, 'none.db'))
   expect([result.code, lastLine(result)]).toEqual([
     5,
-    expect.stringMatching(/no member is healthy/),
+    expect.stringMatching(/no member is healthy \(([\d.:]+: connection refused(; )?){2}\)/),
   ])
 })
 
