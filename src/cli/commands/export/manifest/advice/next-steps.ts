@@ -40,8 +40,7 @@ export function describeNextSteps(plan: RestorePlan): string[] {
     ...describeOwners(plan),
     ...describeManagers(plan),
   ]
-  const suggestsSearch = steps.some((line) => /^ {2}\S.* --deleted .*--from /.test(line))
-  return suggestsSearch ? [searchNote, ...steps] : steps
+  return steps.length > 0 && plan.exports.hasSuggestedDeleted() ? [searchNote, ...steps] : steps
 }
 
 /** Explains why a suggested command names a later revision than the one that is exported. */
