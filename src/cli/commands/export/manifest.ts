@@ -143,7 +143,7 @@ async function writeSelection(
         areLastStates: input.areLastStates ?? false,
         restricted,
         comparisons,
-        listCommand: exports.whole('--list-left-out'),
+        formatListCommand: () => exports.whole('--list-left-out'),
       },
     ),
     ...describeNextSteps({

@@ -45,7 +45,7 @@ export function describeNextSteps(plan: RestorePlan): string[] {
 
 /** Explains why a suggested command names a later revision than the one that is exported. */
 const searchNote =
-  'in the commands below, --from is where --deleted starts to search back, ' +
+  'in the suggested commands, --from is where --deleted starts to search back, ' +
   'not the revision that is exported'
 
 const withPresence = ({ objects, comparisons }: RestorePlan, presence: Presence): Candidate[] =>

@@ -66,15 +66,15 @@ interface SelectionDetails {
   readonly areLastStates: boolean
   /** The Namespaces that get their Pod Security level after their Pods. */
   readonly restricted: readonly Candidate[]
-  /** The command that lists everything that is left out. */
-  readonly listCommand: string
+  /** Returns the command that lists everything that is left out. */
+  formatListCommand(): string
   readonly comparisons: Comparisons | undefined
 }
 
 /** Returns the lines that describe a selection. */
 export function describeSelection(
   { exported, recreated, operated, finished }: Selection<Candidate>,
-  { areLastStates, restricted, listCommand, comparisons }: SelectionDetails,
+  { areLastStates, restricted, formatListCommand, comparisons }: SelectionDetails,
 ): string[] {
   const section = createSectionFormatter([...exported, ...recreated, ...operated, ...finished])
   const hasPresence = (object: Candidate, ...presences: string[]): boolean =>
@@ -119,7 +119,7 @@ export function describeSelection(
       finished,
     ),
     ...(generated.length > listedNamesMax
-      ? ['to list every object that is left out, with its owner:', `  ${listCommand}`]
+      ? ['to list every object that is left out, with its owner:', `  ${formatListCommand()}`]
       : []),
     ...section('exported without their owner, whose controller may adopt or replace them', owned, {
       namesMax: listedNamesMax,
