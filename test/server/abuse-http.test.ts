@@ -127,28 +127,22 @@ async function sendUntilClosed(port: number, chunks: Iterable<Buffer | string>):
   return text
 }
 
-function* endlessChunks(first: string, data: Buffer): Generator<Buffer | string> {
-  yield first
-  for (let at = 0; at < 2_000; at++) yield data
-}
-
 const chunkedPostHead = (path: string, extraHeaders = ''): string =>
   `POST ${path} HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n${extraHeaders}\r\n`
-const chunk = Buffer.from(`10000\r\n${'v'.repeat(0x10000)}\r\n`)
 
 describe('the client port', () => {
-  test('cuts off an endless body with 429 once it exceeds the request size limit', async () => {
-    expect(
-      await sendUntilClosed(
-        server.port,
-        endlessChunks(`${chunkedPostHead('/v3/kv/put')}1\r\n"\r\n`, chunk),
-      ),
-    ).toMatch(/^HTTP\/1\.1 429/)
+  // The next two tests send nothing beyond the limit. A further write could fail on the closed
+  // connection before the response is read.
+  test('cuts off an unfinished body with 429 once it exceeds the request size limit', async () => {
+    const limitBytes = 4 * 1024 * 1024
+    const body = `${(2 * limitBytes).toString(16)}\r\n"${'v'.repeat(limitBytes)}`
+    const text = await sendUntilClosed(server.port, [chunkedPostHead('/v3/kv/put') + body])
+    expect(text).toMatch(/^HTTP\/1\.1 429/)
   })
 
-  test('cuts off endless headers with 431', async () => {
-    const line = Buffer.from(`X-More: ${'x'.repeat(1_000)}\r\n`)
-    const text = await sendUntilClosed(server.port, endlessChunks('GET /health HTTP/1.1\r\n', line))
+  test('cuts off unfinished headers with 431', async () => {
+    const headers = `X-More: ${'x'.repeat(1_000)}\r\n`.repeat(20)
+    const text = await sendUntilClosed(server.port, [`GET /health HTTP/1.1\r\n${headers}`])
     expect(text).toMatch(/^HTTP\/1\.1 431/)
   })
 
