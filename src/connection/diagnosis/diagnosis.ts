@@ -69,7 +69,10 @@ export function diagnose(
     name === 'caller'
       ? caller
       : facts[name] || (placeholderDefaults[name] ?? facts[name] ?? placeholder)
-  const cause = entry.cause.replace(placeholderPattern, fact)
+  // An error does not show which of several endpoints sent it, so {where} may list them all.
+  const hasSeveralSubjects = entry.cause.startsWith('{where} ') && facts.where?.includes(', ')
+  const quantifier = hasSeveralSubjects ? 'at least one of ' : ''
+  const cause = quantifier + entry.cause.replace(placeholderPattern, fact)
   const remedy = entry.remedy.replace(placeholderPattern, (placeholder, name: string) =>
     argumentFacts.has(name) && facts[name] !== undefined
       ? quote(facts[name])

@@ -28,7 +28,7 @@ export async function checkMemberMoment(
     exact === undefined
       ? 'a single file saved with `snapshot save --from`'
       : `${spec.path}@${exact}`
-  const advice = `restore all ${memberCount} members from ${source}`
+  const advice = `restore all members from ${source}`
   if (spec.time === undefined || !isRelativeTime(spec.time)) {
     return [
       'all members need the same state, ' +

@@ -55,7 +55,7 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
   if (next !== undefined && !isSameAuth(next.auth, snapshot.auth)) {
     notices.push(
       'users or roles changed between that snapshot and the next one ' +
-        `(${formatLocalTime(next.time)}), so they may be out of date`,
+        `(${formatLocalTime(next.time)}), so the restored ones may be out of date`,
     )
   }
   return { notices, fallback: await findUnknownUsers(selection) }

@@ -1,7 +1,6 @@
 // This module explains why a file is not a usable snapshot, judging by its first bytes and its
 // size.
 import type { FileHandle } from '../../platform/files.js'
-import { hasDigest } from './digest.js'
 
 const zstdMagic = Buffer.of(0x28, 0xb5, 0x2f, 0xfd)
 
@@ -32,7 +31,7 @@ export async function diagnoseTruncation(
     header.readUInt32LE(pageSizeOffset) * Number(header.readBigUInt64LE(pageCountOffset))
   const size = await handle.size()
   if (size >= expectedBytes) return undefined
-  const sizeText = `it has ${size} of at least ${expectedBytes} bytes`
+  const sizeText = `it has ${size} bytes, but needs at least ${expectedBytes}`
   return `${file} is truncated: ${sizeText}; it cannot be repaired, so use another snapshot`
 }
 
@@ -47,8 +46,5 @@ export async function diagnoseFile(file: string, handle: FileHandle): Promise<st
     return `${file} is compressed; unpack it first, with unzstd`
   }
   if (header.readUInt32LE(magicOffset) !== databaseMagic) return `${file} is not an etcd snapshot`
-  const truncation = await diagnoseTruncation(file, handle)
-  if (truncation !== undefined || hasDigest(await handle.size())) return truncation
-  const problem = `has no SHA-256 digest, like a file copied from a data directory`
-  return `${file} ${problem}; use --skip-hash-check to accept it`
+  return diagnoseTruncation(file, handle)
 }

@@ -75,7 +75,7 @@ export function undecodableRecordError(
   leaf: RecordBlock,
   index: number,
 ): SnapshotError {
-  const location = `${database.file} at ${leaf.offset(index)}`
+  const location = `${database.file} at byte ${leaf.offset(index)}`
   return new SnapshotError(`cannot read ${location}: the record is malformed`, {
     file: database.file,
   })

@@ -98,7 +98,7 @@ class DatabaseCopier {
     const last = leaf.count - 1
     const revision = schema.decodeRevision(leaf.bytes, leaf.keyStart(last), leaf.valueStart(last))
     if (revision !== undefined) return revision.main
-    const location = `${this.#database.file} at ${leaf.offset(last)}`
+    const location = `${this.#database.file} at byte ${leaf.offset(last)}`
     throw new SnapshotError(`cannot restore ${location}: the record's key is not a revision`)
   }
 

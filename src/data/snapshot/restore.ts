@@ -214,7 +214,9 @@ async function checkHasDigest(
   { skipHashCheck }: RestoreOptions,
 ): Promise<void> {
   if (skipHashCheck || hasDigest(await source.size())) return
-  const hint = await diagnoseFile(file, source)
+  const problem = `${file} has no SHA-256 digest, like a file copied from a data directory`
+  const hint =
+    (await diagnoseFile(file, source)) ?? `${problem}; use --skip-hash-check to accept it`
   throw new SnapshotError('snapshot missing hash but --skip-hash-check=false', { hint })
 }
 

@@ -109,7 +109,8 @@ class StatusCollector {
       if (revision === undefined || key === undefined) {
         const problem =
           revision === undefined ? 'key is not a revision' : 'value is not a key-value pair'
-        throw new SnapshotError(`cannot read the record at ${leaf.offset(index)}: its ${problem}`)
+        const record = `the record at byte ${leaf.offset(index)}`
+        throw new SnapshotError(`cannot read ${record}: its ${problem}`)
       }
       this.#revision = revision.main
       this.#isLive.set(bytes, key.start, key.end, revision.tombstone ? 0 : 1)

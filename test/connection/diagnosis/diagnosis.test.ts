@@ -203,3 +203,14 @@ describe('the diagnosis table', () => {
     ])
   })
 })
+
+test.each([
+  ['learnerOnly', 'is a learner'],
+  ['loginTimeout', 'responds, but'],
+  ['notEtcd', 'speaks HTTP/2'],
+  ['badGateway', 'is a proxy'],
+] as const)('%s is attributed to at least one of several endpoints', (symptom, predicate) => {
+  const causeAt = (where: string) => diagnose({ symptom, facts: { where } }).cause
+  expect(causeAt('a:1')).toMatch(new RegExp(`^a:1 ${predicate}`))
+  expect(causeAt('a:1, b:2')).toMatch(new RegExp(`^at least one of a:1, b:2 ${predicate}`))
+})

@@ -78,3 +78,10 @@ test('commands that read keys reject a truncated file and a database of another 
     }
   }
 })
+
+test('`snapshot status` does not suggest --skip-hash-check, a flag that it lacks', async () => {
+  const file = path.join(dir, 'header.db')
+  await writeFile(file, snapshotBytes.subarray(0, 20))
+  const { code, stderr } = await run(['snapshot', 'status', file])
+  expect([code, stderr]).toEqual([1, expect.not.stringContaining('--skip-hash-check')])
+})

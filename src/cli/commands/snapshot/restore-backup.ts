@@ -87,9 +87,8 @@ function raiseBump(
   const amount = bumpRevision + highest - moment.revision
   const notices: string[] = []
   if (amount > bumpRevision) {
-    notices.push(
-      `clients may have seen revision ${highest}, so the revision was bumped by ${amount}`,
-    )
+    const bump = `the revision was bumped by ${amount} instead of ${bumpRevision}`
+    notices.push(`clients may have seen revision ${highest}, so ${bump}`)
   }
   if (memberCount > 1) {
     const advice = 'keep `backup follow` stopped until all members are restored'

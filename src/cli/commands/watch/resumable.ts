@@ -159,7 +159,7 @@ async function* watchSteps(
       throw new CommandError(problem, { exitCode: ExitCode.failure })
     }
     ctx.warn(
-      `${resumeFailure.reason}: keys that were deleted in the meantime may not be reported\n`,
+      `${resumeFailure.reason}; keys that were deleted in the meantime may not be reported\n`,
     )
     const since = resumeFailure.isRestored ? 0n : position.revision
     position = { revision: 0n, extraEvents: 0, list: { since, after: undefined } }

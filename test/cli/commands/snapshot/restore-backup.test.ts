@@ -93,7 +93,7 @@ describe('several members', () => {
   test.each(['9m', '540s'])('the relative time %s is refused', async (time) => {
     await writeBackup('b')
     const { code, stderr } = await restore(`D/b@${time} ${members}`)
-    expect([code, stderr]).toEqual([1, expect.stringContaining('all 2 members from D/b@h1:3\n')])
+    expect([code, stderr]).toEqual([1, expect.stringContaining('all members from D/b@h1:3\n')])
     expect(await readdir(dir)).toEqual(['b'])
     expect((await restore(`D/b@${time}`)).code).toBe(0)
   })
@@ -119,7 +119,7 @@ describe('several members', () => {
     expect((await restore(`${exact} ${members}`)).stderr).toMatch(
       new RegExp(
         'authentication enabled\\nusers or roles changed between that .* one ' +
-          '\\(.* 14:02:00\\), so they may be out of date\\n$',
+          '\\(.* 14:02:00\\), so the restored ones may be out of date\\n$',
       ),
     )
   })
@@ -151,6 +151,7 @@ describe('several members', () => {
     await writeBackup('b')
     const { stderr } = await restore(`D/b@h1:3 ${members} --bump-revision 100 --mark-compacted`)
     expect(stderr).toContain('every member must start at revision 104')
+    expect(stderr).toContain('bumped by 101 instead of 100')
   })
 })
 

@@ -138,7 +138,7 @@ describe('--initial with --count and --state', () => {
   const watch = async (state: string, more: readonly string[] = []): Promise<string[]> => {
     const args = ['watch', 'l/', '--prefix', '--initial', '--state', state, '-w', 'jsonl', ...more]
     // Remove the warning about compacted changes, which is printed on standard error.
-    const output = (await tsctl(...args)).replace(/ \| .* compacted: .*$/, '')
+    const output = (await tsctl(...args)).replace(/ \| .* compacted[:;] .*$/, '')
     return parseRows(output).map(({ key, value }) => `${key}=${value}`)
   }
   const countTwo = ['--count', '2']

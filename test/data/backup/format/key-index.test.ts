@@ -219,7 +219,7 @@ test('a corrupt value is detected when it is read, and a corrupt index by verify
   expect(await problems()).toEqual([])
   const index = indexFileName(finished[0]?.name ?? '')
   await damage(index, 40)
-  expect(await problems()).toEqual([expect.stringContaining(`/backup/${index} at 0: `)])
+  expect(await problems()).toEqual([expect.stringContaining(`/backup/${index} at byte 0: `)])
 
   const moment = momentAt(chain, { history: 'h', revision: lastSegment(chain)?.header.after ?? 0 })
   if (moment === undefined) throw new Error('there is no snapshot')
