@@ -34,7 +34,8 @@ export const clusterDiagnoses = {
       'authFailed',
       permanent(
         'the password of user root is wrong',
-        'correct it; if it is lost, stop a member and reset it with `user passwd --data-dir`',
+        'correct it; if it is lost, stop a member and set a new password with ' +
+          '`user passwd --data-dir`',
       ),
     ),
     userEmpty: permanent(
