@@ -122,7 +122,10 @@ describe('the server does not start', () => {
     const file = await open(`${walDir}/${name}`, 'r+')
     await file.write(Buffer.from([0xff, 0xff, 0xff, 0xff]), 0, 4, 600)
     await file.close()
-    expectOneLine(await serve(), new RegExp(`^wal .*${name} at byte \\d+: .*, expected .*`))
+    expectOneLine(
+      await serve(),
+      new RegExp(`^wal .*${name} is invalid at byte \\d+: .*, expected .*`),
+    )
   })
 
   test('with a damaged database', async () => {

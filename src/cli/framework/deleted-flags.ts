@@ -97,7 +97,8 @@ function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirecto
       : `${keys.count} deleted keys begin with ${prefix} but not with ${below}, and are`
   // A prefix that ends with the separator selects every key that begins with it.
   const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
-  return [`${subject} left out: ${keys.format(displayText)}; to include such keys, add ${flag}`]
+  const advice = `to include such keys, make the prefix's last character the separator: ${flag}`
+  return [`${subject} left out: ${keys.format(displayText)}; ${advice}`]
 }
 
 /** Says on a terminal how many keys were found, and how far back the search went. */

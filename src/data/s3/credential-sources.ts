@@ -109,7 +109,7 @@ function fallbackSource(plan: CredentialPlan, problem: string, deps: SourceDeps)
 }
 
 const fallbackWarning = (source: string, problem: string): string =>
-  `using the credentials of ${source}, although the AWS CLI would find none, because ${problem}`
+  `using the credentials of ${source}; the AWS CLI would find none, and report that ${problem}`
 
 /**
  * Stays with the first source that has worked, so that the identity never changes in one run. An

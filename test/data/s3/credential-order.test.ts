@@ -75,7 +75,7 @@ test.each(Object.entries(credentialCases))('%s', async (_, credentialCase) => {
     .then(async ({ credentials }) => (await credentials.get()).accessKeyId)
     .catch((error) => void expect(error).toMatchObject({ code: 'EACCES' }))
   expect(accessKeyId).toBe(botocore ?? fallback)
-  const hasWarned = warnings.some((text) => text.includes('although the AWS CLI would find none'))
+  const hasWarned = warnings.some((text) => text.includes('the AWS CLI would find none'))
   expect(hasWarned).toBe(fallback !== undefined)
 })
 
@@ -90,7 +90,7 @@ test('a command prints each warning once, and still uses the endpoint in [prod]'
   })
   expect(stderr.split('\n')).toEqual([
     expect.stringMatching(/ignores \[prod\] in .*config: .* section \[profile prod\]$/),
-    expect.stringContaining('using the credentials of the profile "prod", although'),
+    expect.stringContaining('using the credentials of the profile "prod"; the AWS CLI'),
     'Error: stat s3://backups/a.db: no such file or directory',
     '',
   ])

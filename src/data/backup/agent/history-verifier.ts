@@ -67,8 +67,8 @@ export class HistoryVerifier {
     }
     const currentRevision = await fetchRevision(deps.connection, deps.signal)
     if (currentRevision < revision) {
-      const reason = `the cluster's revision ${currentRevision} is behind the backup (${revision})`
-      return { kind: 'rejected', reason }
+      const position = `the cluster is at revision ${currentRevision}`
+      return { kind: 'rejected', reason: `${position}, behind the backup's ${revision}` }
     }
     const expected = await this.#fetchHash(deps, { revision, compactRevision, currentRevision })
     const comparison = [end.history, revision, expected.compactRevision, expected.hash].join()

@@ -48,7 +48,7 @@ export function findHistoryMismatch(
   if (current.clusterId !== clusterId)
     return `the cluster ID has changed from ${clusterId} to ${current.clusterId}`
   if (current.revision < lastRevision)
-    return `the cluster's revision ${current.revision} is behind the backup (${lastRevision})`
+    return `the cluster is at revision ${current.revision}, behind the backup's ${lastRevision}`
   return current.appliedIndexOffset < appliedIndexOffset
     ? 'the cluster was restored from a snapshot'
     : undefined

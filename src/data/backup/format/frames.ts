@@ -102,7 +102,7 @@ export async function* readFrameChunks(
       file,
       offset: size,
       expected: `${end} bytes`,
-      found: `the file ends after ${size} bytes and the rest ${missingFileText(file)}`,
+      found: `${size} bytes (the rest ${missingFileText(file)})`,
     })
   }
   let offset = start

@@ -105,7 +105,8 @@ test.each([
     expect(await cli(`rollback ${prefix} --deleted`)).toMatchObject({
       stdout: '1 written, 0 deleted\n',
       stderr: expect.stringContaining(
-        `are left out: ${keys.join(', ')}; to include such keys, add ${flag}`,
+        `are left out: ${keys.join(', ')}; ` +
+          `to include such keys, make the prefix's last character the separator: ${flag}`,
       ),
     })
     expect(await cli(`rollback ${prefix} --deleted ${flag}`)).toMatchObject({

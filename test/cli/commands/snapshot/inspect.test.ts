@@ -87,7 +87,7 @@ test('status prints its result and then fails for a file with a damaged value', 
 })
 
 const knownErrors = [
-  /^database s at byte \d+: .*, expected .*$/,
+  /^database s is invalid at byte \d+: .*, expected .*$/,
   /^snapshot file (integrity check|verification) failed\. \d+ (errors|problems) found\.$/,
   /^expected sha256 \[[\d ]+\], got \[[\d ]+\]$/,
   /^snapshot missing hash but --skip-hash-check=false$/,

@@ -185,7 +185,7 @@ describe('users and roles', () => {
       const refusal = {
         code: 7,
         stderr: expect.stringMatching(
-          `^a restore will ${loss} the snapshot of .*, which is lost: `,
+          `^a restore will ${loss} the snapshot of .*; that snapshot is lost: `,
         ),
       }
       expect(await cli(`snapshot ${line}`)).toMatchObject(refusal)

@@ -258,7 +258,7 @@ test('a changed byte is reported as corruption instead of being read as data', a
   const handle = await files.open(`/backup/${name}`, 'write')
   await handle.write([Buffer.from('5')], size - 1)
   await handle.close()
-  await expect(contentAt(store, 4)).rejects.toThrow(`backup /backup/${name} at`)
+  await expect(contentAt(store, 4)).rejects.toThrow(`backup /backup/${name} is invalid at`)
 })
 
 test('reports a truncated file and a file in a newer format', async () => {

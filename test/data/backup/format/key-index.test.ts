@@ -219,7 +219,9 @@ test('a corrupt value is detected when it is read, and a corrupt index by verify
   expect(await problems()).toEqual([])
   const index = indexFileName(finished[0]?.name ?? '')
   await damage(index, 40)
-  expect(await problems()).toEqual([expect.stringContaining(`/backup/${index} at byte 0: `)])
+  expect(await problems()).toEqual([
+    expect.stringContaining(`/backup/${index} is invalid at byte 0: `),
+  ])
 
   const moment = momentAt(chain, { history: 'h', revision: lastSegment(chain)?.header.after ?? 0 })
   if (moment === undefined) throw new Error('there is no snapshot')
@@ -240,5 +242,5 @@ test('a corrupt value is detected when it is read, and a corrupt index by verify
   const content = await files.readFile(`/backup/${file}`)
   await damage(file, content.indexOf(changed?.value ?? '') + 50)
   expect(await listKeys(false)).not.toHaveLength(0)
-  await expect(listKeys(true)).rejects.toThrow(`backup /backup/${file} at `)
+  await expect(listKeys(true)).rejects.toThrow(`backup /backup/${file} is invalid at `)
 })

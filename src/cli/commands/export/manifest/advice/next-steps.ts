@@ -119,8 +119,8 @@ function describeLastApplied(plan: RestorePlan): string[] {
   if (count === 0) return []
   return [
     `${countObjects(count)} managed with client-side apply; if you restore with ` +
-      `\`kubectl apply --server-side\`, pass \`--field-manager ${restoreManager}\`, ` +
-      'or a later client-side apply will remove fields that other tools have set',
+      `\`kubectl apply --server-side\`, pass \`--field-manager ${restoreManager}\`; ` +
+      'otherwise a later client-side apply will remove fields that other tools have set',
   ]
 }
 

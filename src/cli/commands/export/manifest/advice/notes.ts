@@ -121,10 +121,14 @@ export function describeSelection(
     ...(generated.length > listedNamesMax
       ? ['to list every object that is left out, with its owner:', `  ${formatListCommand()}`]
       : []),
-    ...section('exported without their owner, whose controller may adopt or replace them', owned, {
-      namesMax: listedNamesMax,
-      remarkOf: lostOwnersOf,
-    }),
+    ...section(
+      "exported without ownerReferences; the owner's controller may adopt or replace them",
+      owned,
+      {
+        namesMax: listedNamesMax,
+        remarkOf: lostOwnersOf,
+      },
+    ),
     ...section(
       'exported without their status subresource, which their operator has to write again',
       created.filter(({ losesStatus }) => losesStatus),

@@ -55,8 +55,8 @@ export async function withInput(
       ctx.warn(
         groups.length === 1
           ? `exporting the last state before the deletion ${when}\n`
-          : `exporting objects from several deletions, the last one ${when}; ` +
-              'use --since to leave out older deletions\n',
+          : `exporting objects that were deleted at different times, most recently ${when}; ` +
+              'to leave out those deleted earlier, pass a revision or time to --since\n',
       )
     }
     return action({

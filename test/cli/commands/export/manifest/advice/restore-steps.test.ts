@@ -133,7 +133,9 @@ test('reports changed owners, and patches in those that still exist', async () =
   await remove('configmaps/w/deleted')
   const { stderr, documents } = await exportManifest('/registry/configmaps/w', '--from', from)
   expect(JSON.stringify(documents)).not.toContain('ownerReferences')
-  expect(stderr).toMatch(/without their owner.*\n {2}ConfigMap: deleted \(owned by Database\)\n2 /)
+  expect(stderr).toMatch(
+    /without ownerReferences.*\n {2}ConfigMap: deleted \(owned by Database\)\n2 /,
+  )
   expect(stderr).toContain('2 objects are unchanged')
   expect(stderr).toContain('ConfigMap: added (owner Database db, finalizer cleanup)')
   const patch = JSON.stringify({ metadata: owned('db') })
