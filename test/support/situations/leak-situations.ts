@@ -239,7 +239,8 @@ const stallSituations: readonly Situation[] = [
     args: [...doctor, '--for=4s'],
     finding: { problem: 'writeStalled' },
     alsoAllowed: [...stallEffects, 'tooSlow'],
-    create: withMassDeletion('lease', 100_000),
+    // The bundled server can delete 100,000 keys in less than the threshold of the finding.
+    create: withMassDeletion('lease', 250_000),
   },
 ]
 
