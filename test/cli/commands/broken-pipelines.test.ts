@@ -70,7 +70,11 @@ const withoutLine = (index: number): string =>
 describe('import of a broken input', () => {
   test.each<[string, () => string | Buffer | Promise<Buffer>, RegExp]>([
     ['an export that failed and wrote nothing', () => '', /is empty|complete/],
-    ['the error of an export', () => 'Error: context deadline exceeded\n', /failed|incomplete/],
+    [
+      'the error of an export',
+      () => 'Error: context deadline exceeded\n',
+      /holds only an error message|may be incomplete/,
+    ],
     [
       'an error page from a proxy',
       () => '<html><body>502 Bad Gateway</body></html>\n',
