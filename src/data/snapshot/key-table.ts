@@ -14,7 +14,7 @@ const growthFactor = 1.5
 const smallTableSlots = 1024 * 1024
 const smallGrowthFactor = 4
 
-export class KeyTable<T extends Uint8Array | Uint32Array> {
+export class KeyTable<T extends Uint8Array | Uint32Array | Float64Array> {
   readonly #allocate: (length: number) => T
   #values: T
   /** The 64-bit hash in each slot, as two adjacent 32-bit halves. A slot is empty if both are 0. */

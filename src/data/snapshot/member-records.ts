@@ -6,17 +6,17 @@ import type { Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
 import { readTrimmedFile } from '../../platform/process-state.js'
 import { ConfChange, ConfChangeType, type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
-import { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import { decodeBucket } from '../../storage/apply/restore.js'
 import type { Database } from '../../storage/bbolt/reader.js'
 import { segmentPaths } from '../../storage/data-dir.js'
 import { currentProcessOwner, pidFromIdentity } from '../../storage/dir-lock.js'
+import { CorruptionError } from '../../storage/errors.js'
 import { describeHolder, findFileLockedByEtcd } from '../../storage/etcd-lock.js'
 import { decodeMember, decodeUint64, metaKey } from '../../storage/schema.js'
-import { decodeV2Request } from '../../storage/v2-request.js'
 import { readWal, readWalSnapshots } from '../../storage/wal/reader.js'
 import { SnapshotError } from './errors.js'
 import { openSnapshot } from './key-bucket.js'
+import { decodeRequest } from './operations.js'
 import { openRecords, type Records } from './records.js'
 import { type LoggedRequest, replayRequests } from './replay.js'
 
@@ -59,7 +59,7 @@ export async function findStoppedDatabase(dataDir: string, files: Files): Promis
  * its leader has two: its own `db`, and the received `INDEX.snap.db`.
  */
 async function findNewestDatabase(snapDir: string, files: Files): Promise<string> {
-  const names = await files.list(snapDir)
+  const names = (await files.exists(snapDir)) ? await files.list(snapDir) : []
   const receivedName = names.filter((name) => /^[0-9a-f]{16}\.snap\.db$/.test(name)).at(-1)
   const isComplete =
     receivedName && names.some((name) => name.endsWith(`-${receivedName.slice(0, 16)}.snap`))
@@ -69,9 +69,15 @@ async function findNewestDatabase(snapDir: string, files: Files): Promise<string
   return Number.parseInt(receivedName, 16) > index ? `${snapDir}/${receivedName}` : ownFile
 }
 
+/** Returns the consistent index of a database, or -1 if the file is too damaged to tell. */
 async function readFileIndex(file: string, files: Files): Promise<number> {
-  await using database = await openSnapshot(file, { files })
-  return await readConsistentIndex(database)
+  try {
+    await using database = await openSnapshot(file, { files })
+    return await readConsistentIndex(database)
+  } catch (error) {
+    if (error instanceof CorruptionError) return -1
+    throw error
+  }
 }
 
 async function readConsistentIndex(database: Database): Promise<number> {
@@ -126,14 +132,10 @@ export async function readUnappliedRequests(
     ? unapplied
     : unapplied.filter(({ Index }) => Index <= hardState.commit)
   return committed.flatMap((entry) => {
-    const isV3Request =
-      isRequest(entry) && entry.Data && entry.Data.length > 0 && !decodeV2Request(entry.Data)
-    if (!isV3Request || !entry.Data) return []
-    return [{ request: InternalRaftRequest.decode(entry.Data), index: entry.Index }]
+    const request = decodeRequest(entry)
+    return request === undefined ? [] : [{ request, index: entry.Index }]
   })
 }
-
-const isRequest = ({ Type }: { Type: EntryType }): boolean => Type === EntryType.EntryNormal
 
 /**
  * Returns whether `voters` and the configuration changes in `entries` amount to exactly one voter.

@@ -5,19 +5,22 @@
 // The replay uses the server's own apply code. Because the database may have millions of keys, only
 // those that the requests can affect are loaded: the keys and ranges that the requests name and, if
 // a lease is involved, every key that has a lease.
+
+import { type Random, systemRandom } from '../../platform/random.js'
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
-import type { DeleteRangeRequest, PutRequest, TxnRequest } from '../../protocol/etcd/gen/rpc.js'
+import type { DeleteRangeRequest, PutRequest } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { applyRequest } from '../../storage/apply/request.js'
 import { attachKeysToLeases, restoreNonKeyState } from '../../storage/apply/restore.js'
 import { type AppliedState, createAppliedState } from '../../storage/apply/state.js'
-import { PasswordHasher } from '../../storage/auth/password.js'
+import { defaultCost, PasswordHasher } from '../../storage/auth/password.js'
 import { SimpleTokens } from '../../storage/auth/token.js'
 import type { Database } from '../../storage/bbolt/reader.js'
 import type { Item } from '../../storage/bbolt/writer.js'
 import { encodeRevision } from '../../storage/schema.js'
 import { type Interval, isInInterval } from './interval.js'
 import { keyAt, keyValueAt, revisionAt } from './key-bucket.js'
+import { visitOperations } from './operations.js'
 import { appendRecords, type Records } from './records.js'
 
 export interface LoggedRequest {
@@ -36,15 +39,8 @@ export async function replayRequests(
   requests: readonly LoggedRequest[],
 ): Promise<Records> {
   const state = await loadStateWithoutKeys(database)
-  await restoreAffectedKeys(state, records, requests)
-  for (const { request, index } of requests) {
-    try {
-      applyRequest(state, request, index)
-    } catch (error) {
-      // An `EtcdError` means that the member rejects this request too, so it is skipped.
-      if (!(error instanceof EtcdError)) throw error
-    }
-  }
+  loadKeys(state, await readNewestRecords(findAffectedKeys(requests), records), records)
+  for (const request of requests) applyLoggedRequest(state, request)
   const { revision: lastRevision, compactRevision } = state.store
   const ttls = new Map(state.lessor.records().map(({ id, ttlSeconds }) => [id, ttlSeconds]))
   const newItems = Array.from(
@@ -60,12 +56,25 @@ export async function replayRequests(
   })
 }
 
-async function restoreAffectedKeys(
+/** Applies a request, unless the member rejects it too. */
+export function applyLoggedRequest(state: AppliedState, { request, index }: LoggedRequest): void {
+  try {
+    applyRequest(state, request, index)
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error
+  }
+}
+
+/** Replaces the keys of `state` with those of `items`, which are records in revision order. */
+export function loadKeys(
   { store, lessor }: AppliedState,
-  records: Records,
-  requests: readonly LoggedRequest[],
-): Promise<void> {
-  const { file: source, compactRevision, lastRevision } = records
+  items: Iterable<Item>,
+  {
+    file: source,
+    compactRevision,
+    lastRevision,
+  }: Pick<Records, 'file' | 'compactRevision' | 'lastRevision'>,
+): void {
   const restorer = store.beginRestore({
     source,
     scheduledCompactRevision: compactRevision,
@@ -76,7 +85,7 @@ async function restoreAffectedKeys(
     const valueEnd = bytes.length
     restorer.add({ bytes, keyStart: 0, valueStart: key.length, valueEnd })
   }
-  for (const item of await readNewestRecords(findAffectedKeys(requests), records)) add(item)
+  for (const item of items) add(item)
   // An item without a value sets the store's revision without creating a key.
   const marker = encodeRevision(lastRevision, Number.MAX_SAFE_INTEGER)
   add({ key: marker, value: Buffer.alloc(0) })
@@ -84,19 +93,20 @@ async function restoreAffectedKeys(
   attachKeysToLeases({ store, lessor })
 }
 
-/**
- * Loads the users, leases and alarms from the database, but no keys. The clock and randomness are
- * stubs, because no user logs in and nothing expires.
- */
-export async function loadStateWithoutKeys(database: Database): Promise<AppliedState> {
+/** Returns an empty state for a replay. Its clock is a stub, because nothing expires. */
+export function createReplayState(random: Random): AppliedState {
   const clock = { now: () => 0 }
-  const random = { below: () => 0, bytes: (count: number) => Buffer.alloc(count) }
-  const state = createAppliedState({
+  return createAppliedState({
     clock,
     minTtlSeconds,
     tokens: new SimpleTokens({ clock, random }, 0),
-    passwords: new PasswordHasher(0, random),
+    passwords: new PasswordHasher(defaultCost, random),
   })
+}
+
+/** Loads the users, leases and alarms from the database, but no keys. */
+export async function loadStateWithoutKeys(database: Database): Promise<AppliedState> {
+  const state = createReplayState(systemRandom)
   await restoreNonKeyState(database, state)
   return state
 }
@@ -147,22 +157,14 @@ async function readNewestRecords(
 function findAffectedKeys(requests: readonly LoggedRequest[]): AffectedKeys {
   const affected: AffectedKeys = { keys: new Set(), intervals: [], usesLease: false }
   for (const { request } of requests) {
-    const { put, delete_range, txn, lease_revoke } = request
-    if (put) addPutKey(put, affected)
-    if (delete_range) addRange(delete_range, affected)
-    if (txn) addTxnKeys(txn, affected)
-    if (lease_revoke) affected.usesLease = true
+    visitOperations(request, {
+      onPut: (put) => addPutKey(put, affected),
+      onDelete: (deletion) => addRange(deletion, affected),
+      onCompare: (compare) => addRange(compare, affected),
+    })
+    if (request.lease_revoke) affected.usesLease = true
   }
   return affected
-}
-
-function addTxnKeys({ compare, success, failure }: TxnRequest, affected: AffectedKeys): void {
-  for (const comparison of compare) addRange(comparison, affected)
-  for (const { request_put, request_delete_range, request_txn } of [...success, ...failure]) {
-    if (request_put) addPutKey(request_put, affected)
-    if (request_delete_range) addRange(request_delete_range, affected)
-    if (request_txn) addTxnKeys(request_txn, affected)
-  }
 }
 
 function addPutKey({ key, lease }: PutRequest, affected: AffectedKeys): void {

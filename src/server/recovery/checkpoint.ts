@@ -5,9 +5,8 @@
 // A capture is a view that later writes do not change, so it can be written to disk while requests
 // are being served.
 import type { AppliedState } from '../../storage/apply/state.js'
-import type { AuthRecords } from '../../storage/auth/store.js'
 import type { Bucket, Item } from '../../storage/bbolt/writer.js'
-import type { Lessor } from '../../storage/lease/lessor.js'
+import { encodeAuthBuckets, encodeLeaseBucket, sortByKey } from '../../storage/bucket-items.js'
 import type { Store } from '../../storage/mvcc/store.js'
 import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import * as schema from '../../storage/schema.js'
@@ -49,17 +48,14 @@ export function captureBuckets(
   position: LogPosition,
   saved?: SavedRevisions,
 ): Bucket[] {
-  const auth = state.auth.records()
   const items: Record<(typeof schema.bucketNames)[number], Iterable<Item>> = {
     alarm: state.alarms
       .list()
       .map((alarm) => ({ key: schema.encodeAlarmKey(alarm), value: emptyBuffer })),
-    auth: authItems(auth),
-    authRoles: auth.roles.map((role) => ({ key: role.name, value: schema.encodeRole(role) })),
-    authUsers: auth.users.map((user) => ({ key: user.name, value: schema.encodeUser(user) })),
+    ...encodeAuthBuckets(state.auth.records()),
     cluster: clusterItems(state.membership),
     key: keyItems(state.store, saved === undefined ? 0 : saved.revision + 1),
-    lease: leaseItems(state.lessor),
+    lease: encodeLeaseBucket(state.lessor.records()),
     members: memberItems(state.membership),
     members_removed: removedItems(state.membership),
     meta: metaItems(state, position, saved),
@@ -86,26 +82,6 @@ function keyItems(store: Store, from: number): Iterable<Item> {
       }
     },
   }
-}
-
-function leaseItems(lessor: Lessor): Item[] {
-  return sortByKey(
-    lessor
-      .records()
-      .map((lease) => ({ key: schema.encodeLeaseKey(lease.id), value: schema.encodeLease(lease) })),
-  )
-}
-
-/**
- * Returns the items of the auth bucket. As in etcd, the enabled flag is stored only after it has
- * been set once.
- */
-function authItems({ enabled, revision }: AuthRecords): Item[] {
-  const flag =
-    enabled === undefined
-      ? []
-      : [{ key: schema.authKey.enabled, value: schema.encodeFlag(enabled) }]
-  return [...flag, { key: schema.authKey.revision, value: schema.encodeUint64(revision) }]
 }
 
 /**
@@ -166,8 +142,6 @@ function metaItems(
   }
   return sortByKey(items)
 }
-
-const sortByKey = (items: Item[]): Item[] => items.sort((a, b) => Buffer.compare(a.key, b.key))
 
 /**
  * Returns the members and the cluster version in the form that a .snap file stores (the tree of the

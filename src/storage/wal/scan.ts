@@ -146,7 +146,7 @@ class SegmentScanner {
  * Returns whether `body` has only zeros within at least one of the sectors that it overlaps.
  * `fileOffset` is the position of `body` in the file.
  */
-function hasZeroSector(body: Buffer, fileOffset: number): boolean {
+export function hasZeroSector(body: Buffer, fileOffset: number): boolean {
   let offset = 0
   while (offset < body.length) {
     const end = Math.min(body.length, offset + sectorBytes - ((fileOffset + offset) % sectorBytes))

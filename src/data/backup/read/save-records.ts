@@ -5,12 +5,11 @@
 // The snapshot is compacted at the same revision as the original cluster. If it kept all the
 // history of a backup, it could exceed the quota of the cluster that is restored from it. Alarms
 // are omitted, since the new cluster has free space.
-import path from 'node:path'
 import type { Files } from '../../../platform/files.js'
 import { readVarint64 } from '../../../protocol/etcd/varint.js'
 import { keyValueTag, locateField } from '../../../protocol/etcd/wire.js'
 import type { Database } from '../../../storage/bbolt/reader.js'
-import { type BucketStream, createDatabase, type Item } from '../../../storage/bbolt/writer.js'
+import type { BucketStream, Item } from '../../../storage/bbolt/writer.js'
 import {
   bucketNames,
   encodeLease,
@@ -18,11 +17,10 @@ import {
   encodeRevision,
   metaKey,
 } from '../../../storage/schema.js'
-import { awaitBoth } from '../../snapshot/await-both.js'
-import { readDigest } from '../../snapshot/digest.js'
 import { keyAt, type RecordBlock, revisionAt } from '../../snapshot/key-bucket.js'
 import { KeyTable } from '../../snapshot/key-table.js'
 import { type Records, readLeaseTtls } from '../../snapshot/records.js'
+import { writeSnapshotFile } from '../../snapshot/write-file.js'
 
 export interface SnapshotContents {
   records: Records
@@ -48,28 +46,10 @@ export async function saveRecords(
   contents: SnapshotContents,
   { files }: { files: Files },
 ): Promise<{ defaultTtlCount: number }> {
-  const tempPath = `${target}.part`
   const leases = new UsedLeases(await contents.records.leaseTtls())
-  await files.remove(tempPath)
-  try {
-    const checking = contents.checkSource?.() ?? Promise.resolve()
-    const buckets = bucketStreams(contents, leases)
-    await awaitBoth(checking, createDatabase(tempPath, buckets, { files }))
-    const handle = await files.open(tempPath, 'write')
-    try {
-      const { computed, contentBytes } = await readDigest(handle)
-      await handle.write([computed], contentBytes)
-      await handle.sync()
-    } finally {
-      await handle.close()
-    }
-    await files.rename(tempPath, target)
-    await files.syncDir(path.dirname(target))
-    return { defaultTtlCount: leases.countWithoutTtl() }
-  } catch (error) {
-    await files.remove(tempPath)
-    throw error
-  }
+  const checkSource = async (): Promise<void> => contents.checkSource?.()
+  await writeSnapshotFile(target, bucketStreams(contents, leases), { files, checkSource })
+  return { defaultTtlCount: leases.countWithoutTtl() }
 }
 
 /** Collects the leases of the records that are saved. */
