@@ -12,7 +12,6 @@ import { parseSourceFlag, resolveSourceSpec, withSource } from '../framework/sou
 import { checkBackup } from './doctor/backup.js'
 import { checkCluster } from './doctor/cluster.js'
 import { checkEndpoint } from './doctor/endpoint.js'
-import { checkFiles } from './doctor/files.js'
 import {
   type Finding,
   okFileFinding,
@@ -20,6 +19,7 @@ import {
   runCheck,
   withRemedy,
 } from './doctor/finding.js'
+import type { CheckedPaths } from './doctor/integrity.js'
 import { getUpgradeAdvice } from './doctor/member.js'
 import type { MetricsOptions } from './doctor/metrics.js'
 import { type FindingRow, reportFindings } from './doctor/report.js'
@@ -32,6 +32,7 @@ export const doctorCommand = defineCommand({
         '--from <source>',
         'check a data directory, snapshot or backup; for a cluster, check its Kubernetes objects',
       )
+      .option('--wal-dir <dir>', "with --from, the member's WAL if it is not in its data directory")
       .option('--all', 'also print the checks that passed', false)
       .option('--strict', 'also exit with code 1 on warnings', false)
       .option(
@@ -49,7 +50,8 @@ export const doctorCommand = defineCommand({
   options(flags, args) {
     if (args.length > 0) throw new UsageError('doctor takes no arguments')
     if (flags.from === '') throw new UsageError('--from needs a directory, a file or a cluster')
-    const { strict, all: printsAll, from, timeout: timeoutMs } = flags
+    const { strict, all: printsAll, from, walDir, timeout: timeoutMs } = flags
+    if (walDir !== undefined && from === undefined) throw new UsageError('--wal-dir needs --from')
     const { for: durationMs, metricsEndpoints } = flags
     if (durationMs !== undefined && durationMs <= 0) throw new UsageError('--for must be positive')
     if (from !== undefined && (durationMs ?? metricsEndpoints) !== undefined) {
@@ -58,14 +60,14 @@ export const doctorCommand = defineCommand({
       )
     }
     const checks = { timeoutMs, durationMs, metricsEndpoints: metricsEndpoints ?? [] }
-    return { strict, printsAll, checks, from }
+    return { strict, printsAll, checks, from, walDir }
   },
   formats: 'rows',
   async run(ctx, options) {
-    const { strict, printsAll, from, checks } = options
+    const { strict, printsAll, from, walDir, checks } = options
     const findings: readonly FindingRow[] = await (from === undefined
       ? runAllChecks(ctx, checks)
-      : checkSource(ctx, from))
+      : checkSource(ctx, { path: from, walDir }))
     await reportFindings(ctx, findings, {
       strict,
       printsAll,
@@ -86,12 +88,16 @@ const defaultTimeoutMs = 1000
 const slowLoginTimeoutMsMin = 15_000
 
 /**
- * Runs the checks of --from: on the Kubernetes objects if `from` names a cluster, and otherwise on
+ * Runs the checks of --from: on the Kubernetes objects if it names a cluster, and otherwise on
  * the files at that path.
  */
-async function checkSource(ctx: CommandContext, from: string): Promise<readonly FindingRow[]> {
-  const spec = await resolveSourceSpec(ctx, parseSourceFlag(from))
-  if (spec?.kind !== 'cluster') return checkFiles(ctx, from)
+async function checkSource(
+  ctx: CommandContext,
+  paths: CheckedPaths,
+): Promise<readonly FindingRow[]> {
+  const spec = await resolveSourceSpec(ctx, parseSourceFlag(paths.path))
+  if (spec?.kind !== 'cluster' || paths.walDir !== undefined)
+    return (await import('./doctor/files.js')).checkFiles(ctx, paths)
   const findings = await withSource(ctx, spec, (source) => checkStoredTypes(ctx, source))
   return findings.length > 0 ? findings : [okFileFinding('kubernetes', 'no Kubernetes objects')]
 }

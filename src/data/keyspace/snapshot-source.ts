@@ -49,7 +49,8 @@ export async function openSnapshotSource(
       ? 'not an etcd data directory'
       : 'neither an export nor an etcd snapshot'
     const problem = `${path} is ${description}, or it is damaged: ${error.message}`
-    throw new SourceError(problem, { cause: error })
+    const advice = isDirectory ? '; `tsctl doctor --from` prints the remedy' : ''
+    throw new SourceError(problem + advice, { cause: error })
   })
   const { compactRevision, lastRevision } = records
   const isCompacted = revision !== undefined && revision < compactRevision

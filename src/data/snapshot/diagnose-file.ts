@@ -32,7 +32,8 @@ export async function diagnoseTruncation(
   const size = await handle.size()
   if (size >= expectedBytes) return undefined
   const sizeText = `it has ${size} bytes, but needs at least ${expectedBytes}`
-  return `${file} is truncated: ${sizeText}; it cannot be repaired, so use another snapshot`
+  const advice = 'use another snapshot, or recover what is left with `snapshot save --salvage`'
+  return `${file} is truncated: ${sizeText}; ${advice}`
 }
 
 /**

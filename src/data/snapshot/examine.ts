@@ -7,23 +7,26 @@ import { silentLog } from '../../platform/log.js'
 import { type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
 import { decodeBucket } from '../../storage/apply/restore.js'
 import type { Database } from '../../storage/bbolt/reader.js'
+import { segmentPaths } from '../../storage/data-dir.js'
 import { CorruptionError } from '../../storage/errors.js'
 import * as schema from '../../storage/schema.js'
+import { snapFileName } from '../../storage/snap-file.js'
 import { decodeV2Request } from '../../storage/v2-request.js'
-import { readWal, readWalSnapshots } from '../../storage/wal/reader.js'
+import { readWal, readWalSnapshots, type SnapshotPosition } from '../../storage/wal/reader.js'
 import { unpackSnapshot } from './compressed.js'
 import { openSnapshot } from './key-bucket.js'
 import { findStoppedDatabase } from './member-records.js'
 import type { Progress } from './progress.js'
 import { type SnapshotReport, verifySnapshot } from './verify.js'
-import { applyConfChanges, membersAtSnapshot, type WalMember } from './wal-members.js'
+import { applyConfChanges, membersAtSnapshot, readSnapFile, type WalMember } from './wal-members.js'
 
 export interface SnapshotInspection {
   /** The path of the snapshot, or of the member's database. */
   readonly file: string
   /** The size of that file without compression. */
   readonly sizeBytes: number
-  readonly report: SnapshotReport
+  /** Undefined if the member has no database. */
+  readonly report: SnapshotReport | undefined
   /** Undefined if the database is too damaged to read. */
   readonly database: DatabaseInfo | undefined
   /**
@@ -49,6 +52,10 @@ export interface DatabaseInfo {
 export interface WalInfo {
   readonly lastIndex: number
   readonly commitIndex: number
+  /** The index of the newest Raft snapshot, which the database must have reached. */
+  readonly snapshotIndex: number
+  /** The newest .snap file, if neither it nor an older one lets the member read its log. */
+  readonly unusableSnapFile: string | undefined
   /** Whether the last write is incomplete. A member truncates it at startup. */
   readonly isTorn: boolean
   /**
@@ -66,27 +73,30 @@ export interface WalInfo {
  */
 export async function inspectSnapshot(
   path: string,
-  options: { files: Files; progress?: Progress },
+  options: { files: Files; progress?: Progress; walDir?: string | undefined },
 ): Promise<SnapshotInspection> {
-  const { files } = options
+  const { files, walDir = `${path}/member/wal` } = options
   const isDirectory = (await files.stat(path))?.isDirectory === true
   const file = isDirectory ? await findStoppedDatabase(path, files) : path
   await using unpacked = await unpackSnapshot(file, options)
-  const report = await verifySnapshot(file, { ...options, files: unpacked.files })
-  const database = await unlessDamaged(() => readDatabaseInfo(file, unpacked.files))
+  const isMissing = isDirectory && !(await files.exists(file))
+  const report = isMissing
+    ? undefined
+    : await verifySnapshot(file, { ...options, files: unpacked.files })
+  const database = report && (await unlessDamaged(() => readDatabaseInfo(file, unpacked.files)))
   const sizeBytes = (await unpacked.files.stat(file))?.size ?? 0
-  if (!isDirectory) return { file, sizeBytes, report, database, wal: undefined }
+  const inspection = { file, sizeBytes, report, database }
+  if (!isDirectory) return { ...inspection, wal: undefined }
+  if ((await segmentPaths(walDir, files)).length === 0) {
+    const problem = `there is no WAL in ${walDir}; if it is in another directory, add --wal-dir`
+    return { ...inspection, wal: { problem } }
+  }
   try {
-    return {
-      file,
-      sizeBytes,
-      report,
-      database,
-      wal: await readWalInfo(path, database?.consistentIndex, files),
-    }
+    const dirs = { snapDir: `${path}/member/snap`, walDir }
+    return { ...inspection, wal: await readWalInfo(dirs, database?.consistentIndex, files) }
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error
-    return { file, sizeBytes, report, database, wal: { problem: error.message } }
+    return { ...inspection, wal: { problem: error.message } }
   }
 }
 
@@ -113,14 +123,24 @@ async function readDatabaseInfo(file: string, files: Files): Promise<DatabaseInf
 const readMembers = (database: Database): Promise<schema.MemberRecord[]> =>
   decodeBucket(database, 'members', ({ value }) => schema.decodeMember(value.toString()))
 
-async function readWalInfo(dataDir: string, consistentIndex = 0, files: Files): Promise<WalInfo> {
-  const walDir = `${dataDir}/member/wal`
+async function readWalInfo(
+  { snapDir, walDir }: { snapDir: string; walDir: string },
+  consistentIndex = 0,
+  files: Files,
+): Promise<WalInfo> {
   const options = { files, log: silentLog }
   const records = await readWalSnapshots(walDir, options)
   const newest = records.at(-1) ?? { index: 0, term: 0 }
-  const snapshotMembers = await membersAtSnapshot(`${dataDir}/member/snap`, newest, files)
+  const snapshotMembers = await membersAtSnapshot(snapDir, newest, files)
   const { entries, hardState, lastIndex, end } = await readWal(walDir, newest, options)
+  // Up to etcd 3.6, a member starts from the newest snapshot whose .snap file is intact.
+  let start: SnapshotPosition = { index: 0, term: 0 }
+  for (const record of records) if (await readSnapFile(snapDir, record, files)) start = record
+  const canStart =
+    start.index === newest.index || (await unlessDamaged(() => readWal(walDir, start, options)))
   return {
+    snapshotIndex: newest.index,
+    unusableSnapFile: canStart ? undefined : `${snapDir}/${snapFileName(newest)}`,
     lastIndex,
     commitIndex: hardState.commit,
     isTorn: end.torn !== undefined,

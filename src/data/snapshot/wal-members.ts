@@ -7,10 +7,25 @@ import type { Files } from '../../platform/files.js'
 import { ConfChange, ConfChangeType, type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
 import { CorruptionError } from '../../storage/errors.js'
 import { decodeMember, type MemberRecord } from '../../storage/schema.js'
-import { decodeSnapFile, snapFileName } from '../../storage/snap-file.js'
+import { decodeSnapFile, type SnapFile, snapFileName } from '../../storage/snap-file.js'
 import type { SnapshotPosition } from '../../storage/wal/record.js'
 
 export type WalMember = Pick<MemberRecord, 'id' | 'peerUrls' | 'isLearner'>
+
+/** Returns the .snap file of a snapshot, or undefined if it is missing or damaged. */
+export async function readSnapFile(
+  snapDir: string,
+  record: SnapshotPosition,
+  files: Files,
+): Promise<SnapFile | undefined> {
+  const file = `${snapDir}/${snapFileName(record)}`
+  try {
+    return (await files.exists(file)) ? decodeSnapFile(file, await files.readFile(file)) : undefined
+  } catch (error) {
+    if (error instanceof CorruptionError) return undefined
+    throw error
+  }
+}
 
 /**
  * Returns the members at a snapshot that the WAL has a record of. Returns undefined if the .snap
@@ -22,13 +37,8 @@ export async function membersAtSnapshot(
   files: Files,
 ): Promise<readonly WalMember[] | undefined> {
   if (record.index === 0) return []
-  const file = `${snapDir}/${snapFileName(record)}`
-  try {
-    if (await files.exists(file))
-      return decodeSnapFile(file, await files.readFile(file)).tree.members
-  } catch (error) {
-    if (!(error instanceof CorruptionError)) throw error
-  }
+  const snapFile = await readSnapFile(snapDir, record, files)
+  if (snapFile !== undefined) return snapFile.tree.members
   const { confState } = record
   if (confState === undefined) return undefined
   const toMember = (isLearner: boolean) => (id: bigint) => ({ id, peerUrls: [], isLearner })

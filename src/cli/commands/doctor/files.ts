@@ -7,38 +7,41 @@
 import { verifyBackup } from '../../../data/backup/maintenance/verify.js'
 import { fileKindOf } from '../../../data/backup/store/file-names.js'
 import { isBackup } from '../../../data/keyspace/backup-source.js'
-import {
-  type DatabaseInfo,
-  inspectSnapshot,
-  type SnapshotInspection,
-  type WalInfo,
-} from '../../../data/snapshot/examine.js'
-import type { CommandContext } from '../../framework/command.js'
+import { type DatabaseInfo, inspectSnapshot, type WalInfo } from '../../../data/snapshot/examine.js'
+import { type CommandContext, UsageError } from '../../framework/command.js'
 import { withSource } from '../../framework/sources.js'
 import { formatSuggestedCommand } from '../../framework/suggested-command.js'
-import { humanSize } from '../../output/numbers.js'
 import { formatCount } from '../../ui/model/format.js'
 import { openBackupStore } from '../backup/folder.js'
 import { type FileFinding, okFileFinding, runFileCheck } from './finding.js'
+import { type CheckedPaths, checkIntegrity } from './integrity.js'
 import { checkStoredTypes } from './stored-types.js'
 
 /** Checks the data directory, snapshot file or backup at `path`. */
-export async function checkFiles(ctx: CommandContext, path: string): Promise<FileFinding[]> {
+export async function checkFiles(ctx: CommandContext, paths: CheckedPaths): Promise<FileFinding[]> {
   const { files } = ctx
+  const { path, walDir } = paths
+  if (walDir !== undefined && !(await files.exists(`${path}/member`))) {
+    throw new UsageError('--wal-dir needs --from with a data directory')
+  }
   if (await isBackup(path, files)) return checkBackup(ctx, path)
-  const examination = await inspectSnapshot(path, { files })
-  const { database, wal, sizeBytes } = examination
-  const findings = [...checkIntegrity(path, examination, sizeBytes)]
+  const inspection = await inspectSnapshot(path, { files, walDir })
+  const { database, wal } = inspection
+  const findings = await checkIntegrity(ctx, paths, inspection)
+  const isDamaged = findings.some(({ result }) => result === 'failure')
   if (database === undefined) return findings
   findings.push(...checkVersions(database))
   if (wal === undefined) findings.push(...checkSnapshotMembers(database))
   else if (!('problem' in wal)) findings.push(...checkUpgradeProblems(database, wal))
-  if (findings.some(({ problem }) => problem === 'damagedDatabase' || problem === 'damagedLog')) {
+  if (isDamaged) {
     ctx.warn('Kubernetes objects were not examined, because the files are damaged\n')
     return findings
   }
+  if (walDir !== undefined)
+    ctx.warn('Kubernetes objects that are only in the WAL were not examined\n')
+  const objectsPath = walDir === undefined ? path : inspection.file
   const objectFindings = await runFileCheck('kubernetes', () =>
-    withSource(ctx, { kind: 'path', path }, (source) => checkStoredTypes(ctx, source)),
+    withSource(ctx, { kind: 'path', path: objectsPath }, (source) => checkStoredTypes(ctx, source)),
   )
   return [...findings, ...objectFindings]
 }
@@ -73,66 +76,10 @@ async function checkBackup(ctx: CommandContext, path: string): Promise<FileFindi
   if (newestSnapshot === undefined) return [backupFinding]
   const snapshotFindings = await runFileCheck('version', async () => {
     // The verification of the backup has covered the integrity of this snapshot.
-    const [, ...others] = await checkFiles(ctx, `${path}/${newestSnapshot}`)
+    const [, ...others] = await checkFiles(ctx, { path: `${path}/${newestSnapshot}` })
     return others
   })
   return [backupFinding, ...snapshotFindings]
-}
-
-function* checkIntegrity(
-  path: string,
-  { file, report, database, wal }: SnapshotInspection,
-  sizeBytes: number,
-): Iterable<FileFinding> {
-  const [firstProblem] = report.findings
-  if (firstProblem !== undefined) {
-    const offsetSuffix = firstProblem.offset === 0 ? '' : ` at offset ${firstProblem.offset}`
-    yield {
-      step: 'database',
-      result: 'failure',
-      problem: 'damagedDatabase',
-      seen:
-        `${file}${offsetSuffix}: ${firstProblem.what}; ` +
-        `${formatCount(report.findingCount, 'problem')} in total`,
-      remedy:
-        wal === undefined
-          ? 'take another backup'
-          : 'remove the member and add it again, so that it copies the data from the ' +
-            'others, or restore a backup',
-    }
-  } else {
-    const isCopy = wal === undefined && report.digest === 'missing'
-    const hint = isCopy ? '; it has no checksum, so restore it with --skip-hash-check' : ''
-    yield okFileFinding('database', `intact, ${humanSize(sizeBytes)}${hint}`)
-  }
-  if (wal === undefined) return
-  if ('problem' in wal) {
-    yield {
-      step: 'log',
-      result: 'failure',
-      problem: 'damagedLog',
-      seen: wal.problem,
-      remedy:
-        'remove the member and add it again. If it is the only member, restore from its ' +
-        'database file (changes that are only in the WAL are lost): ' +
-        formatSuggestedCommand(['snapshot', 'restore', file, '--skip-hash-check']),
-    }
-  } else if (database !== undefined && database.consistentIndex > wal.lastIndex) {
-    yield {
-      step: 'log',
-      result: 'failure',
-      problem: 'shortLog',
-      seen:
-        `the database is at entry ${database.consistentIndex}, ` +
-        `but the WAL ends at entry ${wal.lastIndex}`,
-      remedy: `the database and the WAL do not match; find the WAL that belongs to ${path}`,
-    }
-  } else {
-    const tornSuffix = wal.isTorn
-      ? '; its last write is incomplete, which the next start repairs'
-      : ''
-    yield okFileFinding('log', `intact, up to entry ${wal.lastIndex}${tornSuffix}`)
-  }
 }
 
 const minorVersion = (version: string | undefined): number => Number(version?.split('.')[1] ?? 0)

@@ -109,7 +109,8 @@ async function printRows(
     out.styled(label).text(` ${step.padEnd(14)} ${endpointPrefix}${seen}\n`)
     // Several members often have the same problem, whose remedy then follows the last of them.
     const isRepeated = isForReader && rows[rows.indexOf(row) + 1]?.remedy === remedy
-    if (remedy !== undefined && !isRepeated) out.text(`${' '.repeat(24)}${remedy}\n`)
+    if (remedy === undefined || isRepeated) return
+    for (const line of remedy.split('\n')) out.text(`${' '.repeat(24)}${line}\n`)
   })
 }
 

@@ -41,17 +41,25 @@ export const saveCommand = defineCommand({
         'read from a backup (FOLDER@14:05), the data directory of a stopped member, or a snapshot',
         parseSourceFlag,
       )
+      .option('--salvage', 'with --from, recover a damaged data directory or snapshot', false)
+      .option(
+        '--wal-dir <dir>',
+        "with --salvage, the member's WAL if it is not in its data directory",
+      )
       .option(...yesFlag),
-  options({ from, yes }, args) {
+  options({ from, yes, salvage, walDir }, args) {
     if (yes && from === undefined) throw new UsageError('--yes needs --from')
-    return { ...parseSaveOptions(args, from), yes }
+    if (walDir !== undefined && !salvage) throw new UsageError('--wal-dir needs --salvage')
+    const damaged = salvage ? { path: parseSalvagePath(from), walDir } : undefined
+    return { ...parseSaveOptions(args, from), yes, damaged }
   },
-  async run(ctx, { file, from, yes }) {
+  async run(ctx, { file, from, yes, damaged }) {
     if (parseObjectLocation(file) === undefined) await checkTargetPath(ctx, file)
     if (/\.(gz|tgz|zip|zst|xz|bz2)$/i.test(file)) {
       const advice = 'to compress a snapshot, use: snapshot save - | gzip > FILE'
       ctx.warn(`${file} is not compressed, despite its name; ${advice}\n`)
     }
+    if (damaged !== undefined) return (await import('./salvage.js')).runSalvage(ctx, file, damaged)
     if (from !== undefined) {
       const { saveSourceAsSnapshot } = await import('../../../data/keyspace/save-source.js')
       const spec = await resolveStoredSpec(ctx, from)
@@ -97,6 +105,16 @@ export const saveCommand = defineCommand({
     else await ctx.write(text)
   },
 })
+
+function parseSalvagePath(from: SourceSpec | undefined): string {
+  if (from?.kind !== 'path' || /^s3:/i.test(from.path)) {
+    throw new UsageError('--salvage needs --from with a local data directory or snapshot file')
+  }
+  if ((from.revision ?? from.time ?? from.history) === undefined) return from.path
+  throw new UsageError(
+    '--salvage recovers the newest state, so --from cannot name a revision or time',
+  )
+}
 
 /** Rejects an unusable target path before any data is downloaded. */
 async function checkTargetPath({ files }: CommandContext, file: string): Promise<void> {

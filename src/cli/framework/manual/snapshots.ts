@@ -77,7 +77,12 @@ $ tsctl snapshot save before.db --from /backup/prod@14:05
 - save to an S3 bucket
 $ tsctl snapshot save s3://backups/prod.db
 ! needs a bucket
+- recover the data of a member that no longer starts
+$ tsctl snapshot save salvaged.db --from /var/lib/etcd --salvage
+! needs a stopped member
 * If the command is interrupted, it leaves no file behind and exits with code 5.
+* --salvage never writes to its source. If the saved snapshot may lack something, it prints what,
+and exits with code 7.
 
 # snapshot status
 Prints the hash, revision, key count and size of a snapshot file, and checks its digest.

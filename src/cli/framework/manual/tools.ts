@@ -85,7 +85,7 @@ With --from, it examines a snapshot or the data directory of a stopped member, w
 reports whether the files are intact, which etcd versions can open them, and known upgrade problems:
 members that reappear or lose their vote in etcd 3.6, log entries that etcd 3.7.0 to 3.7.3 cannot
 read, and Kubernetes objects that are malformed or stored in an API version that a later Kubernetes
-has removed.
+has removed. If etcd would not start on the directory, it prints how to recover the member.
 - diagnose the cluster
 $ tsctl doctor
 ! prints times and sizes that vary

@@ -1,0 +1,89 @@
+// This module implements `snapshot save --salvage`. It prints what was recovered and what is lost.
+import { isExact, type RevisionRange, type SalvageReport } from '../../../data/salvage/report.js'
+import { salvage } from '../../../data/salvage/salvage.js'
+import type { SalvageSource } from '../../../data/salvage/source-paths.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import { withSpinner } from '../../framework/progress-line.js'
+import { formatCount } from '../../ui/model/format.js'
+import { formatRestoreCommand } from './restore-command.js'
+import { parseObjectLocation, uploadViaTempFile } from './upload.js'
+
+/** @throws CommandError with exit code 7 after it has saved a snapshot that is not exact. */
+export async function runSalvage(
+  ctx: CommandContext,
+  file: string,
+  source: SalvageSource,
+): Promise<void> {
+  const location = parseObjectLocation(file)
+  const saveTo = (target: string): Promise<SalvageReport> =>
+    withSpinner(ctx, `Salvaging ${source.path}`, () => salvage(target, source, ctx))
+  // Ctrl-C must not leave a partial file, which would hold the cluster's secrets.
+  ctx.catchInterrupts()
+  const saving = location === undefined ? saveTo(file) : uploadViaTempFile(ctx, location, saveTo)
+  const report = await saving.catch((cause) => {
+    if (!ctx.signal.aborted) throw cause
+    throw new CommandError('interrupted, nothing was saved', {
+      exitCode: ExitCode.interrupted,
+      cause,
+    })
+  })
+  await ctx.write(`Snapshot saved at ${file}\nRevision ${report.revision}\n`)
+  for (const line of describeSalvage(report)) ctx.warn(`${line}\n`)
+  const oldDataDir = (await ctx.files.stat(source.path))?.isDirectory ? source.path : undefined
+  const command = formatRestoreCommand({ source: file, oldDataDir, member: report.member }, ctx)
+  const advice = !report.member?.name ? ', and add the name and peer URLs of your member' : ''
+  ctx.warn(
+    `To create a new data directory from the snapshot, run this command${advice}:\n  ${command}\n`,
+  )
+  if (isExact(report.losses)) return
+  throw new CommandError(`${file} was saved, but it is not an exact copy of ${source.path}`, {
+    exitCode: ExitCode.conditionNotMet,
+  })
+}
+
+const baseNames = {
+  lastCommit: "the database's last commit",
+  previousCommit: "the database's previous commit",
+  pages: "the database's readable pages",
+  emptyStore: undefined,
+} as const
+
+/** Returns the lines of the report. Lost users and leases come first. */
+export function describeSalvage(report: SalvageReport): string[] {
+  const { losses, revision, replayedEntryCount } = report
+  const entries =
+    replayedEntryCount > 0 && formatCount(replayedEntryCount, 'WAL entry', 'WAL entries')
+  const origin = [baseNames[report.base], entries].filter(Boolean).join(' and ')
+  const keys = formatCount(report.keyCount, 'key')
+  const summary = `Recovered ${keys} at revision ${revision}, from ${origin}.`
+  const authState = report.isAuthEnabled ? 'enabled' : 'disabled'
+  const lines = [
+    losses.auth &&
+      `Users and roles may be missing or outdated, and authentication is ${authState} ` +
+        'in the snapshot. Check them before clients can connect.',
+    losses.leases && 'Leases may be missing, and revoked ones may have returned.',
+    isExact(losses) ? `${summary} Nothing is missing.` : summary,
+    losses.revisions.length > 0 &&
+      `These revisions are lost or could not be verified: ${formatRanges(losses.revisions)}. ` +
+        'A key that changed in them may be missing, have a wrong value, ' +
+        'or exist although it was deleted.',
+    ...report.notices.map((notice) => `Note: ${notice}.`),
+  ]
+  return lines.filter((line) => line !== false)
+}
+
+/** With more ranges than this, the last one that is printed spans all the remaining ones. */
+const rangesMax = 20
+
+function formatRanges(ranges: readonly RevisionRange[]): string {
+  const format = ({ from, to }: RevisionRange): string => {
+    if (to === Number.POSITIVE_INFINITY) return `${from} and later`
+    return from === to ? `${from}` : `${from} to ${to}`
+  }
+  const texts = ranges.slice(0, rangesMax).map(format)
+  const from = ranges[rangesMax]?.from
+  if (from !== undefined)
+    texts.push(`and parts of ${format({ from, to: ranges.at(-1)?.to ?? from })}`)
+  return texts.join(', ')
+}

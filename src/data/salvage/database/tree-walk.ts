@@ -1,0 +1,70 @@
+// This module follows the references of a damaged B+tree. For each page that is missing, or that is
+// not the one that its parent describes, it reports the first key that the page should have.
+
+import { createMeta } from '../../../storage/bbolt/builder.js'
+import { type ChildRef, pageFlag, readPageHeader } from '../../../storage/bbolt/page.js'
+import { PageFile } from '../../../storage/bbolt/page-file.js'
+import { depthMax, parseBranchChildren } from '../../../storage/bbolt/walk.js'
+import { CorruptionError } from '../../../storage/errors.js'
+import { type PageScan, readBlock } from './page-scan.js'
+
+/** What a parent says about the keys of a page. The root of a tree has no bounds. */
+export interface PageBounds {
+  readonly first: Uint8Array | undefined
+  /** The first key of the next page. */
+  readonly end: Uint8Array | undefined
+}
+
+export interface TreeVisitor {
+  /** Takes the page as a leaf. Returns false unless it is an intact leaf within the bounds. */
+  takeLeaf(id: number, bounds: PageBounds): boolean | Promise<boolean>
+  onLostPage(bounds: PageBounds): void
+}
+
+export async function walkDamagedTree(
+  scan: PageScan,
+  rootId: number,
+  visitor: TreeVisitor,
+): Promise<void> {
+  // The pages beyond the end of a truncated file are lost, but the branch that names them is
+  // intact.
+  const meta = createMeta(scan.pageSizeBytes, rootId, Number.MAX_SAFE_INTEGER)
+  const pages = new PageFile('', scan.handle, meta, { reusesMemory: false })
+
+  async function readChildren(id: number): Promise<ChildRef[]> {
+    const data = await readBlock(scan, id)
+    if (data === undefined) return []
+    const header = readPageHeader(data)
+    try {
+      const block = { header, data, offset: pages.offsetOf(id) }
+      return header.flags === pageFlag.branch ? parseBranchChildren(pages, block) : []
+    } catch (error) {
+      if (error instanceof CorruptionError) return []
+      throw error
+    }
+  }
+
+  async function visit(id: number, bounds: PageBounds, depth: number): Promise<void> {
+    if (await visitor.takeLeaf(id, bounds)) return
+    const children = depth < depthMax ? await readChildren(id) : []
+    if (!isWithinBounds(children, bounds)) return visitor.onLostPage(bounds)
+    for (const [index, child] of children.entries()) {
+      const end = children[index + 1]?.key ?? bounds.end
+      await visit(child.id, { first: child.key, end }, depth + 1)
+    }
+  }
+
+  await visit(rootId, { first: undefined, end: undefined }, 0)
+}
+
+/** Returns whether a page with these items, of which there must be one, fits its parent. */
+export function isWithinBounds(
+  items: readonly { key: Uint8Array }[],
+  { first, end }: PageBounds,
+): boolean {
+  const firstKey = items[0]?.key
+  const lastKey = items.at(-1)?.key
+  if (firstKey === undefined || lastKey === undefined) return false
+  if (first !== undefined && Buffer.compare(firstKey, first) !== 0) return false
+  return end === undefined || Buffer.compare(lastKey, end) < 0
+}

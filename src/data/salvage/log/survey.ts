@@ -1,0 +1,172 @@
+// This module reads a member's WAL once, and collects what the salvage needs to know about it.
+import type { Files } from '../../../platform/files.js'
+import { silentLog } from '../../../platform/log.js'
+import { Entry, EntryType, HardState } from '../../../protocol/etcd/gen/raft.js'
+import { AlarmRequest_AlarmAction as AlarmAction } from '../../../protocol/etcd/gen/rpc.js'
+import { Metadata, SnapshotRecord } from '../../../protocol/etcd/gen/wal.js'
+import { type LogRecord, RecordType, type SnapshotPosition } from '../../../storage/wal/record.js'
+import { listSegments } from '../../../storage/wal/segment.js'
+import {
+  canChangeAuth,
+  canChangeKeys,
+  decodeRequest,
+  visitOperations,
+} from '../../snapshot/operations.js'
+import { LoggedPuts } from './logged-puts.js'
+import { type LogChunk, MemberLog } from './member-log.js'
+import { scanDamagedSegment } from './segment-scan.js'
+
+/** An entry that can change something other than keys. */
+export type LogEvent = { readonly index: number } & (
+  | { readonly kind: 'auth' | 'alarm' }
+  | { readonly kind: 'grant'; readonly lease: bigint; readonly ttlSeconds: number }
+  | { readonly kind: 'revoke'; readonly lease: bigint }
+  | { readonly kind: 'compaction'; readonly revision: number }
+  | { readonly kind: 'members'; readonly entry: Entry }
+)
+
+export interface LogSurvey {
+  readonly log: MemberLog
+  readonly memberId: bigint | undefined
+  readonly puts: LoggedPuts
+  readonly events: readonly LogEvent[]
+  readonly snapshots: readonly SnapshotPosition[]
+  /** The highest index that is known to be committed. The log may end before it. */
+  readonly commitIndex: number
+  /** What follows the last intact entry. */
+  readonly end: 'clean' | 'torn' | 'damaged'
+  /** Whether an entry is missing although there are intact ones before and after it. */
+  readonly hasGap: boolean
+}
+
+/** A chunk is read and replayed at once, so this limits the memory of a replay. */
+const chunkBytesMax = 256 * 1024
+
+/** Surveys the WAL in `dir`. The survey is empty if there is no such directory. */
+export async function surveyLog(dir: string | undefined, files: Files): Promise<LogSurvey> {
+  const surveyor = new Surveyor()
+  const exists = dir !== undefined && (await files.exists(dir))
+  for (const { name } of exists ? await listSegments(dir, { files, log: silentLog }) : []) {
+    const file = `${dir}/${name}`
+    await using handle = await files.open(file, 'read')
+    let isEmpty = true
+    await scanDamagedSegment(handle, {
+      onRecord(record, frame) {
+        isEmpty = false
+        surveyor.addRecord(record, file, frame)
+      },
+      onDamage: (damage) => surveyor.addDamage(damage),
+    })
+    // A segment gets its name only after its first records are on disk.
+    if (isEmpty) surveyor.addDamage({ isTorn: false })
+  }
+  return surveyor.finish(files)
+}
+
+class Surveyor {
+  readonly #chunks: LogChunk[] = []
+  /** The chunk that the next frame can extend. */
+  #openChunk: LogChunk | undefined
+  readonly #puts = new LoggedPuts()
+  readonly #events: LogEvent[] = []
+  readonly #snapshots: SnapshotPosition[] = []
+  #memberId: bigint | undefined
+  #hardState: HardState = { term: 0, vote: 0n, commit: 0 }
+  #end: LogSurvey['end'] = 'clean'
+
+  addRecord({ type, data }: LogRecord, file: string, frame: { start: number; end: number }): void {
+    const chunk = this.#openChunk
+    if (chunk?.file !== file || chunk.end !== frame.start) this.#openChunk = undefined
+    if (this.#end === 'torn') this.#end = 'damaged'
+    try {
+      if (type === RecordType.entry) this.#addEntry(Entry.decode(data), file, frame.start)
+      else if (type === RecordType.state) this.#addState(HardState.decode(data))
+      else if (type === RecordType.snapshot) this.#addSnapshot(SnapshotRecord.decode(data))
+      else if (type === RecordType.metadata) this.#memberId ??= Metadata.decode(data).NodeID
+      else this.addDamage({ isTorn: false })
+    } catch {
+      // The checksum does not cover the type, so a verified record can still fail to decode.
+      this.addDamage({ isTorn: false })
+    }
+    if (this.#openChunk !== undefined) this.#openChunk.end = frame.end
+  }
+
+  addDamage({ isTorn }: { isTorn: boolean }): void {
+    this.#openChunk = undefined
+    this.#end = isTorn && this.#end === 'clean' ? 'torn' : 'damaged'
+  }
+
+  finish(files: Files): LogSurvey {
+    const log = new MemberLog(this.#chunks, files)
+    const after = (this.#chunks[0]?.firstIndex ?? 1) - 1
+    return {
+      log,
+      memberId: this.#memberId,
+      puts: this.#puts,
+      events: this.#events,
+      snapshots: this.#snapshots,
+      commitIndex: this.#hardState.commit,
+      end: this.#end,
+      hasGap: !log.covers({ after, through: log.lastIndex }),
+    }
+  }
+
+  #addState(state: HardState): void {
+    const { term, commit } = this.#hardState
+    if (state.term < term || state.commit < commit) this.addDamage({ isTorn: false })
+    else this.#hardState = state
+  }
+
+  #addSnapshot({ index, term, conf_state: confState }: SnapshotRecord): void {
+    this.#snapshots.push({ index, term, confState })
+  }
+
+  #addEntry(entry: Entry, file: string, start: number): void {
+    const { Index: index } = entry
+    const lastIndex = this.#chunks.at(-1)?.lastIndex ?? 0
+    // No entry replaces a committed one, so this is a stale disk block of an older segment.
+    if (index <= Math.min(lastIndex, this.#hardState.commit)) {
+      this.addDamage({ isTorn: false })
+      return
+    }
+    if (index <= lastIndex) this.#discardFrom(index)
+    this.#addContents(entry)
+    this.#end = 'clean'
+    const chunk = this.#openChunk
+    if (chunk !== undefined && index === lastIndex + 1 && start - chunk.start < chunkBytesMax) {
+      chunk.lastIndex = index
+      return
+    }
+    this.#openChunk = { file, start, end: start, firstIndex: index, lastIndex: index }
+    this.#chunks.push(this.#openChunk)
+  }
+
+  /** Discards the uncommitted entries that a new leader replaces. */
+  #discardFrom(index: number): void {
+    while ((this.#events.at(-1)?.index ?? 0) >= index) this.#events.pop()
+    while ((this.#chunks.at(-1)?.firstIndex ?? 0) >= index) this.#chunks.pop()
+    const last = this.#chunks.at(-1)
+    if (last !== undefined) last.lastIndex = Math.min(last.lastIndex, index - 1)
+  }
+
+  #addContents(entry: Entry): void {
+    const { Index: index, Type, Data } = entry
+    if (Type === EntryType.EntryConfChange && Data !== undefined) {
+      this.#events.push({ kind: 'members', index, entry: { ...entry, Data: Buffer.from(Data) } })
+    }
+    const request = decodeRequest(entry)
+    if (request === undefined) return
+    const { lease_grant: grant, lease_revoke: revoke, compaction, alarm } = request
+    if (revoke) this.#events.push({ kind: 'revoke', index, lease: BigInt(revoke.ID) })
+    else if (canChangeKeys(request)) {
+      visitOperations(request, { onPut: (put) => this.#puts.add(put, index) })
+    } else if (grant) {
+      const ttlSeconds = Number(grant.TTL)
+      this.#events.push({ kind: 'grant', index, lease: BigInt(grant.ID), ttlSeconds })
+    } else if (compaction) {
+      this.#events.push({ kind: 'compaction', index, revision: Number(compaction.revision) })
+    } else if (alarm && alarm.action !== AlarmAction.GET)
+      this.#events.push({ kind: 'alarm', index })
+    else if (canChangeAuth(request)) this.#events.push({ kind: 'auth', index })
+  }
+}

@@ -1,0 +1,91 @@
+// This module repairs the values that differ from the WAL entries that wrote them. It needs no
+// replay, so it also works for compacted revisions, whose preceding state is unknown.
+
+import { countWhile } from '../../../platform/count-while.js'
+import type { Item } from '../../../storage/bbolt/page.js'
+import { visitOperations } from '../../snapshot/operations.js'
+import type { KeyHistory } from '../database/fill-gaps.js'
+import { type KeyRecord, type LeafStore, viewOf, withValue } from '../database/leaf-store.js'
+import type { IndexRange, MemberLog } from '../log/member-log.js'
+import type { LogSurvey } from '../log/survey.js'
+import { mergeRanges } from '../report.js'
+import type { Section } from './alignment.js'
+
+interface RepairDeps {
+  readonly store: LeafStore
+  readonly survey: LogSurvey
+  readonly consistentIndex: number
+}
+
+/** A value is replaced only if this many earlier anchors show that the log has its entry. */
+const supportMin = 2
+
+/** More unlogged revisions between two anchors are reported, but not searched for in the log. */
+const repairsMax = 100
+
+/** Returns the repaired history. A revision that cannot be repaired becomes a gap. */
+export async function repairValues(
+  history: KeyHistory,
+  sections: readonly Section[],
+  { store, survey: { log, puts }, consistentIndex }: RepairDeps,
+): Promise<KeyHistory & { repairedCount: number }> {
+  const leaves = [...history.leaves]
+  const gaps = [...history.gaps]
+  let repairedCount = 0
+
+  async function repair(record: KeyRecord, { start }: Section, range: IndexRange): Promise<Item> {
+    const { key, value } = viewOf(record)
+    if (record.tombstone || puts.find(key, value) !== 'absent') return record
+    const [logged, other] = await findLoggedValues(log, range, { key, sizeBytes: value.length })
+    if (logged !== undefined && other === undefined && start.support >= supportMin) {
+      repairedCount++
+      return withValue(record, logged)
+    }
+    // Without any other evidence, the anchor is false and the record is older than the log.
+    if (logged !== undefined || start.support > 0) gaps.push({ from: record.main, to: record.main })
+    return record
+  }
+
+  for (const section of sections) {
+    const { start, end, unlogged } = section
+    const range = { after: start.index, through: end?.index ?? consistentIndex }
+    if (!log.covers(range)) continue
+    if (unlogged.length > repairsMax) {
+      if (start.support > 0) for (const main of unlogged) gaps.push({ from: main, to: main })
+      continue
+    }
+    for (const main of unlogged) {
+      let position = countWhile(leaves, ({ lastMain }) => lastMain < main)
+      for (let leaf = leaves[position]; leaf && leaf.firstMain <= main; leaf = leaves[position]) {
+        const items: Item[] = []
+        for (const record of await store.readRecords(leaf)) {
+          items.push(record.main === main ? await repair(record, section, range) : record)
+        }
+        const replacements = await store.append(items)
+        leaves.splice(position, 1, ...replacements)
+        position += replacements.length
+      }
+    }
+  }
+  return { leaves, gaps: mergeRanges(gaps), repairedCount }
+}
+
+/** Returns up to two different values of the given size that entries in the range put to `key`. */
+async function findLoggedValues(
+  log: MemberLog,
+  range: IndexRange,
+  { key, sizeBytes }: { key: Buffer; sizeBytes: number },
+): Promise<Buffer[]> {
+  const values: Buffer[] = []
+  for await (const requests of log.requests(range)) {
+    for (const { request } of requests) {
+      visitOperations(request, {
+        onPut(put) {
+          const fits = put.value.length === sizeBytes && put.key.equals(key)
+          if (fits && values.length < 2 && !values[0]?.equals(put.value)) values.push(put.value)
+        },
+      })
+    }
+  }
+  return values
+}

@@ -1,0 +1,132 @@
+// `Replay` applies WAL entries with the server's own code, and stores the records that they write.
+// It works on one chunk of the log at a time, and loads only the keys on which that chunk depends,
+// so neither the log nor the database has to fit in memory.
+import type { Random } from '../../../platform/random.js'
+import type { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js'
+import type { AppliedState } from '../../../storage/apply/state.js'
+import type { Item } from '../../../storage/bbolt/page.js'
+import { sortByKey } from '../../../storage/bucket-items.js'
+import { encodeRevision } from '../../../storage/schema.js'
+import { canChangeKeys } from '../../snapshot/operations.js'
+import { applyLoggedRequest, type LoggedRequest, loadKeys } from '../../snapshot/replay.js'
+import type { KeyLeaf } from '../database/key-leaf.js'
+import { type LeafStore, withValue } from '../database/leaf-store.js'
+import type { IndexRange, MemberLog } from '../log/member-log.js'
+import { type Settings, settingsOf, toState } from '../settings/settings.js'
+import { findDependencies } from './key-candidates.js'
+import type { LiveKeys } from './live-keys.js'
+
+export interface ReplayDeps {
+  readonly log: MemberLog
+  readonly store: LeafStore
+  readonly random: Random
+}
+
+export interface StoreRevisions {
+  readonly revision: number
+  readonly compactRevision: number
+}
+
+const noValue = Buffer.alloc(0)
+
+export class Replay {
+  /** The records that the replay has written. */
+  readonly leaves: KeyLeaf[] = []
+  readonly #keys: LiveKeys
+  readonly #deps: ReplayDeps
+  #revisions: StoreRevisions
+  #entryCount = 0
+  #writeCount = 0
+  #appliedIndex = 0
+
+  /** `keys` is the state at `start`. The replay adds its records to it. */
+  constructor(keys: LiveKeys, start: StoreRevisions, deps: ReplayDeps) {
+    this.#keys = keys
+    this.#revisions = start
+    this.#deps = deps
+  }
+
+  get revision(): number {
+    return this.#revisions.revision
+  }
+
+  get compactRevision(): number {
+    return this.#revisions.compactRevision
+  }
+
+  get appliedIndex(): number {
+    return this.#appliedIndex
+  }
+
+  get entryCount(): number {
+    return this.#entryCount
+  }
+
+  /** The number of requests that could have changed a key, whether or not they did. */
+  get writeCount(): number {
+    return this.#writeCount
+  }
+
+  /** Applies the selected requests of the range, and returns the resulting settings. */
+  async run(
+    range: IndexRange,
+    settings: Settings,
+    isSelected: (request: InternalRaftRequest) => boolean = () => true,
+  ): Promise<Settings> {
+    const { log, store, random } = this.#deps
+    if (range.through <= range.after) return settings
+    const state = toState(settings, random)
+    const loadedLeases = new Set<bigint>()
+    for await (const batch of log.requests(range)) {
+      const requests = batch.filter(({ request }) => !request.authenticate && isSelected(request))
+      const records = await this.#readDependencies(requests, loadedLeases)
+      const leaves = await store.append(this.#apply(state, records, requests))
+      await this.#keys.add(leaves)
+      for (const leaf of leaves) this.leaves.push(leaf)
+    }
+    this.#entryCount += log.count(range)
+    this.#appliedIndex = range.through
+    return settingsOf(state)
+  }
+
+  #apply(state: AppliedState, records: Item[], requests: readonly LoggedRequest[]): Item[] {
+    const { revision: lastRevision, compactRevision } = this.#revisions
+    loadKeys(state, records, { file: 'db', lastRevision, compactRevision })
+    for (const logged of requests) {
+      applyLoggedRequest(state, logged)
+      if (canChangeKeys(logged.request)) this.#writeCount++
+    }
+    const { store } = state
+    this.#revisions = { revision: store.revision, compactRevision: store.compactRevision }
+    return Array.from(store.records(lastRevision + 1), ({ main, sub, tombstone, encoded }) => ({
+      key: encodeRevision(main, sub, tombstone),
+      value: encoded,
+    }))
+  }
+
+  /** Returns the newest record of each key on which the requests depend, in revision order. */
+  async #readDependencies(
+    requests: readonly LoggedRequest[],
+    loadedLeases: Set<bigint>,
+  ): Promise<Item[]> {
+    const { candidates } = this.#keys
+    const { keys, ranges, leases } = findDependencies(requests)
+    for (const range of ranges) {
+      for (const key of candidates.inRange(range)) keys.set(key, keys.get(key) || range.needsValue)
+    }
+    for (const [id, isRevoked] of leases) {
+      // The lessor keeps the keys of a lease, so only their deletion needs their records again.
+      if (loadedLeases.has(id) && !isRevoked) continue
+      loadedLeases.add(id)
+      for (const key of candidates.ofLease(id)) keys.set(key, keys.get(key) ?? false)
+    }
+    const records: Item[] = []
+    for (const [key, needsValue] of keys) {
+      const location = this.#keys.locate(Buffer.from(key, 'latin1'))
+      if (location === undefined) continue
+      const record = await this.#deps.store.readItem(location)
+      records.push(needsValue ? record : withValue(record, noValue))
+    }
+    return sortByKey(records)
+  }
+}

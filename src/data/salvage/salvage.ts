@@ -1,0 +1,170 @@
+// This module saves what is left of a damaged data directory or snapshot as a new snapshot. It
+// never writes to its source.
+//
+//     database/   scans all pages, finds the commits, and fills the gaps of their trees
+//     log/        reads what remains of the WAL
+//     settings/   reads users, roles and leases, and checks them against the log
+//     replay/     relates log entries to revisions, and applies them
+//
+// `chooseRecovery` combines these parts. A result is exact only if its `losses` are empty.
+import path from 'node:path'
+import type { FileHandle, Files } from '../../platform/files.js'
+import type { Random } from '../../platform/random.js'
+import { decodeMember, type MemberRecord } from '../../storage/schema.js'
+import { unpackSnapshot } from '../snapshot/compressed.js'
+import { blockSize, hasDigest, readDigest } from '../snapshot/digest.js'
+import { SnapshotError } from '../snapshot/errors.js'
+import { findStoppedDatabase } from '../snapshot/member-records.js'
+import { chooseRecovery, withLostRange, withUnknownEnd } from './choose.js'
+import { findCommits, readBucketOrOlder } from './database/commits.js'
+import { LeafStore, storeBytesMax } from './database/leaf-store.js'
+import { scanPages } from './database/page-scan.js'
+import type { Evidence, Recovery } from './evidence.js'
+import { findCluster } from './log/cluster.js'
+import { findLogEnd } from './log/log-end.js'
+import { surveyLog } from './log/survey.js'
+import { isExact, type SalvageReport } from './report.js'
+import { checkPaths, type SalvageSource } from './source-paths.js'
+import { makeRestorable, writeRecovery } from './write-snapshot.js'
+
+interface SalvageDeps {
+  readonly files: Files
+  readonly random: Random
+  readonly signal?: AbortSignal
+}
+
+/** @throws SnapshotError if the member is running, or if nothing can be read. */
+export async function salvage(
+  target: string,
+  source: SalvageSource,
+  deps: SalvageDeps,
+): Promise<SalvageReport> {
+  const { random, signal } = deps
+  const files = cancelable(deps)
+  const isMember = await checkPaths(target, source, files)
+  const file = isMember ? await findStoppedDatabase(source.path, files) : source.path
+  const walDir = isMember ? (source.walDir ?? `${source.path}/member/wal`) : undefined
+  await using unpacked = await unpackSnapshot(file, { files, signal })
+  await using temp = await createTempFile(`${target}.records.part`, files)
+  await using database = (await files.exists(file))
+    ? await unpacked.files.open(file, 'read')
+    : undefined
+  if (((await database?.size()) ?? 0) > storeBytesMax / 2) {
+    throw new SnapshotError(`cannot salvage ${file}: it is larger than 32 GiB`)
+  }
+  // The temporary file is still empty, and stands in for a database that is missing.
+  const scan = await scanPages(database ?? temp)
+  const evidence: Evidence = {
+    scan,
+    store: new LeafStore(scan, temp),
+    commits: await findCommits(scan),
+    allLeaves: scan.keyLeaves
+      .filter((leaf) => leaf !== undefined)
+      .sort((a, b) => a.firstMain - b.firstMain || a.firstSub - b.firstSub),
+    survey: await surveyLog(walDir, files),
+    endIndex: 0,
+    startsEmpty: false,
+    random,
+  }
+  const { recovery: found, member } =
+    walDir === undefined
+      ? { recovery: await recoverFile(file, evidence), member: undefined }
+      : await recoverMember({ snapDir: path.dirname(file), walDir }, evidence, files)
+  if (found.leaves.length === 0 && !isExact(found.losses)) {
+    throw new SnapshotError(`nothing was saved: no etcd key could be read from ${source.path}`)
+  }
+  const recovery = makeRestorable(found)
+  await writeRecovery(target, recovery, { evidence, files })
+  const { revision, keyCount, base, replayedEntryCount, losses, settings, notices } = recovery
+  const isAuthEnabled = settings.auth.enabled === true
+  return { revision, keyCount, base, replayedEntryCount, losses, isAuthEnabled, member, notices }
+}
+
+const newestIndex = ({ commits }: Evidence): number =>
+  Math.max(0, ...commits.map(({ consistentIndex }) => consistentIndex))
+
+const withNotices = (recovery: Recovery, ...notices: string[]): Recovery => ({
+  ...recovery,
+  notices: [...notices, ...recovery.notices],
+})
+
+async function recoverMember(
+  dirs: { snapDir: string; walDir: string },
+  evidence: Evidence,
+  files: Files,
+): Promise<{ recovery: Recovery; member: MemberRecord | undefined }> {
+  const [commit] = evidence.commits
+  const bucket = commit && (await readBucketOrOlder(evidence, commit, 'members'))
+  const stored = {
+    members: bucket?.items.flatMap(({ value }) => decodeMember(`${value}`) ?? []) ?? [],
+    index: commit?.consistentIndex ?? 0,
+  }
+  const { members, local: member } = await findCluster(evidence.survey, { ...dirs, stored }, files)
+  const voterCount = members.filter(({ isLearner }) => !isLearner).length
+  const facts = {
+    ...dirs,
+    voterCount: member?.isLearner ? 0 : voterCount,
+    consistentIndex: newestIndex(evidence),
+  }
+  const { endIndex, reachedIndex, startsEmpty, problem, notices } = await findLogEnd(
+    evidence.survey,
+    facts,
+    files,
+  )
+  const chosen = await chooseRecovery({ ...evidence, endIndex, startsEmpty }, reachedIndex)
+  const isChecked = chosen.base === 'emptyStore' || (startsEmpty && !evidence.survey.hasGap)
+  const caveat =
+    'the database has no checksums, so data that is older than the WAL was not verified'
+  const recovery = withNotices(chosen, ...notices, ...(isChecked ? [] : [caveat]))
+  if (problem === undefined) return { recovery, member }
+  return { recovery: withNotices(withUnknownEnd(recovery), problem), member }
+}
+
+/** Recovers a single file. Without a log, only the digest of a snapshot can verify it. */
+async function recoverFile(file: string, evidence: Evidence): Promise<Recovery> {
+  const { handle, metas } = evidence.scan
+  const size = await handle.size()
+  const digest = hasDigest(size) ? await readDigest(handle) : undefined
+  if (digest?.stored?.equals(digest.computed)) {
+    // The free pages of a snapshot can hold commits that the server made while it sent the file.
+    const commits = evidence.commits.filter(({ base }) => base === 'lastCommit')
+    const recovery = await chooseRecovery({ ...evidence, commits, allLeaves: [] }, 0)
+    if (isExact(recovery.losses)) return recovery
+  }
+  const recovery = await chooseRecovery(evidence, newestIndex(evidence))
+  if (digest === undefined && size % blockSize === 0) {
+    const isLast = recovery.base === 'lastCommit' && metas.length === 2
+    return withNotices(
+      isLast ? recovery : withUnknownEnd(recovery),
+      `${file} has no checksum, so its values were not verified; ` +
+        'if it belongs to a member, salvage the data directory, whose WAL has the last writes',
+    )
+  }
+  const notice = `${file} fails its checksum, and damage inside a value cannot be located`
+  if (!isExact(recovery.losses)) return withNotices(recovery, notice)
+  return withNotices(
+    withLostRange(withUnknownEnd(recovery), { from: 2, to: recovery.revision }),
+    notice,
+  )
+}
+
+/** The file holds secrets. Without a name, it disappears however this process ends. */
+async function createTempFile(file: string, files: Files): Promise<FileHandle> {
+  await files.remove(file)
+  const handle = await files.open(file, 'create')
+  await files.remove(file)
+  return handle
+}
+
+/** Every step of the salvage reads files, so a check before each read can cancel all of them. */
+function cancelable({ files, signal }: SalvageDeps): Files {
+  return {
+    ...files,
+    async open(file, mode) {
+      const handle = await files.open(file, mode)
+      const read: FileHandle['read'] = (buffer, position) =>
+        signal?.aborted ? Promise.reject(signal.reason) : handle.read(buffer, position)
+      return { ...handle, read }
+    },
+  }
+}

@@ -1,0 +1,38 @@
+// This module checks the paths of a salvage before anything is read or written.
+import path from 'node:path'
+import type { Files } from '../../platform/files.js'
+import { SnapshotError } from '../snapshot/errors.js'
+
+export interface SalvageSource {
+  /** A data directory, a snapshot, or a database file. */
+  readonly path: string
+  /** The WAL of a data directory, if it is not in `member/wal`. */
+  readonly walDir?: string | undefined
+}
+
+/** Refuses a target that is part of the source. Returns whether the source is a directory. */
+export async function checkPaths(
+  target: string,
+  source: SalvageSource,
+  files: Files,
+): Promise<boolean> {
+  const { walDir } = source
+  const targetDir = path.dirname(target)
+  for (const name of [source.path, targetDir, ...(walDir === undefined ? [] : [walDir])]) {
+    if (!(await files.exists(name)))
+      throw new SnapshotError(`stat ${name}: no such file or directory`)
+  }
+  const isMember = (await files.stat(source.path))?.isDirectory === true
+  if (walDir !== undefined && !isMember) {
+    throw new SnapshotError(`--wal-dir needs a data directory, but ${source.path} is a file`)
+  }
+  const realTarget = path.join(await files.realPath(targetDir), path.basename(target))
+  for (const name of [source.path, walDir ?? source.path]) {
+    const real = await files.realPath(name)
+    const isReplaced = ['', '.part', '.records.part'].some((suffix) => realTarget + suffix === real)
+    if (isReplaced || realTarget.startsWith(real + path.sep)) {
+      throw new SnapshotError(`saving ${target} would change ${name}; save the snapshot elsewhere`)
+    }
+  }
+  return isMember
+}

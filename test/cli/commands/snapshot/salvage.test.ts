@@ -1,0 +1,124 @@
+// Tests `snapshot save --salvage`, and the findings and remedies of `doctor --from` that lead to
+// it.
+import { readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { describe, expect, test } from 'vitest'
+import { createMember, overwrite, puts, zeroAround } from '../../../data/salvage/member.js'
+import { lastLine, run } from '../../framework/run.js'
+
+const salvage = (target: string, from: string, ...flags: string[]) =>
+  run(['snapshot', 'save', target, '--from', from, '--salvage', ...flags])
+
+test('an exact result exits with 0, and its printed command restores the member', async () => {
+  const { dir, db, target } = await createMember(puts(40))
+  await rm(db)
+  const result = await salvage(target, dir)
+  expect([result.code, `${result.stdout}`]).toEqual([
+    0,
+    `Snapshot saved at ${target}\nRevision 40\n`,
+  ])
+  expect(result.stderr).toMatch(
+    /^Recovered 39 keys at revision 40, from 40 WAL entries. Nothing is missing.\n/,
+  )
+  const [, ...args] = lastLine(result).trim().split(' ')
+  expect(args.join(' ')).toContain('--name m1 --initial-cluster m1=http://127.0.0.1:2380')
+  expect((await run(args)).code).toBe(0)
+  expect(`${(await salvage(target, `${dir}.new`)).stderr}`).toContain(
+    '39 keys at revision 1000000040',
+  )
+})
+
+test('an inexact result exits with 7, and names the users first', async () => {
+  const { dir, db, wal, target } = await createMember(puts(40))
+  await Promise.all([rm(wal), zeroAround(db, '<9>')])
+  const { code, stderr } = await salvage(target, dir)
+  expect([code, stderr]).toEqual([
+    7,
+    expect.stringMatching(/^Users and roles .*: 8 to 10, 41 and later\./s),
+  ])
+  expect(stderr).not.toContain('Nothing is missing')
+})
+
+test('--wal-dir names a log outside the data directory', async () => {
+  const { dir, parent, target } = await createMember(puts(40), { stored: 9 })
+  await rename(`${dir}/member/wal`, `${parent}/wal`)
+  const { code, stdout } = await salvage(target, dir, '--wal-dir', `${parent}/wal`)
+  expect([code, `${stdout}`]).toEqual([0, expect.stringContaining('Revision 40')])
+  expect((await run(['doctor', '--from', dir, '--wal-dir', `${parent}/wal`])).code).toBe(0)
+})
+
+test('a target within the source and a source without keys are refused', async () => {
+  const { dir, db, parent, target } = await createMember(puts(4))
+  await symlink(dir, `${parent}/link`)
+  for (const [to, from] of [
+    [db, dir],
+    [db, db],
+    [`${parent}/link/out.db`, dir],
+  ]) {
+    expect(lastLine(await salvage(to, from))).toContain('save the snapshot elsewhere')
+  }
+  await writeFile(db, 'text')
+  expect(lastLine(await salvage(target, db))).toContain('no etcd key could be read')
+  expect(await readdir(parent)).toEqual(['data', 'link'])
+})
+
+test.each([
+  [['--salvage'], '--salvage needs --from'],
+  [['--salvage', '--from', 'dir@5'], 'cannot name a revision'],
+  [['--from', 'dir', '--wal-dir', 'wal'], '--wal-dir needs --salvage'],
+])('snapshot save refuses %j', async (flags, message) => {
+  const result = await run(['snapshot', 'save', 'out.db', ...flags])
+  expect([result.code, lastLine(result)]).toEqual([128, expect.stringContaining(message)])
+})
+
+describe('doctor --from', () => {
+  async function findFailures(dir: string, env = {}) {
+    const { code, stdout } = await run(['doctor', '--from', dir, '-w', 'json'], { env })
+    expect(code).toBe(1)
+    return JSON.parse(`${stdout}`).filter(({ result }) => result === 'failure')
+  }
+
+  test.each([
+    ['missingDatabase', {}, ({ db }) => rm(db)],
+    ['damagedDatabase', {}, ({ db }) => zeroAround(db, '<9>')],
+    ['outdatedDatabase', { stored: 5, snapshot: 10 }, () => {}],
+    ['damagedLog', {}, ({ wal }) => overwrite(wal, '<9>', '<0>')],
+    ['damagedLog', {}, ({ dir }) => rm(`${dir}/member/wal`, { recursive: true })],
+    ['damagedSnapFile', { purged: 5, snapshot: 10 }, () => {}],
+  ])(
+    'advises the salvage of a single member with the problem %s',
+    async (problem, options, damage) => {
+      const member = await createMember(puts(20), options)
+      await damage(member)
+      const remedy = expect.stringMatching(/^save .* --from \S+ --salvage$/)
+      expect(await findFailures(member.dir)).toMatchObject([{ problem, remedy }])
+    },
+  )
+
+  test.each([
+    [2, '--force-new-cluster'],
+    [3, 'tsctl --endpoints http://127.0.0.2:2379,http://127.0.0.3:2379 member replace a1'],
+  ])('first relies on the other members of a cluster of %d', async (voters, advice) => {
+    const { dir, db } = await createMember(puts(20), { voters })
+    await rm(db)
+    const [{ remedy }] = await findFailures(dir)
+    expect(remedy.split('\n')).toEqual([
+      expect.stringContaining(advice),
+      expect.stringContaining('--salvage'),
+    ])
+  })
+
+  test('prefers the backup of the context to a salvage', async () => {
+    const { dir, db, parent } = await createMember(puts(20))
+    await rm(db)
+    const env = { HOME: parent }
+    await run(
+      ['context', 'set', 'prod', '--endpoints', '127.0.0.1:1', '--backup', '/backup/prod'],
+      { env },
+    )
+    await run(['context', 'use', 'prod'], { env })
+    const [{ remedy }] = await findFailures(dir, env)
+    expect(remedy.split('\n')[0]).toContain(
+      `tsctl snapshot restore /backup/prod --data-dir ${dir}.new --name m1`,
+    )
+  })
+})
