@@ -25,5 +25,7 @@ export const budgets = {
   watchers: { created: { atLeast: 1.5 }, events: { atLeast: 1.3 } },
   largePuts: { atLeast: 1.3 },
   mixedLoad: { rate: { atLeast: 1.5 }, p99: { atMost: 1 } },
+  /** The duration relative to tsctl's own `snapshot restore`, and the absolute peak memory. */
+  salvage: { wall: { atMost: 3 }, peakMebibytes: 300 },
   serverStart: { atMost: 0.19 },
 } as const

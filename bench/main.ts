@@ -30,6 +30,7 @@ import { benchImportExport } from './imports.js'
 import { benchMixedLoad, benchMixedLoadOnCluster } from './mixed.js'
 import type { MixedLoadOptions } from './mixed-load.js'
 import { isInstalled } from './processes.js'
+import { benchSalvage } from './salvage.js'
 import { bundledServer, startServer } from './servers.js'
 import { benchKeepAlives, benchLargePuts, benchWatchers } from './service-loads.js'
 import { benchShortCommands } from './short-commands.js'
@@ -59,6 +60,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   watch: { run: benchWatch, needsEtcd: true },
   snapshot: { run: benchSnapshotSave, needsEtcd: true },
   files: { run: benchSnapshotFiles, needsEtcd: true },
+  salvage: { run: benchSalvage, needsEtcd: true },
   import: { run: benchImportExport, needsEtcd: true },
   browse: { run: benchBrowse, needsEtcd: false },
   page: { run: benchWebUi, needsEtcd: false },

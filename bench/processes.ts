@@ -64,13 +64,14 @@ export function startProgram(
 
 /**
  * Runs a program to completion and measures it. Standard output goes to `file`, if there is one.
- * Throws if the program fails.
+ * Throws unless the program exits with one of `exitCodes`.
  */
 export async function measureRun(
   program: Program,
   args: readonly string[],
-  { env, file }: { env: NodeJS.ProcessEnv; file?: string },
+  options: { env: NodeJS.ProcessEnv; file?: string; exitCodes?: readonly number[] },
 ): Promise<RunMetrics> {
+  const { env, file, exitCodes = [0] } = options
   const output = file === undefined ? undefined : openSync(file, 'w')
   const startMs = performance.now()
   const child = startProgram(program, args, { env, stdout: output ?? 'ignore' })
@@ -84,7 +85,7 @@ export async function measureRun(
   const wallMs = performance.now() - startMs
   clearTimeout(killTimer)
   if (output !== undefined) closeSync(output)
-  if (code !== 0)
+  if (!exitCodes.includes(code))
     throw new Error(
       `${program.name} ${args.join(' ')} exited with ${code ?? signal}: ${stderrText}`,
     )
