@@ -1,15 +1,8 @@
-// This module tries the possible recoveries of a member in order, and selects the best one.
-import { type Commit, locateBucket } from './database/commits.js'
-import { type KeyTree, lostTree, readKeyTree } from './database/key-tree.js'
+import { type Candidate, listCandidates } from './candidates.js'
 import type { Evidence, Recovery } from './evidence.js'
 import { recoverFromCommit } from './from-commit.js'
 import { recoverFromLog } from './from-log.js'
 import { isExact, mergeRanges, type RevisionRange, rangeAfter } from './report.js'
-
-interface Candidate {
-  readonly commit: Commit
-  readonly tree: KeyTree
-}
 
 /** `reachedIndex` is the highest log index of which any file of the member has evidence. */
 export async function chooseRecovery(evidence: Evidence, reachedIndex: number): Promise<Recovery> {
@@ -36,7 +29,9 @@ export async function chooseRecovery(evidence: Evidence, reachedIndex: number): 
   const isCompacted = candidates.some(({ commit }) => commit.compactRevision > 0)
   if (isCompacted) await tryLog()
   for (const [position, candidate] of candidates.entries()) {
+    // An exact result that the log has not confirmed is compared with that of one more commit.
     if (isSettled() || exactResults().length > 1) break
+    if (candidate.commit.base === 'pages' && exactResults().length > 0) continue
     if (candidates.slice(0, position).some((other) => isNoWorse(other, candidate, results)))
       continue
     add(await recoverFromCommit(candidate, evidence))
@@ -55,52 +50,6 @@ export function withUnknownEnd(recovery: Recovery): Recovery {
 export function withLostRange(recovery: Recovery, range: RevisionRange): Recovery {
   const revisions = mergeRanges([...recovery.losses.revisions, range])
   return { ...recovery, losses: { ...recovery.losses, revisions } }
-}
-
-/** Returns the commits with their trees. Those without gaps come first. */
-async function listCandidates(evidence: Evidence): Promise<Candidate[]> {
-  const found: Candidate[] = []
-  for (const commit of evidence.commits)
-    found.push({ commit, tree: await readKeyTree(commit, evidence) })
-  if (found.length === 0) return [{ commit: assumeCommit(evidence), tree: lostTree }]
-  const hasGaps = ({ tree }: Candidate): number => Math.sign(tree.gaps.length)
-  return found.map((it) => checkStart(it, found, evidence)).sort((a, b) => hasGaps(a) - hasGaps(b))
-}
-
-/**
- * Nothing describes the root page of a bucket. If its write was lost, an old page in its place can
- * pass for the whole tree. Records before the tree's first one therefore count as a gap, unless
- * another commit starts with the same record.
- */
-function checkStart(
-  candidate: Candidate,
-  all: readonly Candidate[],
-  evidence: Evidence,
-): Candidate {
-  const { commit, tree } = candidate
-  const root = locateBucket(commit, 'key')
-  const first = tree.leaves[0]?.firstMain
-  if (typeof root !== 'number' || tree.gaps[0]?.position === 0) return candidate
-  if (first === evidence.allLeaves[0]?.firstMain) return candidate
-  const isConfirmed = all.some((other) => {
-    if (other === candidate || other.tree.leaves[0]?.firstMain !== first) return false
-    const areBothNamed = commit.base !== 'pages' && other.commit.base !== 'pages'
-    return areBothNamed || locateBucket(other.commit, 'key') !== root
-  })
-  return isConfirmed
-    ? candidate
-    : { commit, tree: { ...tree, gaps: [...lostTree.gaps, ...tree.gaps] } }
-}
-
-/** Returns the stand-in for a commit if no root page is left. */
-function assumeCommit({ allLeaves, endIndex }: Evidence): Commit {
-  return {
-    base: 'pages',
-    buckets: new Map(),
-    metaItems: [],
-    consistentIndex: endIndex,
-    compactRevision: allLeaves.reduce((max, { lastSkipped }) => Math.max(max, lastSkipped), 0),
-  }
 }
 
 /** Returns whether `tried` makes the slow recovery from `next`, with the same gaps, pointless. */

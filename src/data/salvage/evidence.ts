@@ -6,7 +6,7 @@ import type { KeyLeaf } from './database/key-leaf.js'
 import type { LeafStore } from './database/leaf-store.js'
 import type { PageScan } from './database/page-scan.js'
 import type { LogSurvey } from './log/survey.js'
-import type { Losses, SalvageBase } from './report.js'
+import type { DamagedValue, Losses, SalvageBase } from './report.js'
 import type { Settings } from './settings/settings.js'
 
 export interface Evidence {
@@ -35,6 +35,7 @@ export interface Recovery {
   readonly keyCount: number
   readonly replayedEntryCount: number
   readonly losses: Losses
+  readonly damagedValues: readonly DamagedValue[]
   /** Whether the log has confirmed that the database's newest records are those of its commit. */
   readonly isConfirmed: boolean
   /** The leases that have keys, but no record. */

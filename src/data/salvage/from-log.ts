@@ -1,5 +1,7 @@
 // This module recovers a member by replaying its log from the first entry. The log has checksums,
 // so the result depends on no page of the database.
+
+import { compareRecords } from './database/compare-records.js'
 import type { KeyLeaf } from './database/key-leaf.js'
 import {
   type KeyRecord,
@@ -9,7 +11,6 @@ import {
   viewOf,
 } from './database/leaf-store.js'
 import type { Evidence, Recovery } from './evidence.js'
-import { compareRecords } from './replay/compare.js'
 import { createCandidates, KeyCandidates } from './replay/key-candidates.js'
 import { LiveKeys } from './replay/live-keys.js'
 import { Replay } from './replay/replay.js'
@@ -40,6 +41,7 @@ export async function recoverFromLog(
     replayedEntryCount: replay.entryCount,
     losses: { revisions: [], auth: false, leases: false },
     isConfirmed: true,
+    damagedValues: [],
     missingLeases: [],
     notices: [],
   }
@@ -63,12 +65,16 @@ async function agreesWithReplay(
   store: LeafStore,
 ): Promise<boolean> {
   let endsInAgreement = true
-  const hasSameSizes = await compareRecords({ stored, replayed }, store, (record, other) => {
-    if (record.main > revision) return true
-    if (other?.value.length !== record.value.length) return false
-    endsInAgreement = record.value.equals(other.value) || isSamePut(record, other)
-    return true
-  })
+  const hasSameSizes = await compareRecords(
+    { stored, others: replayed },
+    store,
+    (record, other) => {
+      if (record.main > revision) return true
+      if (other?.value.length !== record.value.length) return false
+      endsInAgreement = record.value.equals(other.value) || isSamePut(record, other)
+      return true
+    },
+  )
   return hasSameSizes && endsInAgreement
 }
 

@@ -21,6 +21,12 @@ export interface Losses {
   readonly leases: boolean
 }
 
+/** A record that was saved, although its value looks damaged. */
+export interface DamagedValue {
+  readonly key: Buffer
+  readonly revision: number
+}
+
 /** The state to which the WAL entries were applied. */
 export type SalvageBase = 'lastCommit' | 'previousCommit' | 'pages' | 'emptyStore'
 
@@ -30,6 +36,7 @@ export interface SalvageReport {
   readonly base: SalvageBase
   readonly replayedEntryCount: number
   readonly losses: Losses
+  readonly damagedValues: readonly DamagedValue[]
   readonly isAuthEnabled: boolean
   /** The member to which the data directory belongs, if it is known. */
   readonly member: MemberRecord | undefined

@@ -17,8 +17,10 @@ import { SnapshotError } from '../snapshot/errors.js'
 import { findStoppedDatabase } from '../snapshot/member-records.js'
 import { chooseRecovery, withLostRange, withUnknownEnd } from './choose.js'
 import { findCommits, readBucketOrOlder } from './database/commits.js'
+import { compareLeaves } from './database/key-leaf.js'
 import { LeafStore, storeBytesMax } from './database/leaf-store.js'
 import { scanPages } from './database/page-scan.js'
+import { SuspectValues } from './database/suspect-values.js'
 import type { Evidence, Recovery } from './evidence.js'
 import { findCluster } from './log/cluster.js'
 import { findLogEnd } from './log/log-end.js'
@@ -58,9 +60,7 @@ export async function salvage(
     scan,
     store: new LeafStore(scan, temp),
     commits: await findCommits(scan),
-    allLeaves: scan.keyLeaves
-      .filter((leaf) => leaf !== undefined)
-      .sort((a, b) => a.firstMain - b.firstMain || a.firstSub - b.firstSub),
+    allLeaves: scan.keyLeaves.filter((leaf) => leaf !== undefined).sort(compareLeaves),
     survey: await surveyLog(walDir, files),
     endIndex: 0,
     startsEmpty: false,
@@ -77,7 +77,18 @@ export async function salvage(
   await writeRecovery(target, recovery, { evidence, files })
   const { revision, keyCount, base, replayedEntryCount, losses, settings, notices } = recovery
   const isAuthEnabled = settings.auth.enabled === true
-  return { revision, keyCount, base, replayedEntryCount, losses, isAuthEnabled, member, notices }
+  const { damagedValues } = recovery
+  return {
+    damagedValues,
+    revision,
+    keyCount,
+    base,
+    replayedEntryCount,
+    losses,
+    isAuthEnabled,
+    member,
+    notices,
+  }
 }
 
 const newestIndex = ({ commits }: Evidence): number =>
@@ -128,7 +139,8 @@ async function recoverFile(file: string, evidence: Evidence): Promise<Recovery> 
   if (digest?.stored?.equals(digest.computed)) {
     // The free pages of a snapshot can hold commits that the server made while it sent the file.
     const commits = evidence.commits.filter(({ base }) => base === 'lastCommit')
-    const recovery = await chooseRecovery({ ...evidence, commits, allLeaves: [] }, 0)
+    const scan = { ...evidence.scan, suspects: new SuspectValues() }
+    const recovery = await chooseRecovery({ ...evidence, scan, commits, allLeaves: [] }, 0)
     if (isExact(recovery.losses)) return recovery
   }
   const recovery = await chooseRecovery(evidence, newestIndex(evidence))

@@ -14,7 +14,7 @@ import { systemRandom as random } from '../../../src/platform/random.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_internal.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
-import { createDatabase } from '../../../src/storage/bbolt/writer.js'
+import { createDatabase, type Item } from '../../../src/storage/bbolt/writer.js'
 import { encodeAuthBuckets, encodeLeaseBucket } from '../../../src/storage/bucket-items.js'
 import { bootstrapEntries } from '../../../src/storage/initial-cluster.js'
 import * as schema from '../../../src/storage/schema.js'
@@ -102,7 +102,9 @@ export async function createMember(requests: readonly object[], options: MemberO
   }
 }
 
-function apply(requests) {
+export type Member = Awaited<ReturnType<typeof createMember>>
+
+function apply(requests: readonly object[]) {
   const state = createReplayState(random)
   for (const request of requests) {
     applyLoggedRequest(state, { request: InternalRaftRequest.fromPartial(request), index: 0 })
@@ -111,10 +113,14 @@ function apply(requests) {
   return state
 }
 
-function bucketsOf({ store, auth, lessor }, members, index: number) {
+function bucketsOf(
+  { store, auth, lessor }: ReturnType<typeof apply>,
+  members: schema.MemberRecord[],
+  index: number,
+) {
   const compaction =
     store.compactRevision > 0 ? [schema.encodeRevision(store.compactRevision, 0)] : []
-  const items = {
+  const items: Record<string, Item[]> = {
     ...encodeAuthBuckets(auth.records()),
     key: [...store.records()].map((it) => ({
       key: schema.encodeRevision(it.main, it.sub, it.tombstone),

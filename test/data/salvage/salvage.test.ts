@@ -58,13 +58,14 @@ test('any bytes lead to a valid snapshot or to a SnapshotError', async () => {
     purged: 20,
     stored: 80,
   })
-  const originals = [await readFile(member.db), await readFile(member.wal)]
+  const originals = { db: await readFile(member.db), wal: await readFile(member.wal) }
   const offset = fc.oneof(fc.nat(80), fc.nat(900), fc.nat(pageBytes - 1))
   const edit = fc.record({ isLog: fc.nat(4), page: fc.nat(50), offset, byte: fc.nat(255) })
   const property = fc.asyncProperty(
     fc.array(edit, { minLength: 3, maxLength: 12 }),
     async (edits) => {
-      const [db, wal] = originals.map((content) => Buffer.from(content))
+      const db = Buffer.from(originals.db)
+      const wal = Buffer.from(originals.wal)
       for (const { isLog, page, offset, byte } of edits) {
         const content = isLog === 0 ? wal : db
         content[(page * pageBytes + offset) % content.length] = byte

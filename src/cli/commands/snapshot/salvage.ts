@@ -68,6 +68,10 @@ export function describeSalvage(report: SalvageReport): string[] {
       `These revisions are lost or could not be verified: ${formatRanges(losses.revisions)}. ` +
         'A key that changed in them may be missing, have a wrong value, ' +
         'or exist although it was deleted.',
+    ...report.damagedValues.map(
+      (it) =>
+        `The value of ${JSON.stringify(`${it.key}`)} at revision ${it.revision} looks damaged.`,
+    ),
     ...report.notices.map((notice) => `Note: ${notice}.`),
   ]
   return lines.filter((line) => line !== false)

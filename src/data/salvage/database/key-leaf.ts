@@ -22,6 +22,9 @@ export interface KeyLeaf {
 export const firstOf = (leaf: KeyLeaf): Revision => ({ main: leaf.firstMain, sub: leaf.firstSub })
 export const lastOf = (leaf: KeyLeaf): Revision => ({ main: leaf.lastMain, sub: leaf.lastSub })
 
+export const compareLeaves = (a: KeyLeaf, b: KeyLeaf): number =>
+  a.firstMain - b.firstMain || a.firstSub - b.firstSub
+
 /** Returns whether `next` can be the record that was written directly after `previous`. */
 export const isSuccessor = (previous: Revision, next: Revision): boolean =>
   next.sub === 0

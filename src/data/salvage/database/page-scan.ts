@@ -14,6 +14,7 @@ import {
 } from '../../../storage/bbolt/page.js'
 import { ReadWindow } from '../read-window.js'
 import { describeKeyLeaf, type KeyLeaf, tryParseLeaf } from './key-leaf.js'
+import { SuspectValues } from './suspect-values.js'
 
 export interface PageScan {
   readonly handle: FileHandle
@@ -25,6 +26,7 @@ export interface PageScan {
   readonly keyLeaves: readonly (KeyLeaf | undefined)[]
   /** The IDs of the pages that list buckets. Each was the root of a commit. */
   readonly rootIds: readonly number[]
+  readonly suspects: SuspectValues
 }
 
 /**
@@ -45,6 +47,7 @@ export async function scanPages(handle: FileHandle): Promise<PageScan> {
   const geometry = { pageSizeBytes, pageCount }
   const keyLeaves = new Array<KeyLeaf | undefined>(pageCount)
   const rootIds: number[] = []
+  const suspects = new SuspectValues()
   for (let id = 2; id < pageCount; id++) {
     const offset = id * pageSizeBytes
     const page = window.peek(offset, pageSizeBytes) ?? (await window.load(offset, pageSizeBytes))
@@ -57,8 +60,9 @@ export async function scanPages(handle: FileHandle): Promise<PageScan> {
     const data = window.peek(offset, blockBytes) ?? (await window.load(offset, blockBytes))
     const leaf = isOverwritten(data, id, pageSizeBytes) ? undefined : tryParseLeaf(data, { offset })
     keyLeaves[id] = leaf && describeKeyLeaf(leaf, offset)
+    if (leaf !== undefined && keyLeaves[id] !== undefined) suspects.addZeroed(leaf)
   }
-  return { handle, ...geometry, metas, keyLeaves, rootIds }
+  return { handle, ...geometry, metas, keyLeaves, rootIds, suspects }
 }
 
 /** Reads a branch or a leaf with its overflow pages. Returns undefined if there is none at `id`. */

@@ -36,6 +36,11 @@ export class LoggedPuts {
     return position === severalEntries ? 'ambiguous' : position + (this.#baseIndex ?? 0)
   }
 
+  has(key: Buffer, value: Buffer): boolean {
+    const bytes = this.#fingerprintOf(key, value)
+    return this.#indexes.get(bytes, 0, bytes.length) !== undefined
+  }
+
   #fingerprintOf(key: Buffer, value: Buffer): Buffer {
     this.#keyHash.compute(key, 0, key.length)
     this.#fingerprint.writeUInt32LE(this.#keyHash.high, 0)

@@ -6,12 +6,14 @@ import type { Item } from '../../../storage/bbolt/page.js'
 import { visitOperations } from '../../snapshot/operations.js'
 import type { KeyHistory } from '../database/fill-gaps.js'
 import { type KeyRecord, type LeafStore, viewOf, withValue } from '../database/leaf-store.js'
+import type { PageScan } from '../database/page-scan.js'
 import type { IndexRange, MemberLog } from '../log/member-log.js'
 import type { LogSurvey } from '../log/survey.js'
-import { mergeRanges } from '../report.js'
+import { type DamagedValue, mergeRanges, overlapsRanges } from '../report.js'
 import type { Section } from './alignment.js'
 
 interface RepairDeps {
+  readonly scan: PageScan
   readonly store: LeafStore
   readonly survey: LogSurvey
   readonly consistentIndex: number
@@ -23,35 +25,48 @@ const supportMin = 2
 /** More unlogged revisions between two anchors are reported, but not searched for in the log. */
 const repairsMax = 100
 
+/** Further damaged values are reported only by their revisions. */
+const namedKeysMax = 20
+
 /** Returns the repaired history. A revision that cannot be repaired becomes a gap. */
 export async function repairValues(
   history: KeyHistory,
   sections: readonly Section[],
-  { store, survey: { log, puts }, consistentIndex }: RepairDeps,
-): Promise<KeyHistory & { repairedCount: number }> {
+  { scan, store, survey: { log, puts }, consistentIndex }: RepairDeps,
+): Promise<KeyHistory & { repairedCount: number; damaged: readonly DamagedValue[] }> {
   const leaves = [...history.leaves]
   const gaps = [...history.gaps]
   let repairedCount = 0
+
+  const damaged: DamagedValue[] = []
+
+  function addDamaged(record: KeyRecord): void {
+    gaps.push({ from: record.main, to: record.main })
+    const key = Buffer.from(viewOf(record).key)
+    const isNamed = damaged.some((it) => it.revision === record.main && it.key.equals(key))
+    if (!isNamed && damaged.length < namedKeysMax) damaged.push({ key, revision: record.main })
+  }
 
   async function repair(record: KeyRecord, { start }: Section, range: IndexRange): Promise<Item> {
     const { key, value } = viewOf(record)
     if (record.tombstone || puts.find(key, value) !== 'absent') return record
     const [logged, other] = await findLoggedValues(log, range, { key, sizeBytes: value.length })
-    if (logged !== undefined && other === undefined && start.support >= supportMin) {
+    const support = log.covers(range) ? start.support : 0
+    if (logged !== undefined && other === undefined && support >= supportMin) {
       repairedCount++
       return withValue(record, logged)
     }
-    // Without any other evidence, the anchor is false and the record is older than the log.
-    if (logged !== undefined || start.support > 0) gaps.push({ from: record.main, to: record.main })
+    // Without this evidence, the record's entry may just be missing from the log.
+    if (logged !== undefined || support > 0) addDamaged(record)
     return record
   }
 
   for (const section of sections) {
     const { start, end, unlogged } = section
     const range = { after: start.index, through: end?.index ?? consistentIndex }
-    if (!log.covers(range)) continue
     if (unlogged.length > repairsMax) {
-      if (start.support > 0) for (const main of unlogged) gaps.push({ from: main, to: main })
+      const isCovered = start.support > 0 && log.covers(range)
+      if (isCovered) for (const main of unlogged) gaps.push({ from: main, to: main })
       continue
     }
     for (const main of unlogged) {
@@ -67,7 +82,15 @@ export async function repairValues(
       }
     }
   }
-  return { leaves, gaps: mergeRanges(gaps), repairedCount }
+  const suspectRevisions = scan.suspects.revisions()
+  for (const leaf of leaves) {
+    if (!overlapsRanges(suspectRevisions, { from: leaf.firstMain, to: leaf.lastMain })) continue
+    for (const record of await store.readRecords(leaf)) {
+      const { key, value } = viewOf(record)
+      if (scan.suspects.has(record) && !puts.has(key, value)) addDamaged(record)
+    }
+  }
+  return { leaves, gaps: mergeRanges(gaps), repairedCount, damaged }
 }
 
 /** Returns up to two different values of the given size that entries in the range put to `key`. */

@@ -2,7 +2,13 @@
 // it.
 import { readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { createMember, overwrite, puts, zeroAround } from '../../../data/salvage/member.js'
+import {
+  createMember,
+  type Member,
+  overwrite,
+  puts,
+  zeroAround,
+} from '../../../data/salvage/member.js'
 import { lastLine, run } from '../../framework/run.js'
 
 const salvage = (target: string, from: string, ...flags: string[]) =>
@@ -53,7 +59,7 @@ test('a target within the source and a source without keys are refused', async (
     [db, dir],
     [db, db],
     [`${parent}/link/out.db`, dir],
-  ]) {
+  ] as const) {
     expect(lastLine(await salvage(to, from))).toContain('save the snapshot elsewhere')
   }
   await writeFile(db, 'text')
@@ -74,15 +80,15 @@ describe('doctor --from', () => {
   async function findFailures(dir: string, env = {}) {
     const { code, stdout } = await run(['doctor', '--from', dir, '-w', 'json'], { env })
     expect(code).toBe(1)
-    return JSON.parse(`${stdout}`).filter(({ result }) => result === 'failure')
+    return JSON.parse(`${stdout}`).filter(({ result }: { result: string }) => result === 'failure')
   }
 
   test.each([
-    ['missingDatabase', {}, ({ db }) => rm(db)],
-    ['damagedDatabase', {}, ({ db }) => zeroAround(db, '<9>')],
+    ['missingDatabase', {}, ({ db }: Member) => rm(db)],
+    ['damagedDatabase', {}, ({ db }: Member) => zeroAround(db, '<9>')],
     ['outdatedDatabase', { stored: 5, snapshot: 10 }, () => {}],
-    ['damagedLog', {}, ({ wal }) => overwrite(wal, '<9>', '<0>')],
-    ['damagedLog', {}, ({ dir }) => rm(`${dir}/member/wal`, { recursive: true })],
+    ['damagedLog', {}, ({ wal }: Member) => overwrite(wal, '<9>', '<0>')],
+    ['damagedLog', {}, ({ dir }: Member) => rm(`${dir}/member/wal`, { recursive: true })],
     ['damagedSnapFile', { purged: 5, snapshot: 10 }, () => {}],
   ])(
     'advises the salvage of a single member with the problem %s',

@@ -76,3 +76,15 @@ test('a free page with newer revisions than the log shows that writes are lost',
   await addFreePages(member.db, (await createMember(puts(30))).db, (page) => page.includes('<30>'))
   expect((await member.salvage()).losses.revisions).toEqual([{ from: 21, to: Infinity }])
 })
+
+test('a zeroed page inside a value is reported with its key', async () => {
+  const large = put('large', `${'.'.repeat(9000)}middle${'.'.repeat(9000)}`)
+  const member = await createMember([large, put('zeros', '\0'.repeat(9000)), ...puts(20, 4)], {
+    purged: 10,
+  })
+  await zeroAround(member.db, 'middle')
+  expect(await member.salvage()).toMatchObject({
+    losses: { revisions: [{ from: 2, to: 2 }] },
+    damagedValues: [{ key: Buffer.from('large'), revision: 2 }],
+  })
+})
