@@ -23,6 +23,7 @@ import {
   deployFirstRelease,
   drillNextDeployment,
 } from '../test/support/kubernetes-drill/stories/next-deployment.js'
+import { drillPowerLoss } from '../test/support/kubernetes-drill/stories/power-loss.js'
 import { drillSingleObject } from '../test/support/kubernetes-drill/stories/single-object.js'
 
 const { values: flags } = parseArgs({ options: { keep: { type: 'boolean', default: false } } })
@@ -46,3 +47,4 @@ await drillSingleObject(node)
 await drillBadChange(node)
 await drillDefinition(node)
 await drillCluster(node)
+await drillPowerLoss(node)

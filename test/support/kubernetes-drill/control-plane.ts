@@ -118,13 +118,24 @@ export class ControlPlane {
     await eventually('the API server', () => this.shell('kubectl get --raw /readyz'))
   }
 
+  /** Kills every process, and starts no static Pod until `whileDown` has finished. */
+  async losePower(whileDown: () => Promise<void>): Promise<void> {
+    await this.#killAll()
+    await whileDown()
+    this.#syncTimer = setInterval(() => this.#syncStaticPods(), syncIntervalMs)
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.#killAll()
+    if (this.#keepsFolder) console.log(`the files and logs are in ${this.#root}`)
+    else fs.rmSync(this.#root, { recursive: true })
+  }
+
+  async #killAll(): Promise<void> {
     clearInterval(this.#syncTimer)
     const children = [...this.#processes.values()]
     for (const child of children) child.kill('SIGKILL')
     await Promise.all(children.map((child) => once(child, 'close')))
-    if (this.#keepsFolder) console.log(`the files and logs are in ${this.#root}`)
-    else fs.rmSync(this.#root, { recursive: true })
   }
 
   #syncStaticPods(): void {
