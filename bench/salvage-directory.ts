@@ -41,7 +41,7 @@ export async function writeKilledDirectory(dataDir: string, databaseBytes: numbe
   await write(writesPerRound / 10)
 }
 
-/** Writes as Kubernetes does, with one conditional transaction per object. A quarter are updates. */
+/** Sends conditional transactions as Kubernetes does. A quarter of them are updates. */
 function createWriter({ kv }: Connection): (count: number) => Promise<void> {
   const below = seededRandom(1)
   const content = randomBytes(2 ** 20)
