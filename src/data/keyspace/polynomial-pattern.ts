@@ -8,7 +8,12 @@
 // limit is checked in between.
 import { type Clock, systemClock } from '../../platform/clock.js'
 import { compileBacktrackingPattern, tooSlowError } from './backtracking-pattern.js'
-import type { AstNode } from './regex-syntax.js'
+import {
+  type AstNode,
+  isCharacterChoice,
+  parseRegex,
+  withAtomicCharacterChoices,
+} from './regex-syntax.js'
 import { SourceError } from './source.js'
 
 /** The engine tries this many paths in about ten seconds. */
@@ -26,19 +31,26 @@ export function compilePolynomialPattern(
 ): { test(text: string): boolean } {
   const withReserve = compileBacktrackingPattern(expression, node)
   const withoutReserve = compileBacktrackingPattern(expression, node, 0)
-  const sticky = new RegExp(expression, `${expression.flags}y`)
+  // The original comes first, because the engine runs it faster where its paths are few enough.
+  const variants = [expression, withAtomicCharacterChoices(expression)].map((variant) => ({
+    tree: parseRegex(variant),
+    sticky: new RegExp(variant, `${variant.flags}y`),
+  }))
   return {
     test(text) {
       const characters = expression.unicode ? [...text] : text.split('')
-      const paths = countPaths(node, { length: characters.length, alphabet: new Set(characters) })
-      if (characters.length * paths > enginePathsMax) return withReserve.test(text)
+      const profile = { length: characters.length, alphabet: new Set(characters) }
+      const variant = variants.find(
+        ({ tree }) => profile.length * countPaths(tree, profile) <= enginePathsMax,
+      )
+      if (variant === undefined) return withReserve.test(text)
       // The backtracker goes first, because it needs only linear time for many expressions on
       // which the engine is slow, such as `(?!x).*a.*b`.
       try {
         return withoutReserve.test(text)
       } catch (error) {
         if (!(error instanceof SourceError)) throw error
-        return matchAtEachPosition(sticky, text, clock)
+        return matchAtEachPosition(variant.sticky, text, clock)
       }
     },
   }
@@ -83,6 +95,8 @@ export function countPaths(node: AstNode, text: TextProfile): number {
     case 'group':
       return countPaths(node.part, text)
     case 'look':
+      // This tests one character and is never retried, like a character class.
+      if (isCharacterChoice(node.part)) return 1
       // A lookbehind matches backwards, so the first characters of alternatives decide nothing.
       return countPaths(node.part, node.isBehind ? { length: text.length } : text)
     case 'repeat': {

@@ -24,6 +24,26 @@ export type Assertion = '^' | '$' | 'b' | 'B'
 /** Parses `expression`, which the JavaScript engine has already found to be valid. */
 export const parseRegex = (expression: RegExp): AstNode => new RegexParser(expression).parseChoice()
 
+/** Returns whether `node` is a choice between single characters, such as `\w|\d|-`. */
+export const isCharacterChoice = (node: AstNode): boolean =>
+  node.kind === 'choice' &&
+  node.parts.length > 1 &&
+  node.parts.every(
+    (part) =>
+      part.kind === 'sequence' && part.parts.length === 1 && part.parts[0]?.kind === 'single',
+  )
+
+/**
+ * Returns an equivalent expression in which a choice such as `\w|\d` is `(?=\w|\d)[^]`. All its
+ * alternatives consume the same character, so retrying them cannot change the result, but takes
+ * exponential time in a repetition. A lookahead is never retried.
+ */
+export function withAtomicCharacterChoices(expression: RegExp): RegExp {
+  const parser = new RegexParser(expression)
+  parser.parseChoice()
+  return new RegExp(parser.atomicSource, expression.flags)
+}
+
 /** The number of results that the matcher of one atom caches. A full cache is cleared. */
 const cachedCharactersMax = 2000
 
@@ -32,6 +52,8 @@ class RegexParser {
   readonly #groupCount: number
   readonly #hasNamedGroups: boolean
   readonly #groupsByName = new Map<string, number[]>()
+  /** The offsets in `#characters` of the choices between single characters, in order. */
+  readonly #characterChoices: { from: number; to: number }[] = []
   #flags: string
   #position = 0
   #openedGroupCount = 0
@@ -46,9 +68,22 @@ class RegexParser {
   }
 
   parseChoice(): AstNode {
+    const from = this.#position
     const parts = [this.#parseSequence()]
     while (this.#consume('|')) parts.push(this.#parseSequence())
-    return { kind: 'choice', parts }
+    const choice: AstNode = { kind: 'choice', parts }
+    if (isCharacterChoice(choice)) this.#characterChoices.push({ from, to: this.#position })
+    return choice
+  }
+
+  /** The source for `withAtomicCharacterChoices`, once the expression has been parsed. */
+  get atomicSource(): string {
+    const characters = [...this.#characters]
+    for (const { from, to } of this.#characterChoices.toReversed()) {
+      characters.splice(to, 0, ')[^]')
+      characters.splice(from, 0, '(?=')
+    }
+    return characters.join('')
   }
 
   #parseSequence(): AstNode {

@@ -5,7 +5,7 @@ import {
   compilePolynomialPattern,
   countPaths,
 } from '../../../src/data/keyspace/polynomial-pattern.js'
-import { parseRegex } from '../../../src/data/keyspace/regex-syntax.js'
+import { parseRegex, withAtomicCharacterChoices } from '../../../src/data/keyspace/regex-syntax.js'
 
 const longWord = '0123456789ab'.repeat(1000)
 
@@ -23,6 +23,28 @@ test.each([
   const pattern = compilePolynomialPattern(expression, parseRegex(expression), { now: () => 0 })
   expect(pattern.test(`${longWord.slice(0, 500)}${end}`)).toBe(isMatch)
 })
+
+test.each(['(\\w|\\d)+ \\1', '((?:[^ ]|\\d|a)+) \\1'])(
+  '%s may have overlapping choices',
+  (source) => {
+    const word = longWord.slice(0, 3000)
+    expect(compileRegex(source).test(`${word} -`)).toBe(false)
+    expect(compileRegex(source).test(`${word} - x x`)).toBe(true)
+  },
+)
+
+test.each([/(\w|\d)+ \1/, /(?<=(a|.){2})\1|1/u, /(😀|A|\n)(?!a|1)(a|1a|)/iu, /[|(]|\||1/])(
+  '%s matches the same with atomic choices',
+  (expression) => {
+    const atomic = withAtomicCharacterChoices(expression)
+    expect(atomic.source).not.toBe(expression.source)
+    let texts = ['']
+    for (let length = 1; length <= 4; length++) {
+      texts = texts.flatMap((text) => [...'a1 |\n😀'].map((character) => text + character))
+      for (const text of texts) expect(atomic.exec(text)).toEqual(expression.exec(text))
+    }
+  },
+)
 
 test('the engine is stopped if backreferences make it slow', () => {
   let now = 0
