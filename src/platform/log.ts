@@ -60,22 +60,31 @@ export function createLineLog(
   }
 }
 
+/** The number of stack frames in which a name is sought. Each one makes logging slower. */
+const callerFramesMax = 6
+
 /**
- * Returns the name of the function that called `callee`, or its source location if it has no name.
- * The name is preferred because bundling preserves names but not line numbers. Private methods
- * do lose their names, so they are reported by the name of their class.
+ * Returns the name of the function that called `callee`, because bundling preserves names but not
+ * line numbers. Private methods do lose their names, so they are reported by the name of their
+ * class. If there is no such name, the nearest caller that has one is reported.
  */
 function callerName(callee: (msg: string) => void): string {
   const holder: { stack?: string } = {}
   const { stackTraceLimit } = Error
-  Error.stackTraceLimit = 1
+  Error.stackTraceLimit = callerFramesMax
   Error.captureStackTrace(holder, callee)
   Error.stackTraceLimit = stackTraceLimit
-  const [, name, location = 'unknown'] =
-    /at (?:(.+) \()?([^()]+)\)?$/.exec(holder.stack ?? '') ?? []
-  const stableName = name?.includes('#') ? callerClassName(callee) : name
+  const frames = (holder.stack ?? '').split('\n').slice(1)
+  const className = /^[^(]*#/.test(frames[0] ?? '') ? callerClassName(callee) : undefined
+  const name = className ?? frames.map(functionNameOf).find(Boolean) ?? 'unknown'
   // Remove the suffix that the bundler adds to distinguish functions with the same name.
-  return stableName?.replace(/\$?\d+$/, '') ?? location.replace(/^.*[\\/]/, '')
+  return name.replace(/\$?\d+$/, '')
+}
+
+/** Returns the name in a line of a stack trace, unless it is private or belongs to the runtime. */
+function functionNameOf(frame: string): string | undefined {
+  if (/\((node:|native|internal:|unknown|<anonymous>|index )/.test(frame)) return undefined
+  return /at (?:async |new )?([\w$.]+) [([]/.exec(frame)?.[1]
 }
 
 /** Returns the class of the method that called `callee`, which the text of a stack trace omits. */
