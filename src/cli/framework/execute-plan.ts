@@ -15,10 +15,12 @@ import { KeySample } from '../../data/keyspace/key-sample.js'
 import { fetchTtls } from '../../data/keyspace/lease-ttls.js'
 import {
   changesByKey,
+  isSkipped,
   type LeaseRule,
   leaseRules,
   type PlanItem,
   type PlannedChange,
+  type SkippedKey,
   type SkipReason,
 } from '../../data/keyspace/plan.js'
 import type { Move } from '../../data/keyspace/plan-move.js'
@@ -88,7 +90,7 @@ export interface Plan {
   /** A further confirmation before the first write, which --yes skips. It throws to refuse. */
   confirm?(): Promise<void>
   /**
-   * Yields the planned changes in batches, with a `SkipReason` in place of each key that is
+   * Yields the planned changes in batches, with a `SkippedKey` in place of each key that is
    * skipped. It is called several times and must yield the same items each time.
    */
   changes(): AsyncIterable<readonly PlanItem[]>
@@ -113,6 +115,8 @@ interface PlanSummary {
   replaced: number
   deleted: number
   omitted: Record<SkipReason, number>
+  /** The first keys that an undo leaves as they are. The user has to look at each of them. */
+  listedOmissions: Partial<Record<SkipReason, Buffer[]>>
   /** The first `listedKeysMax` keys that would be deleted. */
   listedDeletions: Buffer[]
   /** The first `listedKeysMax` keys whose values would be replaced. */
@@ -217,12 +221,12 @@ function reportEndedLeases(ctx: CommandContext, keys: KeySample): void {
 /** Yields the batches of a plan without the skipped keys, which are passed to `onSkipped`. */
 async function* effectiveChanges(
   plan: Plan,
-  onSkipped: (reason: SkipReason) => void = () => undefined,
+  onSkipped: (skipped: SkippedKey) => void = () => undefined,
 ): AsyncGenerator<readonly PlannedChange[], void, undefined> {
   for await (const batch of plan.changes()) {
     const changes: PlannedChange[] = []
     for (const change of batch) {
-      if (typeof change === 'string') onSkipped(change)
+      if (isSkipped(change)) onSkipped(change)
       else changes.push(change)
     }
     if (changes.length > 0) yield changes
@@ -256,6 +260,7 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
   const counts = { written: 0, replaced: 0, deleted: 0, omitted }
   const summary: PlanSummary = {
     ...counts,
+    listedOmissions: { newer: [], renamed: [] },
     listedDeletions: [],
     listedOverwrites: [],
     guardError: undefined,
@@ -263,7 +268,11 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
   const { guard } = plan.connection
   const limit = ctx.globals.maxRequestBytes || requestBytesMax
   const leases = new Map<bigint, Buffer>()
-  for await (const changes of effectiveChanges(plan, (reason) => omitted[reason]++)) {
+  const onSkipped = ({ key, skipReason }: SkippedKey): void => {
+    if (omitted[skipReason]++ < listedKeysMax)
+      summary.listedOmissions[skipReason]?.push(Buffer.from(key))
+  }
+  for await (const changes of effectiveChanges(plan, onSkipped)) {
     for (const { key, before, value, lease } of changesByKey(changes)) {
       if (lease !== 0n && !leases.has(lease)) leases.set(lease, key)
       const deletion = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
@@ -366,7 +375,10 @@ const skipMessages: Readonly<Record<SkipReason, PluralForms>> = {
     'is not in the file, but has a lease and is kept',
     'are not in the file, but have a lease and are kept',
   ],
-  newer: ['was modified later and is not reverted', 'were modified later and are not reverted'],
+  newer: [
+    'is not reverted, because it has been modified again since',
+    'are not reverted, because they have been modified again since',
+  ],
   renamed: [
     'is not moved back, because the original key cannot be restored',
     'are not moved back, because the original keys cannot be restored',
@@ -389,9 +401,13 @@ const conflictMessage: PluralForms = [
   'were modified concurrently and skipped',
 ]
 
-function reportSkipped(ctx: CommandContext, { omitted }: PlanSummary): void {
+function reportSkipped(ctx: CommandContext, { omitted, listedOmissions }: PlanSummary): void {
   for (const reason of ['leased', 'extra', 'leasedExtra', 'newer', 'renamed', 'there'] as const) {
-    if (omitted[reason] > 0) ctx.warn(`${formatKeyCount(omitted[reason], skipMessages[reason])}\n`)
+    const count = omitted[reason]
+    if (count === 0) continue
+    const keys = listedOmissions[reason]
+    const ending = keys === undefined ? '\n' : `:\n${formatKeyList(keys, { count, mark: '' })}`
+    ctx.warn(formatKeyCount(count, skipMessages[reason]) + ending)
   }
 }
 

@@ -3,7 +3,7 @@
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
 import { fetchTtls, type LeaseTtls } from './lease-ttls.js'
-import type { PlanItem } from './plan.js'
+import { isSkipped, type PlanItem } from './plan.js'
 import { type Source, SourceError } from './source.js'
 
 interface Target {
@@ -65,12 +65,10 @@ export class LiveLeases {
     onEnded: (key: Buffer) => void = () => undefined,
   ): AsyncGenerator<readonly PlanItem[], void, undefined> {
     for await (const batch of plan) {
-      const ended = await this.findEnded(
-        batch.map((item) => (typeof item === 'string' ? 0n : item.lease)),
-      )
+      const ended = await this.findEnded(batch.map((item) => (isSkipped(item) ? 0n : item.lease)))
       const kept: PlanItem[] = []
       for (const item of batch) {
-        if (typeof item !== 'string' && ended.has(item.lease)) onEnded((item.movedFrom ?? item).key)
+        if (!isSkipped(item) && ended.has(item.lease)) onEnded((item.movedFrom ?? item).key)
         else kept.push(item)
       }
       yield kept

@@ -3,7 +3,7 @@
 import { rangesOverlap } from '../../connection/guard.js'
 import { directoryRanges, type KeyDirectory } from './key-directory.js'
 import { lookUpKeys } from './key-lookup.js'
-import { type PlanItem, type PlannedChange, type PlanRules, planChange } from './plan.js'
+import { isSkipped, type PlanItem, type PlannedChange, type PlanRules, planChange } from './plan.js'
 import type { Source } from './source.js'
 
 /** A move of the keys of `from` to `to`. The two do not overlap. */
@@ -30,7 +30,7 @@ export async function* planMove(
           // depends on a write of the same transaction.
           const difference = { key: newName(kv.key), before: existing[index], after: kv }
           const write = planChange(difference, { ...rules, prune: false })
-          if (typeof write === 'string') return write
+          if (isSkipped(write)) return write
           const deletion = { key: kv.key, before: kv, value: undefined, lease: 0n }
           return { ...write, movedFrom: { ...deletion, expectedModRevision: kv.modRevision } }
         })
@@ -53,19 +53,19 @@ export async function* planMoveBack(
     key.toString('latin1', prefix.length)
   const removals = new Map<string, PlannedChange>()
   for await (const items of planRevert(to)) {
-    for (const item of items) if (typeof item !== 'string') removals.set(nameIn(to, item.key), item)
-    yield items.filter((item) => typeof item === 'string')
+    for (const item of items) if (!isSkipped(item)) removals.set(nameIn(to, item.key), item)
+    yield items.filter(isSkipped)
   }
   for await (const items of planRevert(from)) {
     yield items.map((item) => {
-      if (typeof item === 'string') return item
+      if (isSkipped(item)) return item
       const name = nameIn(from, item.key)
       const movedFrom = removals.get(name)
       removals.delete(name)
       return movedFrom === undefined ? item : { ...item, movedFrom }
     })
   }
-  yield Array.from(removals.keys(), () => 'renamed' as const)
+  yield Array.from(removals.values(), ({ key }): PlanItem => ({ key, skipReason: 'renamed' }))
 }
 
 /** Returns whether a key can be both among the old and among the new names of `move`. */

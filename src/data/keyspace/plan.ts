@@ -62,17 +62,26 @@ export const changesByKey = (changes: readonly PlannedChange[]): readonly Planne
  */
 export type SkipReason = 'leased' | 'extra' | 'leasedExtra' | 'there' | 'newer' | 'renamed'
 
-export type PlanItem = PlannedChange | SkipReason
+export interface SkippedKey {
+  readonly key: Buffer
+  readonly skipReason: SkipReason
+}
+
+export type PlanItem = PlannedChange | SkippedKey
+
+export const isSkipped = (item: PlanItem): item is SkippedKey => 'skipReason' in item
 
 /** Returns the change that resolves one difference, or the reason why `rules` skip it. */
 export function planChange({ key, before, after }: Difference, rules: PlanRules): PlanItem {
   const expectedModRevision = before?.modRevision ?? 0
   if (after === undefined) {
-    if (rules.keepsLeased && before?.lease !== 0n) return 'leasedExtra'
-    return rules.prune ? { key, before, expectedModRevision, value: undefined, lease: 0n } : 'extra'
+    if (rules.keepsLeased && before?.lease !== 0n) return { key, skipReason: 'leasedExtra' }
+    return rules.prune
+      ? { key, before, expectedModRevision, value: undefined, lease: 0n }
+      : { key, skipReason: 'extra' }
   }
-  if (before !== undefined && rules.onlyNew) return 'there'
-  if (after.lease !== 0n && rules.leases === 'skip') return 'leased'
+  if (before !== undefined && rules.onlyNew) return { key, skipReason: 'there' }
+  if (after.lease !== 0n && rules.leases === 'skip') return { key, skipReason: 'leased' }
   const lease = rules.leases === 'drop' ? 0n : after.lease
   return { key, before, expectedModRevision, value: after.value, lease }
 }
@@ -113,7 +122,9 @@ export async function* planRevert(
       }
       yield batch.map((difference, index) => {
         const isUnmodified = modRevisions[index] === difference.before?.modRevision
-        return isUnmodified ? planChange(difference, rules) : 'newer'
+        return isUnmodified
+          ? planChange(difference, rules)
+          : { key: difference.key, skipReason: 'newer' }
       })
     }
   }

@@ -264,7 +264,7 @@ async function planRevertRows(
       rowBytes(row.fields, 'value'),
     ]
     const expectedRevision = row.fields.isDeleted === true ? undefined : rowRevision(row)
-    if (before?.modRevision !== expectedRevision) return ['newer']
+    if (before?.modRevision !== expectedRevision) return [{ key, skipReason: 'newer' }]
     if (value !== undefined && before?.value.equals(value)) return []
     const after = value && createKeyValue({ key, value, lease: rowLease(row.fields) })
     return [planChange({ key, before, after }, { prune: true, onlyNew: false, leases })]

@@ -16,7 +16,7 @@ import { createEntrySource } from '../../data/keyspace/import/entry-source.js'
 import { type ImportInput, openInput } from '../../data/keyspace/import/open-input.js'
 import { planImport, relocateInput } from '../../data/keyspace/import/plan-import.js'
 import { directoryRanges } from '../../data/keyspace/key-directory.js'
-import type { PlannedChange } from '../../data/keyspace/plan.js'
+import { isSkipped, type PlannedChange } from '../../data/keyspace/plan.js'
 import type { Files } from '../../platform/files.js'
 import { requireLocalPaths } from '../../platform/url-scheme.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
@@ -171,7 +171,8 @@ async function writeKeys(connection: Connection, input: ImportInput): Promise<vo
   const rules = { prune: false, onlyNew: false, leases: 'skip' } as const
   const plan = await planImport({ current, input, target }, rules)
   async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
-    for await (const batch of plan()) yield batch.filter((item) => typeof item !== 'string')
+    for await (const batch of plan())
+      yield batch.filter((item): item is PlannedChange => !isSkipped(item))
   }
   const { conflictingKeys } = await applyChanges(connection, changes(), {
     call,

@@ -75,7 +75,7 @@ test('rollback --changes reverts the given revisions, except for keys that chang
   await tsctl('put', 'app/d', '5')
   expect(await tsctl('rollback', '--changes', changes)).toMatch(/^7 /)
   expect(await tsctl('rollback', '--changes', changes, '--yes')).toBe(
-    '0 | 2 written, 1 deleted | 1 key was modified later and is not reverted',
+    '0 | 2 written, 1 deleted |   app/d',
   )
   expect(await keysWithPrefix('app/')).toBe('app/a=1 app/b=2 app/d=5')
 })

@@ -7,7 +7,7 @@ import type { ImportInput } from '../../../data/keyspace/import/open-input.js'
 import type { ImportTarget } from '../../../data/keyspace/import/plan-import.js'
 import { childPrefix, directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { lookUpKeys } from '../../../data/keyspace/key-lookup.js'
-import type { PlanItem } from '../../../data/keyspace/plan.js'
+import { isSkipped, type PlanItem } from '../../../data/keyspace/plan.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { UsageError } from '../../framework/command.js'
@@ -174,8 +174,7 @@ async function findDeletedKey(
 ): Promise<Buffer | undefined> {
   for await (const batch of plan.changes()) {
     for (const item of batch) {
-      if (typeof item !== 'string' && item.value === undefined && isWanted(item.key))
-        return item.key
+      if (!isSkipped(item) && item.value === undefined && isWanted(item.key)) return item.key
     }
   }
   return undefined

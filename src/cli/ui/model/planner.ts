@@ -9,7 +9,7 @@ import type { GuardError } from '../../../connection/guard.js'
 import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
 import { applyChanges, findDeniedKey } from '../../../data/keyspace/apply.js'
 import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
-import { type PlannedChange, planSync } from '../../../data/keyspace/plan.js'
+import { isSkipped, type PlannedChange, planSync } from '../../../data/keyspace/plan.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { argToBytes, bytesToArg } from '../../framework/argument.js'
 import {
@@ -308,8 +308,9 @@ export class Planner {
     const skippedCounts = { extra: 0, leased: 0 }
     for await (const batch of planSync({ current: latest, desired }, ranges, rules)) {
       for (const change of batch) {
-        if (typeof change !== 'string') steps.add(copyChange(change))
-        else if (change === 'extra' || change === 'leased') skippedCounts[change]++
+        if (!isSkipped(change)) steps.add(copyChange(change))
+        else if (change.skipReason === 'extra' || change.skipReason === 'leased')
+          skippedCounts[change.skipReason]++
       }
     }
     rejectKubernetesObjects(steps.steps)

@@ -2,7 +2,7 @@
 
 import type { DeletedKey } from '../../../data/keyspace/deleted/deleted-keys.js'
 import { planUndelete } from '../../../data/keyspace/deleted/plan-undelete.js'
-import type { PlannedChange } from '../../../data/keyspace/plan.js'
+import { isSkipped, type PlannedChange } from '../../../data/keyspace/plan.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { bytesToArg } from '../../framework/argument.js'
 import { openDeletedKeys } from './deleted-rows.js'
@@ -43,7 +43,7 @@ export async function collectUndeleteSteps(
   let leasedCount = 0
   for await (const batch of planUndelete(deleted, { leases: 'skip', isWanted })) {
     for (const item of batch) {
-      if (typeof item === 'string') leasedCount++
+      if (isSkipped(item)) leasedCount++
       else addStep(item)
     }
   }

@@ -7,6 +7,7 @@ import { KeySample } from '../key-sample.js'
 import { batchKeysMax } from '../key-values.js'
 import {
   type DesiredSource,
+  isSkipped,
   type PlanItem,
   type PlanRules,
   planChange,
@@ -91,7 +92,7 @@ function createKeyPlanner(input: ImportInput, importRules: PlanRules) {
     }
     const item = before?.value.equals(after.value) ? undefined : planChange(pair, rules)
     if (before !== undefined && before.lease !== 0n && after.lease === 0n)
-      notableKeys[typeof item === 'object' ? 'losingLease' : 'keepingLease'].add(key)
+      notableKeys[item !== undefined && !isSkipped(item) ? 'losingLease' : 'keepingLease'].add(key)
     return item
   }
   return { planKey, notableKeys }

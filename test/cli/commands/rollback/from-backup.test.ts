@@ -52,7 +52,7 @@ test('reverts many compacted revision ranges without opening a snapshot for each
 
   expect([`${stdout}`, stderr]).toEqual([
     '29 written, 0 deleted\n',
-    '1 key was modified later and is not reverted\n',
+    '1 key is not reverted, because it has been modified again since:\n  app/105\n',
   ])
   const { kvs } = await kv.range(prefixRange(Buffer.from('app/')))
   const theirs = ['app/105', 'app/120']
