@@ -76,7 +76,7 @@ export function fitColumns<Demand extends ColumnDemand>(
 export function shortenKeys(keys: readonly string[], width: number): string[] {
   const isShort = keys.map((key) => textWidth(key) <= width)
   if (!isShort.includes(false)) return [...keys]
-  const spelled = keys.map((key): Characters => (/^[ -~]*$/.test(key) ? key : [...graphemes(key)]))
+  const spelled = keys.map(charactersOf)
   return spelled.map((key, index) =>
     isShort[index] ? (keys[index] ?? '') : elide(key, branchPositions(key, spelled), width),
   )
@@ -85,8 +85,17 @@ export function shortenKeys(keys: readonly string[], width: number): string[] {
 /** Shortens a key that stands alone, such as a title. */
 export const shortenKey = (key: string, width: number): string => shortenKeys([key], width)[0] ?? ''
 
+/** Shortens one of `keys` as `shortenKeys` does, for layouts in which each has its own width. */
+export function shortenKeyAmong(key: string, keys: readonly string[], width: number): string {
+  if (textWidth(key) <= width) return key
+  const characters = charactersOf(key)
+  return elide(characters, branchPositions(characters, keys.map(charactersOf)), width)
+}
+
 /** The grapheme clusters of a key. An ASCII string is its own list of them. */
 type Characters = ArrayLike<string>
+
+const charactersOf = (key: string): Characters => (/^[ -~]*$/.test(key) ? key : [...graphemes(key)])
 
 /** Returns each position at which `key` first differs from one of `others`, the last first. */
 function branchPositions(key: Characters, others: readonly Characters[]): number[] {

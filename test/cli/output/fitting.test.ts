@@ -2,7 +2,12 @@
 // when invoked as etcdctl, tables have their full width.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { noPaint } from '../../../src/cli/output/colors.js'
-import { fitColumns, shortenKeys, wrapKey } from '../../../src/cli/output/fitting.js'
+import {
+  fitColumns,
+  shortenKeyAmong,
+  shortenKeys,
+  wrapKey,
+} from '../../../src/cli/output/fitting.js'
 import { createStreamingTable } from '../../../src/cli/output/streaming-table.js'
 import { loadTerminal } from '../../../src/cli/output/terminal.js'
 import { textWidth, truncateText, wrapText } from '../../../src/cli/output/text-width.js'
@@ -206,4 +211,9 @@ test.each([
   const args = ['watch', '/app/port', '--rev=1', '--count=1', '-w', 'table', '--table-style', style]
   const { stdout } = await tsctl(args, { terminal: { columns: 120 } })
   expect(stripColors(`${stdout}`).replace(/PUT +/, 'PUT ')).toMatch(start)
+})
+
+test('a key with its own width is shortened as it would be in a list', () => {
+  const keys = ['worker-eu-deployment-7d9f8b6c5', 'worker-us-deployment-7d9f8b6c5', 'short']
+  expect(keys.map((key) => shortenKeyAmong(key, keys, 12))).toEqual(shortenKeys(keys, 12))
 })

@@ -2,6 +2,7 @@
 // below it the entries of a directory by size, as a treemap and as a list.
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { shortenKeyAmong } from '../../output/fitting.js'
 import { escapeInvisible, formatNumber, formatSize, splitKey } from '../model/format.js'
 import type {
   DatabaseCopy,
@@ -184,6 +185,17 @@ const layOutEntries = (entries: readonly Usage[], bounds: Pick<Rectangle, 'width
     bounds,
   )
 
+/** The width of a character in a tile's label, and of the padding around the label. */
+const tileCharacterPx = 7.3
+const tilePaddingPx = 12
+
+/** Returns the last path segment of `usage`, shortened so that it differs from its siblings. */
+function tileLabel(usage: Usage, siblings: readonly Usage[], widthPx: number): string {
+  const nameOf = ({ name }: Usage): string => escapeInvisible(splitKey(name)[1].replace(/\/$/, ''))
+  const columns = Math.floor((widthPx - tilePaddingPx) / tileCharacterPx)
+  return shortenKeyAmong(nameOf(usage), siblings.map(nameOf), columns)
+}
+
 function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.Element {
   const container = useRef<HTMLDivElement>(null)
   const [bounds, setBounds] = useState({ width: 0, height: 0 })
@@ -199,10 +211,11 @@ function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.El
   }, [])
   const renderTile = (
     usage: Usage,
-    isInner: boolean,
+    siblings: readonly Usage[],
     { x, y, width, height }: DOMRectInit,
   ): JSX.Element => {
     const [w, h] = [Math.max(1, (width ?? 1) - 1), Math.max(1, (height ?? 1) - 1)]
+    const isInner = siblings !== entries
     const children = !isInner && w > 90 && h > 60 ? (usage.children ?? []) : []
     const oldRevisionTint = Math.min(
       40,
@@ -216,6 +229,9 @@ function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.El
         </div>
       )
     }
+    const label = w > 38 && h > 18 ? tileLabel(usage, siblings, w) : ''
+    const size = formatSize(totalBytes(usage))
+    const fitsSize = `${label} ${size}`.length * tileCharacterPx + tilePaddingPx <= w
     return (
       <div class="area" key={usage.name} style={{ ...tileStyle, '--old': `${oldRevisionTint}%` }}>
         <button
@@ -224,13 +240,13 @@ function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.El
           title={tileTooltip(usage)}
           onClick={() => openEntry(usage.name)}
         >
-          {w > 38 && h > 18 && <b>{escapeInvisible(splitKey(usage.name)[1].replace(/\/$/, ''))}</b>}
-          {w > 110 && h > 18 && <span> {formatSize(totalBytes(usage))}</span>}
+          {label !== '' && <b class="mono">{label}</b>}
+          {label !== '' && fitsSize && <span> {size}</span>}
         </button>
         {children.length > 0 && (
           <div class="inner">
             {layOutEntries(children, { width: w - 6, height: h - 24 }).map(([child, rect]) =>
-              renderTile(child, true, rect),
+              renderTile(child, children, rect),
             )}
           </div>
         )}
@@ -240,7 +256,7 @@ function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.El
   return (
     <div class="areas" ref={container}>
       {layOutEntries([...entries, rest], bounds).map(([usage, rect]) =>
-        renderTile(usage, false, rect),
+        renderTile(usage, entries, rect),
       )}
     </div>
   )
