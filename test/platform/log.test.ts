@@ -14,6 +14,6 @@ test('the caller is a name, and never a position in a file', async () => {
     Array.from(['from its callback'], (msg) => log.info(msg))
   }
   announce()
-  await new Promise((resolve) => setImmediate(() => resolve(log.info('from the event loop'))))
+  await new Promise((resolve) => process.nextTick(() => resolve(log.info('from the event loop'))))
   expect(callers).toEqual(['announce', 'announce', 'unknown'])
 })

@@ -38,7 +38,9 @@ export const compactionCommand = defineCommand({
       // sends this error only after that compaction has finished.
       const isCompacted = error instanceof EtcdError && error.code === 'compacted'
       if (keep === undefined || !isCompacted) throw error
-      return ctx.warn(`nothing to compact: the history before ${revision} is already discarded\n`)
+      return ctx.warn(
+        `nothing to compact: the cluster is already compacted up to revision ${revision}\n`,
+      )
     }
     await ctx.write(`compacted revision ${revision}\n`)
   },

@@ -81,7 +81,8 @@ const absoluteLocation = (location: string): string =>
  * a revision, a path or an endpoint.
  */
 function parseNewContextName([name, ...rest]: readonly string[]): string {
-  if (name === undefined || rest.length > 0) throw new UsageError('a context needs one name')
+  if (name === undefined || rest.length > 0)
+    throw new UsageError('specify exactly one context name')
   if (/^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u.test(name) && !/^\d+$/.test(name)) return name
   const rule = 'use letters, digits, dots, dashes and underscores, but not only digits'
   throw new UsageError(`${JSON.stringify(name)} is not a valid context name: ${rule}`)
@@ -176,7 +177,7 @@ function describeSelectionByFlag({ all, context }: Settings): string | undefined
   )
   if (name === undefined) return undefined
   return context === undefined
-    ? `no context is in use, because of --${name}\n`
+    ? `no context is in use, because --${name} selects the cluster\n`
     : `in use: ${context.name} (from --context)\n`
 }
 

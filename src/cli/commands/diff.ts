@@ -82,7 +82,10 @@ export const diffCommand = defineCommand({
     const [prefix = '', otherPrefix, ...rest] = args
     const { from, to, keysOnly, exitCode: failsOnDifference } = flags
     if (rest.length > 0) {
-      throw new UsageError('diff takes at most two prefixes; use --from and --to for sources')
+      throw new UsageError(
+        'diff takes at most two prefixes; pass the revisions, ' +
+          'files or clusters to compare as --from and --to',
+      )
     }
     if (
       from === undefined &&
@@ -141,7 +144,8 @@ export const diffCommand = defineCommand({
         await ctx.printRows(columns, rows(), createChangeWriter(valueDiff, await ctx.loadPaint()))
         if (ignored.count > 0)
           ctx.warn(
-            `keys of ignored files (.* and *~) are not compared: ${ignored.format(displayText)}\n`,
+            'files named .* or *~ are ignored, so these keys are not compared: ' +
+              `${ignored.format(displayText)}\n`,
           )
       }),
     )

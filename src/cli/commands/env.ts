@@ -42,7 +42,8 @@ export const envCommand = defineCommand({
         throw new CommandError(`no ${subject} ${location}`, { exitCode: ExitCode.failure })
       }
       const missing = only?.filter((name) => !found.some((each) => each.name === name)) ?? []
-      if (missing.length > 0) ctx.warn(`Warning: no keys for ${missing.join(', ')} ${location}\n`)
+      if (missing.length > 0)
+        ctx.warn(`Warning: --only found no key for ${missing.join(', ')} ${location}\n`)
       return found
     })
     const env = Object.fromEntries(variables.map(({ name, value }) => [name, value]))

@@ -226,7 +226,8 @@ function parseManifestFlags(flags: ManifestFlags, prefix: string) {
   }
   if (since !== undefined && container) {
     throw new UsageError(
-      `--since cannot be used with ${container}: only the last deletion is exported`,
+      `--since cannot be used with ${container}: ` +
+        'the export always shows the state before its latest deletion',
     )
   }
   const outputFlags = [

@@ -199,7 +199,9 @@ function compilePattern(compile: (text: string) => Pattern, text: string): Patte
   try {
     return compile(text)
   } catch (error) {
-    if (error instanceof SyntaxError) throw new ValueError(error.message)
+    // The engine quotes the compiled expression, which is not what the user typed.
+    if (error instanceof SyntaxError)
+      throw new ValueError(error.message.replace(/: \/.*\/\w*:/s, ':'))
     throw error
   }
 }

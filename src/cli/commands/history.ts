@@ -64,7 +64,9 @@ export const historyCommand = defineCommand({
   options(flags, args) {
     const [keyArg, ...rest] = args
     if (keyArg === undefined || keyArg === '' || rest.length > 0) {
-      throw new UsageError('history takes one key, or a prefix that ends with the separator')
+      throw new UsageError(
+        'history takes one key, or a prefix that ends with the separator, such as /app/',
+      )
     }
     const name = argToBytes(keyArg)
     const separator = parseSeparator(flags.separator)

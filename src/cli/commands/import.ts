@@ -111,9 +111,9 @@ function reportNotableKeys(ctx: CommandContext, keys: NotableKeys): void {
     ],
     [
       keys.keepingLease,
-      'Warning: these keys are not written, so they keep their leases and will expire',
+      'Warning: the import leaves these keys unchanged, so they keep their leases and will expire',
     ],
-    [keys.ignored, 'keys of ignored files (.* and *~) are not pruned'],
+    [keys.ignored, 'files named .* or *~ are ignored, so these keys are not pruned'],
   ] as const
   for (const [sample, message] of messages) {
     if (sample.count > 0) ctx.warn(`${message}: ${sample.format(displayText)}\n`)

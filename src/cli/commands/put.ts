@@ -68,7 +68,9 @@ export const putCommand = defineCommand({
     const connection = await ctx.connect()
     const { condition, ttlSeconds, ignoredArgs } = options
     if (ignoredArgs !== undefined && ctx.stderr.isTTY) {
-      ctx.warn(`ignored: ${ignoredArgs.join(' ')}; a value with spaces needs quotes\n`)
+      ctx.warn(
+        `extra arguments ignored: ${ignoredArgs.join(' ')}; a value with spaces needs quotes\n`,
+      )
     }
     const { isAbsent, revision, value: expected } = condition
     const isSimplePut =

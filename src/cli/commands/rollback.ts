@@ -151,12 +151,14 @@ function parseMove(oldPrefix: string, to: KeyDirectory): Move {
   const isDirectory = (one: KeyDirectory): boolean => childPrefix(one).equals(one.prefix)
   if (isOverlapping({ from, to })) {
     throw new UsageError(
-      '--moved-from OLD needs the new prefix as the argument; neither prefix may contain the other',
+      'to undo a move, name both prefixes: rollback NEW --moved-from OLD; ' +
+        'neither may contain the other',
     )
   }
   if (isDirectory(from) !== isDirectory(to)) {
     throw new UsageError(
-      'with --moved-from, either both prefixes or neither must end with the separator',
+      'with --moved-from, write both prefixes with a trailing separator (such as /), ' +
+        'or both without',
     )
   }
   return { from, to }

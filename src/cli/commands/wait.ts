@@ -78,7 +78,9 @@ export const waitCommand = defineCommand({
     if (!progress.hasResponse) {
       const cause = connection.lastConnectError ?? new ContextError('deadlineExceeded')
       const timeout = `${timeoutMs / 1000}s`
-      const problem = `no server reported whether ${goQuote(key)} exists within ${timeout}`
+      const problem =
+        `no server responded within ${timeout}, ` +
+        `so it is unknown whether ${goQuote(key)} exists`
       throw new CommandError(problem, { exitCode: ExitCode.noConnection, cause })
     }
     const keyState =

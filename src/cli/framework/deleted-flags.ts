@@ -97,7 +97,7 @@ function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirecto
       : `${keys.count} deleted keys begin with ${prefix} but not with ${below}, and are`
   // A prefix that ends with the separator selects every key that begins with it.
   const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
-  const advice = `to include such keys, make the prefix's last character the separator: ${flag}`
+  const advice = `to match every key that begins with the prefix, add ${flag}`
   return [`${subject} left out: ${keys.format(displayText)}; ${advice}`]
 }
 
@@ -111,7 +111,7 @@ export function reportSearch(
   const keys = `${keyCount === 0 ? 'no' : keyCount} deleted ${keyCount === 1 ? 'key' : 'keys'}`
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   const time =
-    fromTime === undefined ? '' : `; deletion times are known since ${formatLocalTime(fromTime)}`
+    fromTime === undefined ? '' : `; the backup has timestamps from ${formatLocalTime(fromTime)}`
   ctx.warn(`${keys}${location}; searched back to revision ${afterRevision + 1}${time}\n`)
 }
 

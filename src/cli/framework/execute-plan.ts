@@ -163,7 +163,7 @@ export async function executePlan(
     // A read-only context is the usual way to preview a change, so it needs no warning.
     const isReadOnly = plan.connection.guard?.refusal() !== undefined
     const refusal = isReadOnly ? undefined : summary.guardError?.message
-    if (refusal !== undefined) ctx.warn(`without --dry-run, this fails: ${refusal}\n`)
+    if (refusal !== undefined) ctx.warn(`without --dry-run, this would fail with: ${refusal}\n`)
     return
   }
   if (written + deleted === 0) await ctx.write('nothing to change\n')
@@ -215,7 +215,10 @@ async function keepLeases(ctx: CommandContext, plan: Plan, ended: KeySample): Pr
 function reportEndedLeases(ctx: CommandContext, keys: KeySample): void {
   if (keys.count === 0) return
   const message = formatKeyCount(keys.count, endedLeaseMessage)
-  ctx.warn(`${message}: ${keys.format(displayText)}; see --leases\n`)
+  ctx.warn(
+    `${message}: ${keys.format(displayText)}; to write such keys without a lease, ` +
+      'use --leases drop\n',
+  )
 }
 
 /** Yields the batches of a plan without the skipped keys, which are passed to `onSkipped`. */
@@ -364,8 +367,10 @@ const formatKeyCount = (count: number, [singular, plural]: PluralForms): string 
 
 const skipMessages: Readonly<Record<SkipReason, PluralForms>> = {
   leased: [
-    'has a lease and is skipped; see --leases',
-    'have a lease and are skipped; see --leases',
+    'has a lease and is skipped; to write such keys, ' +
+      'use --leases renew (new lease) or --leases drop (no lease)',
+    'have a lease and are skipped; to write such keys, ' +
+      'use --leases renew (new lease) or --leases drop (no lease)',
   ],
   extra: [
     'is not in the source and is kept; --prune deletes it',

@@ -105,8 +105,8 @@ export class KeyRegistration implements Registration {
       const write = { key, computeValue, isRepeatable: true }
       const { isWritten, header, previous } = await compareAndSwap(this.#connection, write, call)
       if (!isWritten) {
-        const revision = `was last modified at revision ${previous?.mod_revision}`
-        throw new KeyExistsError(`nothing written: ${quoteGoString(key)} ${revision}`)
+        const state = `already exists (last modified at revision ${previous?.mod_revision})`
+        throw new KeyExistsError(`nothing written: ${quoteGoString(key)} ${state}`)
       }
       this.#isRegistered = true
       this.#maintainLoop = this.#maintain(session, this.#afterWrite(newValue.value, header))

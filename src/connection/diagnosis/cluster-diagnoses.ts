@@ -138,20 +138,22 @@ export const clusterDiagnoses = {
   ...atStep('disk', {
     slowDisk: warning(
       'member {member} has a slow disk: {percentile} of its fsync times is above {ms} ms ' +
-        '(warning threshold: {limit} ms; {count} measured)',
+        '(warning threshold: {limit} ms; {count} samples)',
       'check whether its machine is short of CPU; ' +
         'if not, move its data directory to a dedicated SSD',
     ),
     slowCommit: warning(
-      'member {member} is slow to save its database: {percentile} of its commit times is above ' +
-        '{ms} ms (warning threshold: {limit} ms; {count} measured)',
+      'member {member} is slow to save its database: ' +
+        '{percentile} of its commit times is above {ms} ms (warning threshold: {limit} ms; ' +
+        '{count} samples)',
       'give it a faster disk and enough CPU, or make clients write less data',
     ),
   }),
   ...atStep('peers', {
     slowPeer: warning(
-      'member {member} has a slow connection to {peer}: since its start, {percentile} of the ' +
-        'round-trip times is above {ms} ms (warning threshold: {limit} ms; {count} measured)',
+      'member {member} has a slow connection to {peer}: since the member started, ' +
+        '{percentile} of the round-trip times is above {ms} ms (warning threshold: {limit} ms; ' +
+        '{count} samples)',
       'check the network and the load of both machines; if they are far apart, raise ' +
         '--heartbeat-interval to the round-trip time and --election-timeout to ten times that',
     ),
@@ -343,7 +345,8 @@ export const clusterDiagnoses = {
   ...atStep('backup', {
     backupStopped: warning(
       'the backup in {path} has stopped',
-      'read the log of the backup agent, or start the agent: {tsctl} backup follow {path}',
+      'if `backup follow` is running, read its log; otherwise start it: ' +
+        '{tsctl} backup follow {path}',
     ),
     backupOfOtherHistory: warning(
       'the backup in {path} belongs to another cluster, ' +

@@ -95,7 +95,10 @@ export const endpointDiagnoses = {
       'this user may not read {file}',
       'grant access: sudo setfacl -m u:$(id -un):r {file}',
     ),
-    missingFile: permanent('there is no file {file}', 'correct --cert, --key or --cacert'),
+    missingFile: permanent(
+      'the TLS file {file} does not exist',
+      'correct --cert, --key or --cacert',
+    ),
     unfitFile: permanent(
       '{file} does not contain a certificate',
       'give a PEM certificate: --cert=FILE for the client, or --cacert=FILE for the authority',

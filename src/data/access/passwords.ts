@@ -40,7 +40,7 @@ export async function readPasswords(
     if (typeof source !== 'object') continue
     const location = source.kind === 'env' ? `the variable ${source.name}` : source.name
     const sourceError = (problem: string): Error =>
-      lineError(file, source.line, `the password of user ${user}: ${location} ${problem}`)
+      lineError(file, source.line, `no usable password for user ${user}: ${location} ${problem}`)
     const password = await readSource(source, deps).catch((error: Error) => {
       throw sourceError(`cannot be read: ${systemErrorText(error) ?? error.message}`)
     })

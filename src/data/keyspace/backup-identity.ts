@@ -71,7 +71,7 @@ export function selectBackup(
   }
   const restricted = toChain(restrictToHistory(chain.inventory, history.id))
   const histories = restricted.histories.map((one) => ({ ...one, number: history.number }))
-  const choice = `only history ${history.number} is read (${describeOrigin(history)})`
+  const choice = `reading only the backup @h${history.number} (${describeOrigin(history)})`
   return { chain: { ...restricted, histories }, warnings: [`in ${path}, ${mixture}; ${choice}`] }
 }
 
@@ -101,10 +101,8 @@ export function describeEarlierCluster(
 ): string[] {
   const [then, now] = [history, histories.at(-1)].map(clusterIdOf)
   if (then === now) return []
-  const subject = `the requested time is in history ${history.number} of ${path}`
-  return [
-    `${subject}, which belongs to cluster ${then}; the newest history belongs to cluster ${now}`,
-  ]
+  const subject = `the requested time is in part @h${history.number} of the backup ${path}`
+  return [`${subject}, which belongs to cluster ${then}; its newest part belongs to cluster ${now}`]
 }
 
 export interface ClusterCheckDeps extends EvidenceDeps {
@@ -140,7 +138,7 @@ export async function matchCluster(
     if (evidence.kind === 'none') {
       return {
         kind: 'unknown',
-        reason: 'the backup and the cluster have the same cluster ID, but no key could be compared',
+        reason: 'the cluster IDs match, but they are not unique, and there is no key to compare',
       }
     }
     const difference = `the cluster and the backup differ at revision ${evidence.revision}`
@@ -195,16 +193,15 @@ export async function checkBackupOwner(
     if (match.kind === 'same') return { warnings: [] }
     if (match.kind === 'unknown') return unchecked(match.reason)
     const { isOtherCluster, explanation } = await explainMismatch(deps, match)
-    const subject =
-      `reading from ${path}, which belongs to another cluster, ` +
-      'or was made before this cluster was restored'
-    const warnings = [`${subject}: ${match.reason}; ${explanation}`]
+    const problem = `the backup in ${path} does not match this cluster (${match.reason})`
+    const warnings = [`${problem}; ${explanation}`]
     if (!isOtherCluster) {
       const advice = "start `backup follow` for this cluster, or correct the context's --backup"
       return { warnings, mismatch: `the context's cluster is not backed up in ${path}; ${advice}` }
     }
     const advice =
-      "correct the context's --backup, or specify the backup's folder or URL explicitly"
+      "correct the context's --backup or, to use this backup anyway, " +
+      'name its folder or URL in the command'
     const refusal = `${path} is not the backup of the context's cluster; ${advice}`
     return { warnings, mismatch: refusal, refusal }
   } catch (error) {
@@ -226,17 +223,16 @@ async function explainMismatch(
     (error) => ({ kind: 'none', cause: describeFailure(error) }) as const,
   )
   if (origin.kind === 'foreignKey' || (origin.kind === 'sharedKey' && !isRestorePlausible)) {
-    const explanation =
-      "either the context points to another cluster's backup, or the cluster was replaced"
+    const explanation = "it is another cluster's backup, or this cluster was replaced"
     return { isOtherCluster: true, explanation }
   }
   if (await isBeingWritten(deps).catch(() => false)) {
-    return { isOtherCluster: true, explanation: 'another cluster is still being backed up there' }
+    return { isOtherCluster: true, explanation: 'another cluster is being backed up to it' }
   }
   const explanation =
     origin.kind === 'none'
-      ? `could not check whether the cluster was restored from this backup: ${origin.cause}`
-      : 'the backup and the cluster have a key in common, so the cluster may be a restore of ' +
-        'this backup, a clone, or another cluster that began with the same writes'
+      ? `it is unknown whether this cluster was restored from it (${origin.cause})`
+      : 'that is expected if this cluster was restored from it; otherwise, ' +
+        'check that it is the right backup'
   return { isOtherCluster: false, explanation }
 }

@@ -98,7 +98,7 @@ export async function withMoment<Result>(
     const selected = selectBackup(chain, spec)
     const damage = problems
       .filter((problem) => !unverified.problems.includes(problem))
-      .map((problem) => `${problem}; the requested state is read from other files`)
+      .map((problem) => `${problem}; using other files of the backup instead`)
     const warnings = [...ownerWarnings, ...selected.warnings, ...damage]
     const backup = { store, chain: selected.chain, now, warnings }
     const resolved = { ...(await resolveMoment(backup, spec)), writeRefusal }
@@ -151,8 +151,10 @@ async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<Resolved
   }
   const notices = [...warnings]
   if (spec.revision === undefined && time !== undefined) {
-    const name = spec.history === undefined ? path : `history ${history.number} of ${path}`
-    notices.push(`${name} ends at revision ${revision}, ${formatLocalTime(time)}`)
+    const name = spec.history === undefined ? path : `${path}@h${history.number}`
+    notices.push(
+      `reading the last state in ${name}: revision ${revision}, ${formatLocalTime(time)}`,
+    )
   }
   return { store, chain, history, moment, time, warnings, notices }
 }
@@ -179,7 +181,10 @@ function requireHistory({ histories, problems }: Chain, spec: MomentSpec): Histo
   if (history !== undefined) return history
   if (histories.length > 0) {
     const names = histories.map((one) => `@h${one.number}`).join(', ')
-    throw new SourceError(`${path} has no history @h${number}; it has ${names}`)
+    throw new SourceError(
+      `${path} has no part @h${number}; ` +
+        `the parts of this backup (each cluster restore begins a new one) are ${names}`,
+    )
   }
   const [problem] = problems
   throw new SourceError(problem ? `${path} cannot be read: ${problem}` : `${path} has no data yet`)
@@ -197,7 +202,7 @@ function requireEnd(chain: Chain, { path, history }: HistoryRef): number {
   if (last === undefined) throw new SourceError(problem)
   const name = formatPosition(chain, { history: last.id, revision: last.range.to })
   const time = formatLocalTime(last.range.toTime)
-  throw new SourceError(`${problem}; the last restorable moment is ${name}, ${time}`)
+  throw new SourceError(`${problem}; the last restorable state is ${name}, ${time}`)
 }
 
 function requireMoment(chain: Chain, ref: RevisionRef & { time?: number }): Moment {
@@ -205,7 +210,7 @@ function requireMoment(chain: Chain, ref: RevisionRef & { time?: number }): Mome
   const moment = momentAt(chain, { history: history.id, revision, time })
   if (moment !== undefined) return moment
   const others = otherHistoriesWith(chain, ref).map(
-    (name) => `an earlier history of the backup has that revision: ${name}`,
+    (name) => `an older part of the backup, such as from before a restore, has it: ${name}`,
   )
   throw new SourceError([explainMissingRevision(chain, ref), ...others].join('; '))
 }
@@ -225,7 +230,7 @@ function explainMissingRevision(chain: Chain, { path, history, revision }: Revis
     one === undefined ? [] : formatPosition(chain, { history: id, revision: one }),
   )
   const problem = `${path} does not have revision ${revision}: ${range.cause}`
-  const subject = nearest.length === 1 ? 'moment is' : 'moments are'
+  const subject = nearest.length === 1 ? 'restorable state is' : 'restorable states are'
   return nearest.length === 0
     ? problem
     : `${problem}; the nearest ${subject} ${nearest.join(' and ')}`
@@ -260,7 +265,7 @@ export function explainMissingTime(
     case 'unknown': {
       const { before, after, reason } = lookup
       const interval = `from ${formatLocalTime(before.time)} to ${formatLocalTime(after.time)}`
-      const nearest = `the nearest moments are ${name(before)} and ${name(after)}`
+      const nearest = `the nearest restorable states are ${name(before)} and ${name(after)}`
       return `${interval} ${pauseDescriptions[reason]}; ${nearest}`
     }
   }
@@ -286,9 +291,9 @@ function otherHistoriesWith(chain: Chain, { path, history, revision }: RevisionR
 
 function describeOtherHistories(chain: Chain, ref: RevisionRef): string[] {
   const names = otherHistoriesWith(chain, ref)
-  const choice = `revision ${ref.revision} is read from history ${ref.history.number}, the newest`
+  const choice = `revision ${ref.revision} occurs more than once in the backup, as after a restore`
   if (names.length === 0) return []
-  return [`${choice}; an earlier history of the backup has that revision too: ${names.join(', ')}`]
+  return [`${choice}; reading the newest; for an earlier one, use ${names.join(', ')}`]
 }
 
 /** Returns a sentence that names the history before this one, if there is any. */
@@ -304,7 +309,7 @@ export function describeEarlierHistory(
   const revisionSuffix = last === earlier.ranges.at(-1) ? '' : `:${last.to}`
   const end = `up to revision ${last.to}, ${formatLocalTime(last.toTime)}`
   const name = `${path}@h${earlier.number}${revisionSuffix}`
-  const subject = 'an earlier history (each cluster restore begins a new one)'
+  const subject = 'older data from before a cluster restore or a loss of backup files'
   return [`the backup also has ${subject}, ${end}; to read it, use ${name}`]
 }
 

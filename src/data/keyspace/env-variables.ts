@@ -85,16 +85,21 @@ export async function readEnvVariables(
 
 /** Returns why a key cannot be the variable `name`. `other` already has that name. */
 function findProblem(name: string, value: Buffer, other?: EnvVariable): string | undefined {
-  if (other !== undefined) return `and ${quoteGoString(other.key)} would both be ${name}`
+  if (other !== undefined)
+    return `and ${quoteGoString(other.key)} would both become the variable ${name}`
   if (name === '') return 'has no letter or digit, so it cannot become a variable'
   if (reservedNames.test(name))
-    return `would set the variable ${name}, which can make programs run other code`
+    return (
+      `would set the variable ${name}; that is refused, ` +
+      'because it controls which code programs run'
+    )
   if (!isUtf8(value) || value.includes(0)) return 'has a binary value, which a variable cannot hold'
   return undefined
 }
 
 function findWarning(name: string, segments: readonly string[]): string | undefined {
-  if (riskyNames.test(name)) return `sets ${name}, which can make some programs run other code`
+  if (riskyNames.test(name))
+    return `sets ${name}, a variable that can inject code into some programs`
   const lost = segments.find((segment) => /\p{L}/u.test(segment) && variableName(segment) === '')
   if (lost === undefined) return undefined
   return (

@@ -254,12 +254,14 @@ class ExportIndexer {
     else problem = `${countText}, but its last line says ${String(endCount)}`
     // An interruption always removes the last line.
     const cause =
-      endCount === undefined ? 'was the export interrupted?' : `was it edited? ${editingHint}`
+      endCount === undefined
+        ? 'was the export interrupted?'
+        : `it seems to have been edited; ${editingHint}`
     throw new SourceError(`${this.#name} is not complete: ${problem}; ${cause}`)
   }
 }
 
-const editingHint = '`export --nested` writes a file that you can edit'
+const editingHint = 'to edit keys by hand, export them with `export --nested`'
 const afterEndMessage = (what: string): string =>
   `unexpected ${what} after "end", which marks the end of the export; ${editingHint}`
 
@@ -312,7 +314,10 @@ export function validateHeader(row: RowFields, name: string): RowFields {
     throw new SourceError(`${name} was not written by \`tsctl export\``)
   }
   if (row.tsctlExport <= exportVersion) return row
-  throw new SourceError(`${name} was written by a newer tsctl: its format is ${row.tsctlExport}`)
+  throw new SourceError(
+    `${name} was written by a newer tsctl; ` +
+      `upgrade tsctl to read export format ${row.tsctlExport}`,
+  )
 }
 
 /** Returns the directory that an export header names. The separator defaults to `/`. */

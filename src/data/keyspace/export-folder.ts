@@ -113,7 +113,8 @@ async function readMetadata(files: Files, folder: string): Promise<FolderMetadat
       }
     }
   }
-  if (header === undefined || !isComplete) throw new SourceError(`${name} is not complete`)
+  if (header === undefined || !isComplete)
+    throw new SourceError(`${name} is not complete; was the export interrupted?`)
   const { count } = header
   if (typeof count !== 'number') throw lineError(name, 1, 'the header has no numeric "count" field')
   return {

@@ -17,9 +17,7 @@ export async function requireSameCluster(
   target: Target,
 ): Promise<void> {
   if (source !== undefined && (await isSameCluster(source, target))) return
-  const origin =
-    `${source?.name ?? 'the input'} could not be confirmed ` +
-    'to be the target cluster or its backup'
+  const origin = `${source?.name ?? 'the input'} may come from another one`
   const problem = `leases can be kept only within one cluster, and ${origin}`
   throw new SourceError(`nothing written: ${problem}; choose --leases renew, drop or skip`)
 }

@@ -60,7 +60,8 @@ export async function findKeyFiles(
   entries.sort((one, other) => one.key.compare(other.key))
   for (const [at, { key, file }] of entries.entries()) {
     const next = entries[at + 1]
-    if (next?.key.equals(key)) throw new SourceError(`${file} and ${next.file} have the same key`)
+    if (next?.key.equals(key))
+      throw new SourceError(`${file} and ${next.file} are two file names for the same key`)
   }
   return entries
 }

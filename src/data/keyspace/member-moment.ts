@@ -31,11 +31,13 @@ export async function checkMemberMoment(
   const advice = `restore all members from ${source}`
   if (spec.time === undefined || !isRelativeTime(spec.time)) {
     return [
-      'all members need the same state, ' +
-        `but repeating this command for the next member may read a different state: ${advice}`,
+      'this command may select a different revision when you repeat it for the next ' +
+        `member; ${advice}`,
     ]
   }
-  const problem = `${spec.time} depends on when the command runs, so the members could differ`
+  const problem =
+    `${spec.time} is relative to the current time, ` +
+    'so each member could be restored to a different revision'
   throw new SourceError(`nothing restored: ${problem}; ${advice}`)
 }
 

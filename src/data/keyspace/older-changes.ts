@@ -47,7 +47,7 @@ interface OlderChangesDeps extends ClusterBackup, StoreDeps {
  */
 const readBytesMax = 512 * 1024 * 1024
 
-const consequence = "only the cluster's own history is read, which has no timestamps"
+const consequence = 'without the backup, compacted changes and timestamps are not available'
 
 /**
  * Opens the newest history of the backup. Warns and returns undefined if the backup is unavailable,
@@ -72,10 +72,7 @@ async function openMatchingBackup(deps: OlderChangesDeps): Promise<BackupHistory
   }
   const match = await matchCluster({ store, chain, connection, clock })
   if (match.kind === 'different') {
-    const problem =
-      `the backup in ${path} belongs to another cluster, ` +
-      'or was made before this cluster was restored'
-    warn(`${problem}: ${match.reason}; ${consequence}`)
+    warn(`the backup in ${path} does not match this cluster (${match.reason}); ${consequence}`)
     return undefined
   }
   if (match.kind === 'unknown' && history.coverages.length > 0) {

@@ -134,7 +134,7 @@ function clusterTimeMessage(spec: SourceSpec): string {
   const name = cluster === undefined ? 'this cluster' : clusterName(cluster)
   const [where, example] =
     spec.time === undefined ? ['by history number', 'h1'] : ['by time', '14:05']
-  const problem = `${name} can be read by revision, but not ${where}`
+  const problem = `${name} can only be read by revision, not ${where}`
   const advice = `read its backup with --from FOLDER@${example}, or add the backup to a context`
   return `${problem}: ${advice}: context set NAME --backup FOLDER`
 }

@@ -39,7 +39,7 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
     const { time, auth } = lost.snapshot
     const name = `the snapshot of ${formatLocalTime(time)}`
     const loss = describeAuthLoss(snapshot.auth, { snapshot: name, auth })
-    return { notices, fallback: `${loss}; that snapshot is lost: ${lost.cause}` }
+    return { notices, fallback: `${loss}; that snapshot cannot be used, because ${lost.cause}` }
   }
   if (lost !== undefined)
     notices.push(

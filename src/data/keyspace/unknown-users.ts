@@ -24,11 +24,11 @@ export const describeAuthLoss = (
   { snapshot, auth }: { snapshot: string; auth: AuthState },
 ): string =>
   restored.isEnabled === auth.isEnabled
-    ? `a restore will not have the users and roles of ${snapshot}`
-    : `a restore will have authentication ${formatAuthStatus(restored)}, ` +
+    ? `the restored users and roles will differ from those in ${snapshot}`
+    : `the restored data will have authentication ${formatAuthStatus(restored)}, ` +
       `although it was ${formatAuthStatus(auth)} in ${snapshot}`
 
-const possibleLoss = 'a restore may have outdated users and roles'
+const possibleLoss = 'the restored users and roles may be out of date'
 
 /** Returns a sentence that says why the users may differ, or undefined if they cannot. */
 export async function findUnknownUsers(selection: MomentSelection): Promise<string | undefined> {
@@ -53,7 +53,7 @@ async function compareUnnamedSnapshots(
     .filter((file) => time === undefined || creationTimeOf(file) <= time)
   for (const file of files.toReversed()) {
     const snapshot = `the snapshot ${file}`
-    const cause = 'no readable change log file refers to it'
+    const cause = "the backup's record of it is missing or damaged"
     const found = chain.inventory.files.has(file) ? await readIfIntact(store, file) : undefined
     if (found === undefined) return `${possibleLoss}: ${snapshot} is lost, and ${cause}`
     const { revision, auth } = found

@@ -138,7 +138,7 @@ export function toBucketError(failure: S3Failure): BucketError {
     return create(`${host} does not respond with TLS: ${advice}`, { isTransient: true })
   }
   if (isRetryable(failure)) {
-    const text = `${host} is unavailable for ${bucket}: ${reason}`
+    const text = `the S3 server ${host} is unavailable for ${bucket}: ${reason}`
     return create(text, { code: 'EAGAIN', isTransient: true })
   }
   if (isExpiredSession(failure)) {

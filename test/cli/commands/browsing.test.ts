@@ -217,7 +217,11 @@ test.each([
     /^Error: README\.md is neither an export nor an etcd snapshot, or it is damaged/,
   ],
   [['find', '--from', 'none.db'], 1, 'Error: open none.db: no such file or directory'],
-  [['history'], 128, /^Error: history takes one key, or a prefix that ends with the separator$/],
+  [
+    ['history'],
+    128,
+    /^Error: history takes one key, or a prefix that ends with the separator, such as \/app\/$/,
+  ],
   [['diff', '/app'], 128, /^Error: diff needs --from or --to/],
   [['diff', 'a', 'b', 'c'], 128, /^Error: diff takes at most two prefixes/],
   [['ls', '--from', '999'], 1, /revision 999 does not exist yet; the newest is 12$/],

@@ -42,7 +42,7 @@ test('wait exits with 2 and reports that the state of the key is unknown if no s
   const result = await run(['wait', 'k', '--timeout=50ms', ...flags], { connection: 'real' })
   expect([result.code, lastLine(result)]).toEqual([
     2,
-    expect.stringContaining('no server reported whether'),
+    expect.stringContaining('so it is unknown whether'),
   ])
 })
 
@@ -61,7 +61,7 @@ test('a cluster that is already compacted is an error only without --keep', asyn
   const [, revision = ''] = /revision (\d+)/.exec(await tsctl('compaction', '--keep', '0')) ?? []
   for (const keep of ['0', '1']) {
     const result = await tsctl('compaction', '--keep', keep, '--physical')
-    expect(result).toMatch(/^0 \| nothing to compact: .* already discarded$/)
+    expect(result).toMatch(/^0 \| nothing to compact: .* already compacted up to revision \d+$/)
   }
   expect(await tsctl('compaction', revision)).toMatch(/^1 \| Error: .* has been compacted$/)
 })

@@ -67,7 +67,7 @@ describe('sources and moments', () => {
       '"noon" is neither a revision nor a time',
     )
     const { stderr } = await run(['ls', '--from', '14:05'])
-    expect(stderr).toContain('can be read by revision, but not by time')
+    expect(stderr).toContain('can only be read by revision, not by time')
   })
 })
 

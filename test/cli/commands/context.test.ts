@@ -36,7 +36,7 @@ test('set, use, list, show and remove manage the stored contexts', async () => {
 })
 
 test.each([
-  ['context set', 128, 'a context needs one name'],
+  ['context set', 128, 'specify exactly one context name'],
   [
     'context set a',
     128,
@@ -44,7 +44,7 @@ test.each([
   ],
   ['context set 1800 --endpoints a:1', 128, '"1800" is not a valid context name'],
   ['context set a/b --endpoints a:1', 128, '"a/b" is not a valid context name'],
-  ['context use b', 1, 'no context b in FILE; it has x'],
+  ['context use b', 1, 'no context b in FILE; available contexts: x'],
   ['context remove b', 1, 'no context b in FILE'],
   ['context show', 1, 'no context is in use; specify a context name'],
   ['context set x', 128, 'nothing to change'],
@@ -268,7 +268,7 @@ test.each([
   ['--context=b', {}, 'in use: b (from --context)\n'],
   ['--context=a', { TSCTL_CONTEXT: 'b' }, 'in use: a (from --context)\n'],
   ['--context=b', { ETCDCTL_ENDPOINTS: 'c:1' }, 'in use: b (from --context)\n'],
-  ['--endpoints=c:1', {}, 'no context is in use, because of --endpoints\n'],
+  ['--endpoints=c:1', {}, 'no context is in use, because --endpoints selects the cluster\n'],
 ])('list %s with the variables %o says: %s', async (flag, env, note) => {
   using contexts = await withContexts(twoContexts)
   const result = await contexts.run(['context', 'list', flag], { env, terminal: { columns: 80 } })
@@ -279,7 +279,7 @@ test.each([
   ['[/a/]', '`tsctl context set p --protect=` lifts the protection of /a/'],
   [
     '[/b/, /a/, "/c d/"]',
-    "`tsctl context set p --protect=/b/ '--protect=/c d/'` lifts the protection of /a/; --protect replaces the list",
+    "`tsctl context set p --protect=/b/ '--protect=/c d/'` lifts the protection of /a/; the prefixes in that command stay protected",
   ],
   ['[/a/, "/b,c/"]', 'remove /a/ from the context in the configuration file'],
 ])('a refused deletion under one of %s suggests lifting only that one', async (list, hint) => {

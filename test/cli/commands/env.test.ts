@@ -47,11 +47,14 @@ test('a shell and import both read back the values of an exported env file', asy
 })
 
 test.each([
-  [{ 'x/a-b': '1', 'x/a/b': '2' }, /^1 .*"x\/a\/b" and "x\/a-b" would both be A_B$/],
+  [
+    { 'x/a-b': '1', 'x/a/b': '2' },
+    /^1 .*"x\/a\/b" and "x\/a-b" would both become the variable A_B$/,
+  ],
   [{ 'x/\u009b': '1' }, /^1 .*"x\/\\u009b" has no letter or digit/],
   [
     { 'x/path': '/tmp' },
-    /^1 .*"x\/path" would set the variable PATH, which can make programs run other code$/,
+    /^1 .*"x\/path" would set the variable PATH; that is refused, because it controls which code programs run$/,
   ],
   [{ 'x/ld/preload': 'x.so' }, /LD_PRELOAD/],
   [{ 'x/node.options': '-r x' }, /NODE_OPTIONS/],
@@ -91,7 +94,7 @@ test.each([
   await tsctl('put', key, 'x')
   expect(await runEnv([name], `test "$${name}" = x`)).toEqual({
     code: 0,
-    stderr: `Warning: "${key}" sets ${name}, which can make some programs run other code\n`,
+    stderr: `Warning: "${key}" sets ${name}, a variable that can inject code into some programs\n`,
   })
   expect(await runEnv([name, '--only', name], `test "$${name}" = x`)).toEqual({
     code: 0,
@@ -103,12 +106,12 @@ test('--only ignores all other keys, even those that cannot be variables', async
   for (const name of ['a', 'b', 'path', '-']) await tsctl('put', `only/${name}`, '1')
   expect(await runEnv(['only', '--only', 'a, TYPO'], 'test "$A,$B" = 1,')).toEqual({
     code: 0,
-    stderr: `Warning: no keys for TYPO at or below "only" in ${server.endpoint}\n`,
+    stderr: `Warning: --only found no key for TYPO at or below "only" in ${server.endpoint}\n`,
   })
   expect((await runEnv(['only', '--only=A', '--only=B'], 'test "$A,$B" = 1,1')).code).toBe(0)
   expect(await tsctl('env', 'only', '--only=TYPO', 'true')).toMatch(/^1 .*no keys for TYPO/)
   expect(await tsctl('env', 'only', '--only=PATH', 'true')).toMatch(
-    /^1 .*can make programs run other code/,
+    /^1 .*controls which code programs run/,
   )
   expect(await tsctl('env', 'only', '--only=', 'true')).toMatch(/^128 .*names of variables/)
 })

@@ -132,10 +132,7 @@ test('a context with a backup serves compacted revisions and times from that bac
     await outputOf('context', 'set', 'other', '--endpoints', other.endpoint, '--backup', folder)
     const foreignBackupOutput = await outputOf('history', '/app/mode', '--from', 'other')
     expect(foreignBackupOutput).toMatch(
-      new RegExp(
-        '^the backup in .* belongs to another cluster, ' +
-          'or was made before this cluster was restored: the cluster.*\\n$',
-      ),
+      /^the backup in .* does not match this cluster \(the cluster.*\n$/,
     )
 
     // An unreadable backup must not hide the history that the cluster still has.
@@ -145,7 +142,7 @@ test('a context with a backup serves compacted revisions and times from that bac
     await outputOf('context', 'set', 'here', '--backup', home)
     const partialHistory = await outputOf('history', '/app/mode', '--from', 'here')
     expect(partialHistory).toMatch(
-      / PUT .*\n.* newer tsctl.*; only the cluster's own history is read, .* no timestamps\n$/,
+      / PUT .*\n.* newer tsctl.*; without the backup, .* timestamps are not available\n$/,
     )
   } finally {
     await rm(home, { recursive: true })

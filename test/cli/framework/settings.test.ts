@@ -144,7 +144,7 @@ test('resolves relative paths against the directory of the contexts file', async
 })
 
 test('rejects an unknown context without connecting, and lists the existing ones', async () => {
-  const error = `Error: no context prdo in ${contexts.file}; it has dev, prod, bare, token`
+  const error = `Error: no context prdo in ${contexts.file}; available contexts: dev, prod, bare, token`
   expect(await connectOptionsFor(contexts, ['--context=prdo'])).toEqual({ error })
   expect(await connectOptionsFor(contexts, ['--context='])).toEqual({
     error: 'Error: --context needs the name of a context',

@@ -66,15 +66,15 @@ describe('the thresholds', () => {
     [{ 4: 10, 256: 4 }, undefined],
     [
       { 4: 400, 256: 5 },
-      'the 99th percentile of its fsync times is above 128 ms (warning threshold: 32 ms; 405 measured)',
+      'the 99th percentile of its fsync times is above 128 ms (warning threshold: 32 ms; 405 samples)',
     ],
     [
       { 2048: 1 },
-      'the 99th percentile of its fsync times is above 1024 ms (warning threshold: 32 ms; 1 measured)',
+      'the 99th percentile of its fsync times is above 1024 ms (warning threshold: 32 ms; 1 samples)',
     ],
     [
       { 4: 10, 32: 30 },
-      'the median of its fsync times is above 16 ms (warning threshold: 16 ms; 40 measured)',
+      'the median of its fsync times is above 16 ms (warning threshold: 16 ms; 40 samples)',
     ],
   ])('for syncs of %j ms', (counts, figure) => {
     const expected = figure === undefined ? [] : [`member a has a slow disk: ${figure}`]
@@ -93,7 +93,7 @@ describe('the thresholds', () => {
     expect(causes(texts)).toEqual([])
     expect(causes(asEtcd(texts))).toEqual([
       expect.stringContaining(
-        'of its commit times is above 256 ms (warning threshold: 128 ms; 9 measured)',
+        'of its commit times is above 256 ms (warning threshold: 128 ms; 9 samples)',
       ),
     ])
   })

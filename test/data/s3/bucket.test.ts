@@ -169,7 +169,7 @@ describeWithS3('a bucket', () => {
       [write({ region: 'eu west' }), /^invalid S3 settings: .*eu west/],
       [
         write({ endpoint: 'http://127.0.0.1:9' }),
-        /^127.0.0.1:9 is unavailable for s3:\/\/objects: /,
+        /^the S3 server 127.0.0.1:9 is unavailable for s3:\/\/objects: /,
       ],
     ]
     await Promise.all(cases.map(([request, message]) => expect(request).rejects.toThrow(message)))

@@ -114,8 +114,8 @@ async function verifyPasswords(
   if (user === undefined) return
   const problem = `user ${displayName(user)} cannot log in with its new password`
   const advice =
-    'a user created with --no-password cannot be given one, ' +
-    'so in that case delete the user and import the file again'
+    'if the user was created with --no-password, etcd cannot add one: ' +
+    'delete the user and import the file again'
   throw new CommandError(`${problem}; ${advice}`, { exitCode: ExitCode.failure })
 }
 

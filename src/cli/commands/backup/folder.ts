@@ -34,7 +34,9 @@ export async function folderOrDefault(
   if (folder !== undefined) return folder
   const { path, owner } = (await contextBackupSpec(ctx, { kind: 'cluster' })) ?? {}
   if (path === undefined || owner === undefined) {
-    const advice = 'specify the backup folder, or save it: context set NAME --backup FOLDER'
+    const advice =
+      'specify the backup folder as an argument, or store it in a context: ' +
+      'tsctl context set NAME --backup FOLDER'
     throw new UsageError(advice)
   }
   const store = await openBackupStore(ctx, path)

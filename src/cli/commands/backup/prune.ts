@@ -32,7 +32,7 @@ export const pruneCommand = defineCommand({
     const folder = optionalFolderArg(args, 'prune')
     const { keepFor: keepForMs, dryRun: isDryRun } = flags
     if (keepForMs === undefined)
-      throw new UsageError('a retention period is required: --keep-for 14d')
+      throw new UsageError('specify how far back the backup must reach, such as --keep-for 14d')
     if (keepForMs < 0) throw new UsageError('--keep-for cannot be negative')
     const printsRows = isDryRun && (explicitFormat(line) ?? 'simple') !== 'simple'
     return { folder, keepForMs, isDryRun, printsRows }

@@ -105,6 +105,9 @@ const columns: readonly Column<StatusRow>[] = [
   { name: 'problems', value: ({ problems }) => problems.length },
 ]
 
+const describeGap = ({ from, to }: { from: number; to: number | undefined }): string =>
+  from === to ? `revision ${from} is lost` : `revisions ${from} to ${to} are lost`
+
 function describeHistoryStarts(histories: readonly History[]): string {
   const causes = histories
     .slice(1)
@@ -138,7 +141,7 @@ function formatStatusLines(row: StatusRow, { isTerminal }: { isTerminal: boolean
     `size         ${humanSize(row.sizeBytes)} in ${storedFiles.length} files`,
     `${isTerminal ? 'verified' : 'compared'}     ${verifiedText}`,
     ...(histories.length > 1 ? [`histories    ${describeHistoryStarts(histories)}`] : []),
-    ...row.gaps.map(({ from, to }) => `gap          revisions ${from} to ${to} are lost`),
+    ...row.gaps.map((gap) => `gap          ${describeGap(gap)}`),
     ...row.problems.map((problem) => `problem      ${problem}`),
   ]
 }

@@ -50,8 +50,8 @@ export const verifyCommand = defineCommand({
     for (const problem of problems) await writeText(`${problem}\n`)
     for (const { file, wasNamed } of findUnnamedSnapshots(chain.inventory)) {
       const causes =
-        'the change log does not list this snapshot ' +
-        '(`backup follow` has not added it, or a change log file is missing)'
+        'no .changes file of the backup lists this snapshot; ' +
+        'either `backup follow` has not recorded it, or a .changes file is missing'
       if (!wasNamed) ctx.warn(`${file} is not used for restores: ${causes}\n`)
     }
     const snapshots = formatCount(snapshotCount, 'snapshot')
@@ -131,7 +131,10 @@ async function compareWithLiveCluster(
   await writeText(`the cluster has the same hash at revision ${revision}\n`)
   // A monitor may be allowed only to read the backup, and the comparison holds without a record.
   await writeVerification(store, comparison.verification).catch((error) => {
-    ctx.warn(`could not record the result for \`backup status\`: ${error.message}\n`)
+    ctx.warn(
+      'could not save the result in the backup, so `backup status` will not show it: ' +
+        `${error.message}\n`,
+    )
   })
   return revision
 }

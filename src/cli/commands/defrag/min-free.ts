@@ -57,11 +57,7 @@ export function shouldDefragment(
   if ('percent' in minFree ? percent >= minFree.percent : freeBytes >= minFree.bytes) return true
   // etcd 3.4 counts the pages of a compaction as free only after further writes.
   if (status !== undefined && writeBlockersOf(status).includes('NOSPACE')) {
-    warnUnmeasured(
-      ctx,
-      name,
-      'only a write updates the figure, and the NOSPACE alarm blocks writes',
-    )
+    warnUnmeasured(ctx, name, 'etcd does not update it during a NOSPACE alarm')
     return true
   }
   const caveat = status?.version.startsWith('3.4.')

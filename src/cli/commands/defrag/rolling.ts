@@ -107,8 +107,11 @@ function formatPlan(selected: readonly MemberView[], views: readonly MemberView[
   const condition =
     others.length === 0
       ? ''
-      : ` if defragmenting another member takes over ${leaderPauseMsMax / 1000}s`
-  return `${order}${name} will transfer leadership first${condition}\n`
+      : `, but only if defragmenting a follower takes more than ${leaderPauseMsMax / 1000}s`
+  return (
+    `${order}${name} is the leader, ` +
+    `and will transfer leadership before it is defragmented${condition}\n`
+  )
 }
 
 async function transferLeadership(

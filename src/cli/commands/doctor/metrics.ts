@@ -162,7 +162,7 @@ const syncCountMin = 5
 function explainUnmeasuredDisk({ counts }: MemberPeriod, { isReadOnly }: SummaryOptions) {
   const count = observationCount(counts?.fsync ?? [])
   if (count >= (isReadOnly ? syncCountMin : 1)) return undefined
-  const reason = count === 0 ? 'no fsync occurred' : 'too few fsyncs occurred'
+  const reason = count === 0 ? 'no disk write to measure' : 'too few disk writes to measure'
   return isReadOnly ? `${reason}, and a read-only context allows no test write` : reason
 }
 

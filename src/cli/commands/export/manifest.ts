@@ -82,8 +82,8 @@ async function exportObjects(
     // In a pipe, kubectl would apply the rest, and an operator would replace a missing password.
     printNotices(ctx, unreadable)
     const since = input.areLastStates ? 'select only recent deletions with --since, or ' : ''
-    const revision = input.earlier ? `revision ${input.earlier.revision}` : 'a revision'
-    const advice = `to export the others, ${since}replace --deleted with --from and ${revision}`
+    const revision = input.earlier ? `revision ${input.earlier.revision}` : 'an earlier revision'
+    const advice = `to export the others, ${since}leave out --deleted and set --from to ${revision}`
     throw exportError(`nothing exported, because some objects cannot be read; ${advice}`)
   }
   const isNamedByKey = candidates.length === 1 && candidates[0]?.key.equals(directory.prefix)
@@ -102,8 +102,7 @@ async function exportObjects(
   const failures = [
     unreadable.length > 0 && `${countObjects(unreadable.length)} unreadable and not exported`,
     defective.length > 0 &&
-      `${countObjects(defective.length)} exported, ` +
-        'but incomplete or in an API version that is not served',
+      `${countObjects(defective.length)} exported, but may not be restored correctly`,
   ].filter(Boolean)
   if (failures.length > 0) throw exportError(`${failures.join('; ')} (see above)`)
   if (output === 'manifests' && written.length + selection.finished.length === 0) {

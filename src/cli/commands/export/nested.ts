@@ -64,7 +64,8 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   const { key } = entries.find(({ name }) => name.startsWith(wholeKey.name)) ?? first
   throw cannotExport(
     key,
-    'the key repeats the prefix, so `import` would reject the file; export without --nested',
+    'the prefix occurs twice in this key, which `import` would reject as a mistake; ' +
+      'export without --nested',
   )
 }
 
@@ -108,7 +109,10 @@ function nameOf(key: Buffer, directory: KeyDirectory): string {
   const prefix = childPrefix(directory)
   if (!startsWith(key, prefix)) {
     const remedy = `to export only the keys under it, use the prefix ${displayText(prefix)}`
-    throw cannotExport(key, `the file cannot hold a key that equals the prefix; ${remedy}`)
+    throw cannotExport(
+      key,
+      `the prefix is itself a key, and nested YAML has no place for its value; ${remedy}`,
+    )
   }
   const path = key.subarray(prefix.length)
   // `import` removes one leading separator from a name.

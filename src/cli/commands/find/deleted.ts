@@ -52,7 +52,7 @@ export async function printDeletedKeys(
   if (leasedCount > 0) {
     const keys =
       leasedCount === 1 ? '1 key had a lease and is' : `${leasedCount} keys had a lease and are`
-    ctx.warn(`${keys} left out; see --include-leased\n`)
+    ctx.warn(`${keys} left out; --include-leased lists such keys\n`)
   }
   reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount })
 }

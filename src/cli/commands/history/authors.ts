@@ -55,8 +55,8 @@ export async function loadAuthorLookup(
 }
 
 const unconfirmedManagerWarning = (revision: string): string =>
-  `the author of an object's oldest change, such as revision ${revision}, may be wrong: with no ` +
-  'earlier version to compare, the last recorded field manager is shown\n'
+  `the author shown for an object's oldest change (such as revision ${revision}) is a guess ` +
+  'from its managedFields, because there is no earlier version to compare with\n'
 
 async function loadUserLookup(
   ctx: CommandContext,
@@ -67,7 +67,8 @@ async function loadUserLookup(
   const isDirectory = async (name: string) => (await files.stat(name))?.isDirectory === true
   if (path === undefined || !(await isDirectory(path)) || !(await isDirectory(`${path}/member`))) {
     ctx.warn(
-      'user names are only in the WAL: pass the data directory of a stopped member to --from\n',
+      'etcd records the user of a change only in its WAL; to see users, ' +
+        'pass the data directory of a stopped member to --from\n',
     )
     return undefined
   }

@@ -78,8 +78,8 @@ export async function requirePrunablePrefix(plan: PrunePlan): Promise<void> {
     const key = await findKeyAtRisk()
     if (key === undefined) continue
     const problem =
-      `--prune would delete ${displayText(key)}, ` +
-      'and none of the keys in the file is in the cluster'
+      `--prune would delete ${displayText(key)}, and none of the keys to import exists yet, ` +
+      'so the prefix may be wrong'
     const advice = 'if the prefix is right, import once without --prune'
     throw new UsageError(
       `${plan.input.source.name}: ${problem}; ${cause}; ${advice}`,
@@ -103,7 +103,7 @@ function suspectUnsetVariable(plan: PrunePlan): Suspicion | undefined {
   )
     return undefined
   if (input.kind === 'export' && input.source.directory.prefix.equals(toPrefix)) return undefined
-  const cause = `--to-prefix is only ${displayText(toPrefix)}, as if a shell variable were unset`
+  const cause = `--to-prefix is only ${displayText(toPrefix)} (is a shell variable unset?)`
   return { cause, findKeyAtRisk: () => findDeletedKey(plan, () => true) }
 }
 
@@ -128,9 +128,7 @@ function suspectUnsetLastVariable(plan: PrunePlan): Suspicion | undefined {
     }
     return findDeletedKey(plan, (key) => segmentEnd(key) >= 0 && !named.has(firstSegment(key)))
   }
-  const cause =
-    `--to-prefix ends with ${displayText(separator)}, ` +
-    'as if a shell variable at its end were unset'
+  const cause = `--to-prefix ends with ${displayText(separator)} (is a shell variable unset?)`
   return { cause, findKeyAtRisk }
 }
 

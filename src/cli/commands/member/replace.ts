@@ -85,9 +85,13 @@ export async function repeatNextSteps(
       `${problem}; to change them, run ${formatSuggestedCommand(args, ctx)}`,
     )
   }
-  ctx.warn(`Nothing was changed: no member is named ${name}, and the learner ${hexId} `)
   ctx.warn(
-    'has not started.\nThe cluster does not know its client URLs, so check the URLs below.\n',
+    `Nothing was changed: there is no member ${name}, ` +
+      `probably because it was already replaced by the learner ${hexId} `,
+  )
+  ctx.warn(
+    "(not started yet).\nThe cluster does not know the learner's client URLs, " +
+      'so check them in the command below.\n',
   )
   const clientUrls = replacementClientUrls(learner, peerUrls)
   printNextSteps(ctx, { id, name, peerUrls, clientUrls }, { members })

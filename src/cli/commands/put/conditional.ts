@@ -57,12 +57,19 @@ export async function putConditionally(
   if (leaseId !== undefined) await revokeLease({ lease }, leaseId, budget())
   const [currentKv] = first?.response_range?.kvs ?? []
   const state =
-    currentKv === undefined
-      ? 'does not exist'
-      : `was last modified at revision ${currentKv.mod_revision}`
+    currentKv === undefined ? 'does not exist' : describeMismatch(condition, currentKv.mod_revision)
   throw new CommandError(`nothing written: ${goQuote(key)} ${state}`, {
     exitCode: ExitCode.conditionNotMet,
   })
+}
+
+/** Says which condition an existing key does not meet. */
+function describeMismatch({ isAbsent, revision }: PutCondition, modRevision: string): string {
+  const modified = `last modified at revision ${modRevision}`
+  if (isAbsent) return `already exists (${modified})`
+  if (revision !== undefined && revision !== BigInt(modRevision))
+    return `was ${modified}, but --if-rev is ${revision}`
+  return `does not have the value given in --if-value (${modified})`
 }
 
 /**

@@ -26,7 +26,8 @@ export async function restoreDeletedKeys(
   const { recreatedKeys } = deleted
   if (recreatedKeys.count > 0) {
     ctx.warn(
-      `deleted keys that exist again are not changed: ${recreatedKeys.format(displayText)}\n`,
+      'these deleted keys are not restored, because they have been created again: ' +
+        `${recreatedKeys.format(displayText)}\n`,
     )
   }
   const connection = await ctx.connect()

@@ -17,10 +17,11 @@ export interface Coverage {
 /** Each function returns why its subject could not be measured on a member, if that is so. */
 const memberSubjects: Readonly<Record<string, (member: MemberPeriod) => string | undefined>> = {
   calls: ({ counts, measuredMs }) =>
-    unreported(counts?.calls) ?? (measuredMs < loadPeriodMsMin ? 'needs 1 s' : undefined),
+    unreported(counts?.calls) ??
+    (measuredMs < loadPeriodMsMin ? 'needs at least 1 s of observation' : undefined),
   'sent bytes': ({ counts }) => unreported(counts?.sentBytes),
   'disk latency': ({ counts }) =>
-    observationCount(counts?.fsync ?? []) === 0 ? 'nothing was synced' : undefined,
+    observationCount(counts?.fsync ?? []) === 0 ? 'no disk write to measure' : undefined,
   elections: ({ counts }) => unreported(counts?.leaderChanges),
   watchers: (member) => unusable(member, member.sample?.metrics.slowWatchers),
   quota: (member) =>
@@ -72,7 +73,12 @@ export function activityCoverage(activity: Activity): Coverage {
       add(`${subject} of ${lacking.map(({ name }) => name).join(' and ')}`, reason)
     }
   }
-  add('growth', measurableSpace(members).length > 0 ? undefined : 'needs 5 s and a quota')
+  add(
+    'growth',
+    measurableSpace(members).length > 0
+      ? undefined
+      : 'needs at least 5 s of observation and a known quota',
+  )
   return { examined, notMeasured }
 }
 

@@ -96,7 +96,7 @@ export async function* startResumableWatch(
   }
   // Without a response, the absence of events does not show that nothing has changed.
   if (timeoutController.signal.aborted && !hasResponse) {
-    throw new CommandError('the time ran out before a server accepted the watch', {
+    throw new CommandError('timed out before any server accepted the watch', {
       exitCode: ExitCode.noConnection,
       cause: connection.lastConnectError,
     })
@@ -292,7 +292,10 @@ async function* listExistingKeys(
     const isBehind = code === 'futureRevision'
     if (after === undefined || !(isBehind || code === 'compacted')) throw error
     const reason = isBehind ? 'no longer exists' : 'was compacted'
-    ctx.warn(`revision ${listingRevision} ${reason}: restarting with all existing keys\n`)
+    ctx.warn(
+      `revision ${listingRevision} ${reason}: listing all existing keys again, ` +
+        'then watching from there\n',
+    )
     const list = { since: isBehind ? 0n : since, after: undefined }
     return yield* listExistingKeys(ctx, params, { revision: 0n, extraEvents: 0, list })
   }

@@ -143,7 +143,7 @@ async function parseContexts(
           throw createConfigError(file, document.lineOf(['current']), message)
         }
         throw new UsageError(
-          `no context ${name} in ${file}; it has ${formatNames(names)}`,
+          `no context ${name} in ${file}; available contexts: ${formatNames(names)}`,
           ExitCode.failure,
         )
       }
@@ -317,7 +317,6 @@ function describeUnprotecting(
   }
   const flags = (others.length === 0 ? [''] : others).map((other) => `--protect=${other}`)
   const command = formatSuggestedCommand(['context', 'set', context, ...flags])
-  const rest =
-    others.length === 0 ? '' : '; --protect replaces the list, so it names the prefixes to keep'
+  const rest = others.length === 0 ? '' : '; the prefixes in that command stay protected'
   return `\`${command}\` lifts the protection of ${names}${rest}`
 }

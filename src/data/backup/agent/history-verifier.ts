@@ -68,7 +68,7 @@ export class HistoryVerifier {
     const currentRevision = await fetchRevision(deps.connection, deps.signal)
     if (currentRevision < revision) {
       const position = `the cluster is at revision ${currentRevision}`
-      return { kind: 'rejected', reason: `${position}, behind the backup's ${revision}` }
+      return { kind: 'rejected', reason: `${position}, but the backup has reached ${revision}` }
     }
     const expected = await this.#fetchHash(deps, { revision, compactRevision, currentRevision })
     const comparison = [end.history, revision, expected.compactRevision, expected.hash].join()

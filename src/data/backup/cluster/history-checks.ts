@@ -48,7 +48,10 @@ export function findHistoryMismatch(
   if (current.clusterId !== clusterId)
     return `the cluster ID has changed from ${clusterId} to ${current.clusterId}`
   if (current.revision < lastRevision)
-    return `the cluster is at revision ${current.revision}, behind the backup's ${lastRevision}`
+    return (
+      `the cluster is at revision ${current.revision}, ` +
+      `but the backup has reached ${lastRevision}`
+    )
   return current.appliedIndexOffset < appliedIndexOffset
     ? 'the cluster was restored from a snapshot'
     : undefined

@@ -51,8 +51,8 @@ function explainNoExpiredSnapshot({ histories }: Chain, { keepForMs, now }: Rete
     .flatMap(({ coverages }) => coverages)
     .some(({ snapshot }) => snapshot.time < now - keepForMs)
   return looksOld
-    ? `${reason}; the age of a snapshot excludes clock jumps, ` +
-        'and backup outages of more than a day'
+    ? `${reason}; a snapshot can count as younger than its date, ` +
+        'because clock jumps and backup outages of over a day are not counted'
     : reason
 }
 

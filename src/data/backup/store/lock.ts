@@ -77,7 +77,7 @@ export async function lockFolder(
   const unlock = await acquireLock(path.join(folder, lockFileName), owner, files).catch((error) => {
     if (!(error instanceof DirInUseError)) throw error
     const holder = error.holderPid === undefined ? '' : ` (process ${error.holderPid})`
-    const problem = `another backup agent${holder} is writing to ${folder}; only one may run`
+    const problem = `another \`backup follow\`${holder} is writing to ${folder}; only one may run`
     throw new FolderError(problem, { cause: error })
   })
   return { store, unlock }
@@ -111,7 +111,7 @@ async function checkIsNotGrowing(store: Store, waitMs: number, deps: WaitDeps): 
   })
   await pause(deps, waitMs, { signal: deps.signal })
   if ((await readEnd()) === end) return
-  throw new FolderError(`another backup agent is writing to ${store.name}; only one may run`)
+  throw new FolderError(`another \`backup follow\` is writing to ${store.name}; only one may run`)
 }
 
 /**

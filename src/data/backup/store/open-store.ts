@@ -29,7 +29,7 @@ export async function rejectHiddenBackup(location: string, files: Files): Promis
   const bucketLocation = parseS3Location(location)
   if (bucketLocation === undefined) return
   const url = `s3://${bucketLocation.bucket}/${bucketLocation.objectName}`
-  const problem = `${url} is both an object and a continuous backup`
+  const problem = `${url} is the name of both an S3 object and a backup folder`
   if (await hasBackupFiles(location, files).catch(ignoreDenial))
     throw new FolderError(`${problem}: use ${url}/ for the backup, or rename the object`)
   // MinIO lists nothing below the name of an object, but still serves what is there.

@@ -51,7 +51,7 @@ export class SecondWriterError extends Error {
   override readonly name = 'SecondWriterError'
 
   constructor(store: string) {
-    super(`another backup agent has just created files in ${store}; only one may run`)
+    super(`another \`backup follow\` has just created files in ${store}; only one may run`)
   }
 }
 

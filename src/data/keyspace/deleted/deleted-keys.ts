@@ -158,8 +158,7 @@ export async function resolveSince(
 
 function describeGap(from: number, to: number): string {
   const revisions = from === to ? `revision ${from}` : `revisions ${from} to ${to}`
-  const consequence =
-    'for keys deleted in that gap, the last recorded value is used, if there is one'
+  const consequence = 'keys deleted in that gap may be missing here, or have an older value'
   return `the changes of ${revisions} are not recorded: ${consequence}`
 }
 

@@ -116,7 +116,7 @@ async function parseOtherFormat(
     // The error of another format would only confuse the author.
     throw error instanceof WrittenProblem ? problem : error
   }
-  const advice = `falling back to --format ${format} may change values`
+  const advice = `correct the file, because the fallback to --format ${format} can misread values`
   options.onMistake?.(new WrittenProblem(problem.line, `${problem.message}; ${advice}`))
   for (const mistake of mistakes) options.onMistake?.(mistake)
   return parsed

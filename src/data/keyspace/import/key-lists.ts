@@ -39,7 +39,10 @@ export function parseGetOutput(
   const isRange = Object.keys(response).every((name) => rangeResponseFields.includes(name))
   if (!isRange || !Array.isArray(kvs) || !kvs.every(isKeyValue)) {
     if (!isFromEtcd) return undefined
-    throw new WrittenProblem(1, 'this is a response of etcd, but not the output of `get -w json`')
+    throw new WrittenProblem(
+      1,
+      'this etcd response cannot be imported; only the output of `get -w json` can',
+    )
   }
   if (!isObject(header)) return undefined
   const hasRevision = 'cluster_id' in header || 'revision' in header

@@ -42,7 +42,10 @@ export async function openPlainFolder(
   { folder, directory, onEmptyFolder, onMistake }: PlainFolderOptions,
 ): Promise<PlainFolder> {
   if (await files.exists(path.join(folder, stagingName)))
-    throw new SourceError(`${folder} is an interrupted export: it contains ${stagingName}`)
+    throw new SourceError(
+      `${folder} is an interrupted export (it has the temporary folder ${stagingName}); ` +
+        'run the export again',
+    )
   const { prefix, separator } = directory
   const decomposedFiles: string[] = []
   const toKey = (segments: readonly string[]): Buffer => {
@@ -145,6 +148,6 @@ async function checkContents(
   }
   return Array.from(found, ([encoding, { first, count }]) => {
     const subject = formatSubject(first, count)
-    return `Warning: ${subject} saved with ${encoding}, and stored byte for byte`
+    return `Warning: ${subject} saved with ${encoding}, which the import does not convert`
   })
 }

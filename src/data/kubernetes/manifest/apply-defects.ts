@@ -22,7 +22,9 @@ export function findApplyDefect(manifest: JsonObject): ApplyDefect | undefined {
     return { effect: 'rejected', cause: 'it has control characters' }
   }
   const isChanged = containsText(manifest, /\x85/)
-  return isChanged ? { effect: 'changed', cause: 'U+0085 becomes a space' } : undefined
+  return isChanged
+    ? { effect: 'changed', cause: 'it turns the character U+0085 into a space' }
+    : undefined
 }
 
 function containsText(value: Json, pattern: RegExp): boolean {

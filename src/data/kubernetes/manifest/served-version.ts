@@ -38,7 +38,10 @@ export function toServedManifest(object: JsonObject, served: ServedVersions): Ve
     }
   }
   const problem = `it is stored as ${stored} and cannot be converted`
-  return { manifest, problem: `${problem}: ${reason ?? 'the cluster serves no version of it'}` }
+  return {
+    manifest,
+    problem: `${problem}: ${reason ?? 'the cluster no longer serves this kind in any API version'}`,
+  }
 }
 
 /** Returns the API versions that the manifest of a built-in kind may have. */

@@ -260,7 +260,9 @@ describe('with files', () => {
     await writeFile(file, stringify(document))
     const importFile = (...flags: string[]) => runAuth(server.endpoint, ['import', file, ...flags])
     expect(await importFile('--dry-run')).toMatch(/^0/)
-    expect(await importFile()).toMatch(/^1.*line \d+: the password of user shop: shop.txt cannot/s)
+    expect(await importFile()).toMatch(
+      /^1.*line \d+: no usable password for user shop: shop.txt cannot/s,
+    )
     for (const [content, cause] of [
       ['\n', 'is empty'],
       ['s3cret\ns3cret\n', 'contains a line break'],

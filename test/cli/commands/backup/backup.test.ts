@@ -113,7 +113,7 @@ test('verify --live passes if it may not record its result', async () => {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   const options = { env, clock, files: readOnly, connection: 'real' } as const
   const { code, stderr } = await run(['backup', 'verify', folder, '--live'], options)
-  expect([code, stderr]).toEqual([0, expect.stringContaining('could not record')])
+  expect([code, stderr]).toEqual([0, expect.stringContaining('could not save the result')])
 })
 
 test('verify --live does not report missing snapshots as lag', async () => {
@@ -195,7 +195,7 @@ test('follow rejects a folder that is locked or contains other files', async () 
   const second = await cli('backup', 'follow', folder)
   expect([second.code, second.stderr]).toEqual([
     1,
-    expect.stringMatching(/another backup agent \(process \d+\) is writing/),
+    expect.stringMatching(/another `backup follow` \(process \d+\) is writing/),
   ])
   await unlock()
   const other = await cli('backup', 'follow', 'docs')

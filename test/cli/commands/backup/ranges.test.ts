@@ -128,13 +128,21 @@ test('status shows the ranges below its summary only on a terminal', async () =>
 })
 
 test.each([
-  ['B', 'x\n', 'B ends at revision 3, 2026-12-23 14:07:00\n'],
-  ['B@h1', 'b\nc\n', 'history 1 of B ends at revision 8, 2026-12-23 14:04:00\n'],
+  ['B', 'x\n', 'reading the last state in B: revision 3, 2026-12-23 14:07:00\n'],
+  ['B@h1', 'b\nc\n', 'reading the last state in B@h1: revision 8, 2026-12-23 14:04:00\n'],
   ['B@h1:3', 'a\nb\n', ''],
-  ['B@3', 'x\n', 'an earlier history of the backup has that revision too: B@h1:3\n'],
-  ['B@8', '', 'the newest is 3; an earlier history of the backup has that revision: B@h1:8\n'],
-  ['B@h1:5', '', 'being backed up; the nearest moments are @h1:4 and @h1:7\n'],
-  ['B@h3', '', 'B has no history @h3; it has @h1, @h2\n'],
+  ['B@3', 'x\n', 'reading the newest; for an earlier one, use B@h1:3\n'],
+  [
+    'B@8',
+    '',
+    'the newest is 3; an older part of the backup, such as from before a restore, has it: B@h1:8\n',
+  ],
+  ['B@h1:5', '', 'being backed up; the nearest restorable states are @h1:4 and @h1:7\n'],
+  [
+    'B@h3',
+    '',
+    'B has no part @h3; the parts of this backup (each cluster restore begins a new one) are @h1, @h2\n',
+  ],
   ['B@14:01', 'a\nb\n', ''],
 ])('ls --from %s', async (source, keys, message) => {
   const { stdout, stderr } = await cli(`ls --from ${source}`)
@@ -150,9 +158,7 @@ test('history names the gaps and the earlier history', async () => {
   expect((await cli('history a --from B@h1')).stderr).toContain(
     'B has a gap: the changes of revisions 5 to 7 are missing (compacted before being backed up)',
   )
-  expect((await cli('history a --from B')).stderr).toMatch(
-    /an earlier history .*; to read it, use B@h1\n/,
-  )
+  expect((await cli('history a --from B')).stderr).toMatch(/older data .*; to read it, use B@h1\n/)
 })
 
 test('a restore says what it restored, and bumps from the highest revision of any history', async () => {
@@ -161,7 +167,7 @@ test('a restore says what it restored, and bumps from the highest revision of an
   )
   expect(stderr).toContain(
     'restored revision 2 of B@h2, 2026-12-23 14:06:00: 1 key; ' +
-      'the backup also has an earlier history (each cluster restore begins a new one), ' +
+      'the backup also has older data from before a cluster restore or a loss of backup files, ' +
       'up to revision 8, 2026-12-23 14:04:00; to read it, use B@h1\n',
   )
   expect((await cli('export --from D/new')).stdout).toContain('"revision":108')
@@ -172,7 +178,7 @@ test('damage in the newest changes is refused, and fails the probe', async () =>
   expect(await cli('get x --snapshot B')).toMatchObject({
     stdout: '',
     stderr: expect.stringMatching(
-      /8.changes is damaged at byte \d+; the last restorable moment is @1,/,
+      /8.changes is damaged at byte \d+; the last restorable state is @1,/,
     ),
   })
   expect((await cli('backup status B --max-lag 1h')).code).toBe(1)
@@ -220,6 +226,6 @@ test('prune does not count a long pause, which may be a jump of the clock', asyn
   now += 30 * 86_400_000
   expect(await cli('backup prune B --keep-for 14d')).toMatchObject({
     stdout: '0 files removed, 0 B\n',
-    stderr: expect.stringContaining('excludes clock jumps, and backup outages'),
+    stderr: expect.stringContaining('clock jumps and backup outages'),
   })
 })

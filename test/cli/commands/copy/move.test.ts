@@ -85,7 +85,7 @@ test.each([
   ['/a/y /b/y', 7, '  ~ /b/y\n  - /a/y\nError: nothing written: this would overwrite 1 existing'],
   ['/none /b --yes', 7, 'no keys to move'],
   ['/a /b --yes --context safe', 7, 'protects /a/z'],
-  ['/a /b --dry-run --context safe', 0, 'without --dry-run, this fails'],
+  ['/a /b --dry-run --context safe', 0, 'without --dry-run, this would fail'],
   ['/a /a/new --yes', 128, 'one prefix contains the other'],
   ['/a/x/ /a --yes', 128, 'one prefix contains the other'],
   ['/a /a/ --yes', 128, 'one prefix contains the other'],
@@ -181,8 +181,8 @@ test('an undo reads only the two prefixes, and can itself be undone', async () =
 
 test.each([
   ['/b --moved-from /a --from 2', 'needs --changes'],
-  ['--moved-from /a --changes 2', 'needs the new prefix'],
-  ['/b/ --moved-from /a --changes 2', 'end with the separator'],
+  ['--moved-from /a --changes 2', 'name both prefixes'],
+  ['/b/ --moved-from /a --changes 2', 'with a trailing separator'],
 ])('`rollback %s` is refused', async (args, text) => {
   const { code, stderr } = await tsctl(`rollback ${args}`)
   expect([code, stderr]).toEqual([128, expect.stringContaining(text)])

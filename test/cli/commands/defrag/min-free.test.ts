@@ -46,7 +46,7 @@ test.each([
 
 test.each([
   ['unreported:1', 'the server does not report it'],
-  ['full:1', 'only a write updates the figure, and the NOSPACE alarm blocks writes'],
+  ['full:1', 'etcd does not update it during a NOSPACE alarm'],
   ['failing:1', 'status failed'],
 ])('%s is defragmented with a warning', async (endpoint, reason) => {
   const problem = `the free space of ${endpoint} is unknown (${reason})`

@@ -155,7 +155,7 @@ describe('import fails and changes nothing, given', () => {
     [
       'two files for one key',
       () => writeFile(inFolder('%61'), ''),
-      /(%61 and .*a|a and .*%61) have the same key/,
+      /(%61 and .*a|a and .*%61) are two file names for the same key/,
     ],
   ])('%s', async (_what, damage, expectedError) => {
     await damage()

@@ -95,9 +95,7 @@ test('exports a namespace in apply order, without the objects that controllers c
   const { code, stderr, documents } = await exportManifest('--namespace', 'shop')
   expect([code, stderr]).toEqual([
     0,
-    'left out, because Kubernetes creates them as needed (--all keeps them):\n' +
-      '  Event: e\n  Pod: web-1 (owned by ReplicaSet.apps)\n' +
-      '  ReplicaSet.apps: web (owned by Deployment.apps)\n',
+    'left out, because Kubernetes creates them as needed (--all exports them):\n  Event: e\n  Pod: web-1 (owned by ReplicaSet.apps)\n  ReplicaSet.apps: web (owned by Deployment.apps)\n',
   ])
   expect(documents.map(({ kind, metadata: { name } }) => `${kind} ${name}`)).toEqual([
     ...['Namespace shop', 'ConfigMap c', 'Deployment web', 'Gizmo one', 'Gizmo one'],

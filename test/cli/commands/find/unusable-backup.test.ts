@@ -98,23 +98,15 @@ test('a backup of another history is not read without a warning', async () => {
   ]
   for (const line of readers) {
     const { stderr } = await otherCli(line, later)
-    expect(
-      stderr.match(
-        /from B, which belongs to another cluster, or was made before this cluster was restored/g,
-      ),
-      line,
-    ).toHaveLength(1)
-    expect((await cli(line)).stderr, line).not.toContain(
-      'was made before this cluster was restored',
+    expect(stderr.match(/the backup in B does not match this cluster/g), line).toHaveLength(1)
+    expect((await cli(line)).stderr, line).not.toMatch(
+      /does not match this cluster|was made before this cluster was restored/,
     )
   }
   const named = await otherCli(`get /app/old --print-value-only --from ${cluster.folder}@2`)
   expect(named).toEqual({ code: 0, stdout: 'in-snapshot\n', stderr: '' })
   const { stderr } = await otherCli('find /app --deleted --since 1h')
-  expect(stderr).toContain(
-    'Error: the backup in B belongs to another cluster, ' +
-      'or was made before this cluster was restored',
-  )
+  expect(stderr).toContain('Error: the backup in B does not match this cluster')
 })
 
 describe.each([
@@ -153,13 +145,9 @@ describe.each([
 })
 
 test.each([
-  ['unchanged keys', ['in-snapshot'], 'a restore of this backup, a clone'],
-  ['rewritten keys', ['in-snapshot', 'new'], 'a restore of this backup, a clone'],
-  [
-    'no keys',
-    [],
-    'could not check whether the cluster was restored from this backup: the cluster has no',
-  ],
+  ['unchanged keys', ['in-snapshot'], 'expected if this cluster was restored from it'],
+  ['rewritten keys', ['in-snapshot', 'new'], 'expected if this cluster was restored from it'],
+  ['no keys', [], 'it is unknown whether this cluster was restored from it (the cluster has no'],
 ])('a restored cluster with %s gets its keys, with a warning', async (_, values, warning) => {
   await using restored = await startBackedUpCluster()
   for (const value of values) await restored.put('/app/old', value)
@@ -180,7 +168,7 @@ test('the backup of a clone is refused while it is being written', async () => {
   await staging.put('/app/db', 'staging')
   const prodCli = await createContextCli({ ...prod, folder: staging.folder })
   await staging.record(async () => {
-    const stderr = expect.stringContaining('another cluster is still being backed up there')
+    const stderr = expect.stringContaining('another cluster is being backed up to it')
     expect(await prodCli('rollback /app --from @h1 --yes')).toMatchObject({ code: 1, stderr })
   })
   // The last sample is recent, but none follows.
@@ -237,7 +225,7 @@ test('a reader says so if the cluster has no key left to compare', async () => {
   for (let count = 0; count < 3; count++) await twin.connection.lease.leaseGrant({ TTL: '60' })
   const twinCli = await createContextCli({ ...twin, folder: cluster.folder })
   for (const line of ['get /app/old --from @h1:2', 'find /app --deleted']) {
-    expect((await twinCli(line)).stderr, line).toContain('no key could be compared')
+    expect((await twinCli(line)).stderr, line).toContain('there is no key to compare')
   }
 })
 

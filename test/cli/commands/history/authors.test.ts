@@ -132,7 +132,7 @@ test('warns if the field manager of the oldest change cannot be confirmed', asyn
     metadata: { name: 'g', managedFields },
   }
   for (const spec of [{ size: 1 }, {}]) await tsctl('put', key, JSON.stringify({ ...object, spec }))
-  const warning = 'such as revision 3, may be wrong'
+  const warning = 'such as revision 3) is a guess'
   expect((await tsctl('history', key, '--who')).stderr).not.toContain(warning)
   await tsctl('compaction', '3')
   expect((await tsctl('history', key, '--who')).stderr).toContain(warning)

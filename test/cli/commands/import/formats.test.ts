@@ -90,8 +90,8 @@ describe('the format', () => {
     ],
     ['a.json', exported, ['--format=env'], 'a=1', 'is an export, so --format does not apply'],
     ['a.json', `{${header},${kvs}}`, ['--lists=index'], 'a=1', '--lists does not apply'],
-    ['a.yaml', 'A=1', [], 'A=1', 'falling back to --format env'],
-    ['a.jsonl', '{"a":1}', [], 'a=1', 'falling back to --format json may'],
+    ['a.yaml', 'A=1', [], 'A=1', 'the fallback to --format env'],
+    ['a.jsonl', '{"a":1}', [], 'a=1', 'the fallback to --format json can'],
     [
       'a.yaml',
       'a: 1\ns: []',
@@ -116,7 +116,7 @@ describe('the format', () => {
     ['a.jsonl', '{"key":"a","value":"\\ud800"}', 'line 1: the text is not valid Unicode'],
     ['a.properties', '<!DOCTYPE html>\n<p>Sign in</p>', 'the input is HTML'],
     ['a.yaml', '<html><title>Error: 502</title></html>', 'the input is HTML'],
-    ['a.json', `{${header},"deleted":1}`, 'not the output of `get -w json`'],
+    ['a.json', `{${header},"deleted":1}`, 'only the output of `get -w json`'],
   ])('of %s rules out %j', async (name, content, cause) => {
     expect(await tsctl('import', await write(name, content))).toContain(cause)
     expect(await allKeys()).toBe('')
@@ -125,13 +125,13 @@ describe('the format', () => {
 
 test.each([
   ['a.json', '{"v": "C:\\apps"}', 'invalid escape sequence'],
-  ['a.json', 'v: 1', 'falling back to --format yaml'],
-  ['a.json', 'v=1', 'falling back to --format env'],
+  ['a.json', 'v: 1', 'the fallback to --format yaml'],
+  ['a.json', 'v=1', 'the fallback to --format env'],
   ['a', '{"v": [1\n2]}', 'line 2: invalid JSON'],
   ['a', 'db.url=jdbc\\:h2', 'read this value differently'],
   ['a', `{${header},${kvs},"more":true}`, 'truncated by --limit'],
-  ['a.yaml', 'A=1', 'falling back to --format env'],
-  ['a.jsonl', '{"a":1}', 'falling back to --format json'],
+  ['a.yaml', 'A=1', 'the fallback to --format env'],
+  ['a.jsonl', '{"a":1}', 'the fallback to --format json'],
   ['a.yaml', 'db:\n  port:5433', 'line 2: a space is missing'],
   ['a.env', 'PW = #x7', '# starts a comment'],
   ['a.properties', 're=^\\d+\\.txt$', 'a backslash that is not part of an escape'],
@@ -205,7 +205,7 @@ describe('a prefix of only separators', () => {
   ])('is not pruned by %j at %s before one of its keys exists', async (content, prefix) => {
     await putAll(`${prefix}billing/mode`)
     const file = await write('a', content)
-    const refusal = /^1 \| Error: .*as if a shell variable( at its end)? were unset/
+    const refusal = /^1 \| Error: .*is a shell variable unset/
     expect(await tsctl('import', file, ...prune(prefix), '--dry-run')).toMatch(refusal)
     expect(await tsctl('import', file, ...prune(prefix))).toMatch(refusal)
     await tsctl('import', file, '--to-prefix', prefix)
@@ -264,7 +264,7 @@ describe('a prefix that ends with the separator', () => {
   test('does not prune other subdirectories before a key of the file exists', async () => {
     await putAll('/prod/shop/mode', '/prod/billing/mode')
     const file = await write('a.yaml', 'mode: live')
-    const refusal = /^1 \| Error: .*delete \/prod\/billing\/mode.*as if a shell variable/
+    const refusal = /^1 \| Error: .*delete \/prod\/billing\/mode.*is a shell variable unset/
     expect(await tsctl('import', file, ...prune('/prod/'))).toMatch(refusal)
     await putAll('/prod/mode')
     expect(await tsctl('import', file, ...prune('/prod/'))).toBe('0 | 1 written, 2 deleted')
@@ -304,11 +304,11 @@ test('--prune keeps the keys of ignored files, and diff agrees', async () => {
   const folder = path.join(dir, 'dots')
   const keys = '/f/.htpasswd, /f/.well-known/s'
   expect(await tsctl('import', folder, '--files', ...prune('/f'))).toBe(
-    `0 | 1 written, 1 deleted | keys of ignored files (.* and *~) are not pruned: ${keys}`,
+    `0 | 1 written, 1 deleted | files named .* or *~ are ignored, so these keys are not pruned: ${keys}`,
   )
   for (const side of ['--to', '--from']) {
     expect(await tsctl('diff', '/f', side, folder, '--files', '--exit-code')).toBe(
-      `0 | keys of ignored files (.* and *~) are not compared: ${keys}`,
+      `0 | files named .* or *~ are ignored, so these keys are not compared: ${keys}`,
     )
   }
 })
@@ -356,7 +356,7 @@ test.each([
   ['a.yaml', 'users:\nroles: #a', 'line 2: the value is empty, because #'],
   ['a.yaml', 'users:\nroles:\n  \u00a0a:', 'line 3: a name starts with a no-break'],
   ['a.yaml', 'users:\nroles:\n  a:\n  - readwrite:\n      prefix: >\n', 'line 5: no text follows'],
-  ['a.json', '{"users": {}, "roles": {a: []}}', 'reading the file as YAML'],
+  ['a.json', '{"users": {}, "roles": {a: []}}', 'reading it as YAML'],
 ])('auth import treats %s with %j as a likely mistake', async (name, content, cause) => {
   const args = ['auth', 'import', await write(name, content), '--dry-run']
   expect(await tsctl(...args, '--prune')).toMatch(RegExp(`^1 \\| Error: .*${cause}`))

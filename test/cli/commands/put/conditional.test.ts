@@ -16,7 +16,7 @@ const storedValue = (key: string): Promise<string> => tsctl('get', key, '--print
 test('put writes only when its condition holds', async () => {
   expect(await tsctl('put', 'a', '1', '--if-absent')).toBe('0 | OK')
   expect(await tsctl('put', 'a', '2', '--if-absent')).toBe(
-    '7 | Error: nothing written: "a" was last modified at revision 2',
+    '7 | Error: nothing written: "a" already exists (last modified at revision 2)',
   )
   expect(await tsctl('put', 'a', '2', '--if-value', '')).toMatch(/^7 /)
   expect(await tsctl('put', 'a', '2', '--if-rev', '0')).toMatch(/^7 /)

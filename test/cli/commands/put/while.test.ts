@@ -22,7 +22,7 @@ test('writes the key before the command starts and deletes it when the command e
 test('leaves an existing key alone and does not run the command', async () => {
   await tsctl('put', 'taken', 'theirs')
   expect(await tsctl('put', 'taken', 'ours', '--while', '--', 'sh', '-c', 'exit 3')).toMatch(
-    /^7 \| Error: nothing written: "taken" was last modified at revision \d+$/,
+    /^7 \| Error: nothing written: "taken" already exists \(last modified at revision \d+\)$/,
   )
   expect(await tsctl('get', 'taken', '--print-value-only')).toBe('0 | theirs')
 })

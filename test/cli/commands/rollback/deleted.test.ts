@@ -105,13 +105,12 @@ test.each([
     expect(await cli(`rollback ${prefix} --deleted`)).toMatchObject({
       stdout: '1 written, 0 deleted\n',
       stderr: expect.stringContaining(
-        `are left out: ${keys.join(', ')}; ` +
-          `to include such keys, make the prefix's last character the separator: ${flag}`,
+        `are left out: ${keys.join(', ')}; to match every key that begins with the prefix, add ${flag}`,
       ),
     })
     expect(await cli(`rollback ${prefix} --deleted ${flag}`)).toMatchObject({
       stdout: '2 written, 0 deleted\n',
-      stderr: `deleted keys that exist again are not changed: ${prefix}/config\n`,
+      stderr: `these deleted keys are not restored, because they have been created again: ${prefix}/config\n`,
     })
   },
 )

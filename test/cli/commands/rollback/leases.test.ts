@@ -48,7 +48,7 @@ test.each([
   expect(await cli(undo)).toEqual({
     code: 0,
     stdout: '1 written, 0 deleted\n',
-    stderr: `1 key is skipped because its lease has ended: ${prefix}ended; see --leases\n`,
+    stderr: `1 key is skipped because its lease has ended: ${prefix}ended; to write such keys without a lease, use --leases drop\n`,
   })
   expect(await leaseOf(`${prefix}live`)).toBe(live)
 })

@@ -179,13 +179,13 @@ describe('users and roles', () => {
     const [, , newer = ''] = await writeBackup('b', { auths })
     await lose(newer)
     const loss = auths[0]?.isEnabled
-      ? 'not have the users and roles of'
-      : 'have authentication disabled, although it was enabled in'
+      ? 'users and roles will differ from those in'
+      : 'data will have authentication disabled, although it was enabled in'
     for (const line of ['restore D/b --data-dir D/new', 'save D/new.db --from D/b']) {
       const refusal = {
         code: 7,
         stderr: expect.stringMatching(
-          `^a restore will ${loss} the snapshot of .*; that snapshot is lost: `,
+          `^the restored ${loss} the snapshot of .*; that snapshot cannot be used, because `,
         ),
       }
       expect(await cli(`snapshot ${line}`)).toMatchObject(refusal)
@@ -206,7 +206,7 @@ describe('users and roles', () => {
       await lose(header)
       expect(await restore('D/b@h1:3')).toMatchObject(asks('disabled, although it was enabled'))
       expect((await cli('auth export --from D/b@h1:3')).stderr).toContain(
-        'a restore will have authentication disabled',
+        'the restored data will have authentication disabled',
       )
       expect((await restore('D/b@h1:2')).code).toBe(0)
     })
@@ -238,7 +238,7 @@ describe('users and roles', () => {
       expect(await cli('backup verify D/b')).toMatchObject({ code: 1, stdout })
       await rm(snapshot)
       expect(await restore('D/b')).toMatchObject(
-        asks(`may have outdated users and roles: the snapshot ${path.basename(snapshot)} is lost`),
+        asks(`users and roles may be out of date: the snapshot ${path.basename(snapshot)} is lost`),
       )
     })
 
@@ -310,7 +310,7 @@ describe('two backups in one folder', () => {
       expect(await cli(line), line).toMatchObject(refusal)
     }
     expect((await restore('D/b')).stderr).toMatch(/D\/b@h1 \(cluster a, .* D\/b@h2 \(cluster b, /)
-    expect((await restore('D/b@h1')).stderr).toContain('only history 1 is read')
+    expect((await restore('D/b@h1')).stderr).toContain('reading only the backup @h1')
     expect(await valueIn('D/new')).toBe('a4')
     expect(await valueIn('D/b@h2:4')).toBe('b4')
   })
@@ -342,7 +342,7 @@ describe('two backups in one folder', () => {
     expect((await cli('export --from D/b@h2:4')).stderr).toBe('')
     expect(await cli('get key --print-value-only --from D/b@14:01')).toMatchObject({
       stdout: 'a3\n',
-      stderr: expect.stringContaining('to cluster a; the newest history belongs to cluster b'),
+      stderr: expect.stringContaining('to cluster a; its newest part belongs to cluster b'),
     })
   })
 })

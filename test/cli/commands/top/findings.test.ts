@@ -160,9 +160,7 @@ describe('a dominant key', () => {
       object('a', `${second}`.padEnd(200_000), second + 2),
       ...tenOf((n) => object('small', `${n}`, 10 * second + n + 2)),
     ])
-    expect(messagesOf({ writes })).toEqual([
-      `${named} is written with large values (200 kB on average)`,
-    ])
+    expect(messagesOf({ writes })).toEqual([`${named} gets large values (200 kB on average)`])
   })
 
   test('that is written often is a finding only if it is a Kubernetes object', () => {

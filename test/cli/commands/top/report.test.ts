@@ -92,7 +92,9 @@ test('a report without findings says what it covers', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const text = await runSteppedTop(['/app', endpointFlag(server)], [idle])
   expect(text).toMatch(/^No findings\.\n\nExamined: writes to \/app, alarms, calls, .*quota\.\n/m)
-  expect(text).toMatch(/^Not measured: disk latency \(nothing was synced\), growth \(needs 5 s/m)
+  expect(text).toMatch(
+    /^Not measured: disk latency \(no disk write to measure\), growth \(needs at least 5 s/m,
+  )
 })
 
 test('a slow disk is named', async () => {
@@ -120,7 +122,7 @@ describe('the formats', () => {
   test.each([
     [['--limit=1'], /^"=a\|<b>\\x1b\/" +15 +150 B +1 +96% +\d+ B\n\(others\) +0\.5 +2 B +1 /m],
     [['-w', 'table'], /^\| default leader \| +0 \| +16 \|/m],
-    [['-w', 'markdown'], /^\| unchangedWrites \| `"=a\\\|<b>\\x1b\/" is rewritten .*` \|/m],
+    [['-w', 'markdown'], /^\| unchangedWrites \| `"=a\\\|<b>\\x1b\/" gets writes that .*` \|/m],
     [['-w', 'jsonl'], /^\{"kind":"prefix","writesPerSecond":0.5,"prefix":"\/b\/",/m],
     [['-w', 'csv', '--columns=kind,writes'], /^kind,writes\n"member",\n"prefix",30\n"prefix",1\n/],
   ])('%j', async (flags, pattern) => {

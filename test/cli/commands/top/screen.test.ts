@@ -40,7 +40,10 @@ test('it sorts, opens a prefix, shows findings, and fits any size', async () => 
     ),
     ['/large/a', 'x'.repeat(5000)] as const,
   ]
-  const screen = await top.writeUntil(/\/often\/keys\/ is rewritten with the same values/, pairs)
+  const screen = await top.writeUntil(
+    /\/often\/keys\/ gets writes that do not change the value/,
+    pairs,
+  )
   expect(screen).toMatch(/^default leader .* [▁-█]+$/m)
   expect(screen).toMatch(/^> \/large\/ .* [▁-█]+$/m)
   top.type('s')

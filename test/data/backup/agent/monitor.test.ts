@@ -50,7 +50,7 @@ test.each([
   start({ intervalMs: 100 })
   await run(25)
   const endings = logLines.filter((line) => line.startsWith('ends'))
-  expect(endings).toEqual([expect.stringContaining('another backup agent is writing to')])
+  expect(endings).toEqual([expect.stringContaining('another `backup follow` is writing to')])
 })
 
 test('merges and checks in a bucket add at most one request to 16 uploads', async () => {

@@ -105,7 +105,7 @@ test('a restore is detected that only a snapshot ahead of the changes shows', as
   cluster.restore(6, { isVisible: false, refill: 'none' })
   start()
   await idle(8)
-  expect(count("the cluster is at revision 6, behind the backup's 7")).toBe(1)
+  expect(count('the cluster is at revision 6, but the backup has reached 7')).toBe(1)
   expect((await restore())?.matches).toEqual([cluster.position])
 })
 

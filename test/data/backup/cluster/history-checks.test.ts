@@ -19,7 +19,7 @@ test.each([
   [
     'restored',
     { clusterId: 'a1', revision: 60, appliedIndexOffset: 20 },
-    "revision 60, behind the backup's 100",
+    'revision 60, but the backup has reached 100',
   ],
   [
     'restored, and written to',

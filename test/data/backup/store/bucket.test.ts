@@ -81,7 +81,7 @@ test('a second backup agent is rejected while the first is writing, and accepted
   const first = await lock()
   const writer = await writerOf(first.store)
   await writer.startSegment({ history, clusterId: cluster, after: 1 })
-  const second = expect(lock()).rejects.toThrow('another backup agent is writing to')
+  const second = expect(lock()).rejects.toThrow('another `backup follow` is writing to')
   for (let revision = 2; revision < 12; revision++) {
     await writer.append(changesFrom(revision, 'k=1'), { isComplete: true })
     await writer.sync()

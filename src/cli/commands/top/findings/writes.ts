@@ -41,7 +41,8 @@ function assessUnchanged(
 ): TopFinding | undefined {
   if (!isFrequent(unchanged, unchangedMin, durationMs) || 2 * unchanged < compared) return undefined
   const percent = Math.floor((100 * unchanged) / compared)
-  const message = `${display(prefix)} is rewritten with the same values (${percent}% of writes)`
+  const share = `${percent}% of writes`
+  const message = `${display(prefix)} gets writes that do not change the value (${share})`
   const remedy = 'make the client write only when a value changes; every write uses space'
   return startingWithName(warning('unchangedWrites', message, remedy))
 }
@@ -65,7 +66,7 @@ function assessLargeValues(prefix: string, counts: WriteCounts): TopFinding | un
   const isOneKey = dominant !== undefined && 2 * dominant.bytes > bytes
   const subject = isOneKey ? describeKey(dominant) : display(prefix)
   const size = humanSize(Math.round(largeBytes / largePuts))
-  const message = `${subject} is written with large values (${size} on average)`
+  const message = `${subject} gets large values (${size} on average)`
   const remedy = 'split such values or store them elsewhere; every write keeps a full copy'
   return startingWithName(warning('largeValues', message, remedy))
 }

@@ -45,8 +45,8 @@ export function describeNextSteps(plan: RestorePlan): string[] {
 
 /** Explains why a suggested command names a later revision than the one that is exported. */
 const searchNote =
-  'in the suggested commands, --from is where --deleted starts to search back, ' +
-  'not the revision that is exported'
+  'the commands below name a later revision, but export the same objects: ' +
+  '--deleted finds the last deletion up to that revision'
 
 const withPresence = ({ objects, comparisons }: RestorePlan, presence: Presence): Candidate[] =>
   objects.filter((object) => (comparisons?.get(object)?.presence ?? 'missing') === presence)
@@ -63,9 +63,9 @@ function describeCommands(plan: RestorePlan): string[] {
       : `  kubectl ${args} -f ${quoteForLocalShell(options.folder)}`
   if (comparisons === undefined) {
     return [
-      'cannot tell which objects exist in the cluster now; to create missing objects, apply them:',
+      'the export was not compared with a running cluster; to create the objects that are missing:',
       sendAll(applyArgs),
-      `to restore existing objects, replace them, ${replaceReason}:`,
+      `to revert the objects that still exist (${replaceReason}):`,
       sendAll('replace'),
     ]
   }
@@ -86,11 +86,12 @@ function describeCommands(plan: RestorePlan): string[] {
       : [`${countObjects(unchangedCount)} unchanged in the cluster${treatment}`]),
     ...describeUndoSteps(differences, { exports, treatment }),
     ...titled(
-      `${countObjects(missing.length)} not in the cluster; use kubectl apply:`,
+      `${countObjects(missing.length)} not in the cluster; to restore:`,
       missing.length === 0 ? [] : applyLines,
     ),
     ...section(
-      `still being deleted${treatment}; wait until they are gone before you apply the export`,
+      `these objects are still being deleted${treatment}; ` +
+        'wait until they are gone before you apply the export',
       withPresence(plan, 'terminating'),
     ),
   ]
@@ -104,9 +105,12 @@ function describeApplyDefects(plan: RestorePlan): string[] {
     const subject = `${object.groupKind} ${formatObjectName(object)} (${cause})`
     const command = plan.exports.single(object.key)
     return effect === 'rejected'
-      ? [`server-side apply rejects ${subject}; create it afterwards:`, pipeLine(command, 'create')]
+      ? [
+          `server-side apply rejects ${subject}; apply the rest, then create this object with:`,
+          pipeLine(command, 'create'),
+        ]
       : [
-          `server-side apply changes ${subject}; correct it afterwards:`,
+          `server-side apply will alter ${subject}; correct it afterwards:`,
           pipeLine(command, 'replace'),
         ]
   })
@@ -118,9 +122,9 @@ function describeLastApplied(plan: RestorePlan): string[] {
   const count = written.filter(({ hasLastApplied }) => hasLastApplied).length
   if (count === 0) return []
   return [
-    `${countObjects(count)} managed with client-side apply; if you restore with ` +
-      `\`kubectl apply --server-side\`, pass \`--field-manager ${restoreManager}\`; ` +
-      'otherwise a later client-side apply will remove fields that other tools have set',
+    `${countObjects(count)} managed with plain \`kubectl apply\`: ` +
+      `when you restore with --server-side, also pass \`--field-manager ${restoreManager}\`, ` +
+      'or the next plain apply will remove fields that other tools have set',
   ]
 }
 
@@ -130,7 +134,7 @@ function describeOwners({ comparisons, differences }: RestorePlan): string[] {
     return isWritten && owners.length > 0 ? [patchLine(object, { ownerReferences: owners })] : []
   })
   return titled(
-    'the manifests omit ownerReferences; afterwards, link the objects to the owners that exist:',
+    'the manifests omit ownerReferences; after the restore, add them back with:',
     patches,
   )
 }
@@ -186,16 +190,16 @@ function describeManagers(plan: RestorePlan): string[] {
     ['replace', 'recreate'].includes(differences.get(object)?.method.kind ?? '')
   const risks = [
     managers.length > 0 &&
-      `the next server-side apply by ${managers.join(', ')} can fail with a conflict`,
+      'the restore changes who owns the fields, ' +
+        `so the next server-side apply by ${managers.join(', ')} can fail with a conflict`,
     restored.some((object) => object.hasLastApplied && isCreatedOrReplaced(object)) &&
-      'kubectl replace and create overwrite the last-applied-configuration annotation, ' +
-        'so a later client-side apply would remove fields that other tools have set',
+      'after kubectl replace or create, ' +
+        'the next plain `kubectl apply` would remove fields that other tools have set',
   ].filter(Boolean)
   if (risks.length === 0) return []
   const shell = localShell() === 'windows' ? 'Invoke-Expression' : 'sh'
   return [
-    `${risks.join('; ')}; to prevent that, ` +
-      'reset the field ownership (managedFields) after the restore:',
+    `${risks.join('; ')}; to prevent that, run this after the restore (it resets managedFields):`,
     `  ${exports.whole('--field-managers')} | ${shell}`,
   ]
 }

@@ -96,7 +96,7 @@ export function describeSelection(
     isPrerelease(apiVersion) && !isCustomKind(groupKind) && problem === undefined
   return [
     ...section(
-      'left out, because Kubernetes creates them as needed (--all keeps them)',
+      'left out, because Kubernetes creates them as needed (--all exports them)',
       generated,
       {
         namesMax: listedNamesMax,
@@ -104,18 +104,19 @@ export function describeSelection(
       },
     ),
     ...section(
-      'left out, because an operator manages them; check that it recreates them (--all keeps them)',
+      'left out, because an operator manages them; ' +
+        'check that it recreates them (--all exports them)',
       operated,
       { remarkOf: ownerOf },
     ),
     ...section(
       'left out, although they had not finished; ' +
-        'their CronJob starts a new Job at its next scheduled time (--all keeps them)',
+        'their CronJob starts a new Job at its next scheduled time (--all exports them)',
       recreated.filter(isCronRun),
       { remarkOf: ownerOf },
     ),
     ...section(
-      'left out, because they have finished and would run again (--all keeps them)',
+      'left out, because they have finished and would run again (--all exports them)',
       finished,
     ),
     ...(generated.length > listedNamesMax
@@ -135,7 +136,7 @@ export function describeSelection(
       { namesMax: listedNamesMax },
     ),
     ...section(
-      'converted from the version in which they are stored',
+      'these objects were converted from the API version in which etcd stores them',
       exported.filter(({ apiVersion, storedVersion }) => apiVersion !== storedVersion),
       { namesMax: listedNamesMax, remarkOf: (one) => `${one.storedVersion} to ${one.apiVersion}` },
     ),
@@ -149,7 +150,10 @@ export function describeSelection(
         'so that the restored Pods are admitted, and then with the original level',
       restricted,
     ),
-    ...section('exported, and will run from the beginning when applied', running),
+    ...section(
+      'these objects will run again from the beginning when you apply the export',
+      running,
+    ),
     ...section(
       'exported during a rollout; all their Pods will start from the newest template',
       exported.filter(({ hasOutdatedPods, isPaused }) => hasOutdatedPods && !isPaused),
@@ -159,7 +163,8 @@ export function describeSelection(
       areLastStates ? [] : exported.filter(({ isTerminating }) => isTerminating),
     ),
     ...section(
-      'exported without their token; Kubernetes issues a new one, so update the clients',
+      'exported without their service account token; Kubernetes issues a new one, ' +
+        'which their clients will need',
       created.filter(({ isAccountToken }) => isAccountToken),
     ),
   ]

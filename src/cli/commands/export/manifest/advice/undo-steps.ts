@@ -7,7 +7,7 @@ import { patchLine, pipeLine } from './kubectl-commands.js'
 import { countObjects, createSectionFormatter, formatObjectName, titled } from './notes.js'
 import type { SuggestedExports } from './suggested-exports.js'
 
-export const replaceReason = 'because kubectl apply would keep newly added fields'
+export const replaceReason = 'unlike apply, replace also removes fields that were added since'
 
 /** `treatment` continues the phrase `modified in the cluster`. */
 export function describeUndoSteps(
@@ -50,13 +50,16 @@ export function describeUndoSteps(
   }
   return [
     ...titled(
-      `${countObjects(replacements.length)} ${state}; use kubectl replace, ${replaceReason}:`,
+      `${countObjects(replacements.length)} ${state}; to revert (${replaceReason}):`,
       replacements,
     ),
     ...otherSteps,
-    ...listMetadata('these commands remove metadata from', ({ added }) => added),
     ...listMetadata(
-      'these objects are missing an ownerReference that they had',
+      'reverting also removes this metadata, which was added since',
+      ({ added }) => added,
+    ),
+    ...listMetadata(
+      'in the cluster, these objects have since lost their ownerReference to the owner shown',
       ({ lostOwners }) => lostOwners,
     ),
   ]

@@ -1,6 +1,7 @@
 // This module implements --crd. It selects a CustomResourceDefinition, its objects in all
 // namespaces, and everything that they own, which the garbage collector deletes with them. If
 // they own a namespace or another definition, its contents are deleted too.
+
 import { prefixRange } from '../../../../../connection/key-range.js'
 import type { KeyDirectory, PastState } from '../../../../../data/keyspace/source.js'
 import { isEncrypted } from '../../../../../data/kubernetes/envelope.js'
@@ -13,6 +14,7 @@ import { ownersOf } from '../../../../../data/kubernetes/manifest/owners.js'
 import { tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
 import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
 import type { CommandContext } from '../../../../framework/command.js'
+import { countObjects } from '../advice/notes.js'
 import { definitionKey, type ExportScope, exportError, possibleRoots } from '../scope.js'
 import { type Container, isTerminating } from './deletion-start.js'
 import { getFirst, requirePermittedKeys } from './permissions.js'
@@ -80,8 +82,8 @@ export async function findDefinitionKeys(
   for (const entry of unknown) if (state === source || entry.isDeleted) found.add(entry)
   if (survivors.length > 0) {
     ctx.warn(
-      'existing objects that are not exported, because they are encrypted and their owner ' +
-        `cannot be read: ${survivors.length}\n`,
+      `${countObjects(survivors.length)} encrypted and not exported: such objects still exist, ` +
+        'and tsctl cannot read whether a custom resource owns them\n',
     )
   }
   return { keys: entries.filter((entry) => found.has(entry)).map(({ key }) => key), isRequested }

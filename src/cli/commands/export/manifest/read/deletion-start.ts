@@ -136,7 +136,7 @@ export async function chooseLastCompleteMoment(
   const { revision, isBeforeGap } = lastComplete
   const start = formatDeletionStart(lastComplete)
   if (isInUse && container.mustBeGone) {
-    const advice = `replace --deleted with --from and revision ${revision}`
+    const advice = `leave out --deleted and set --from to revision ${revision}`
     throw exportError(
       `${exists}: it was deleted ${start} and created again; ` +
         `to export its earlier objects, ${advice}`,
@@ -170,6 +170,6 @@ async function describeEarlierDeletion(
   return [
     `${container.label} was also deleted earlier, ${formatDeletionStart(lastComplete)}; ` +
       'to export its objects from before that deletion, ' +
-      `replace --deleted with --from and revision ${lastComplete.revision}`,
+      `leave out --deleted and set --from to revision ${lastComplete.revision}`,
   ]
 }

@@ -34,8 +34,8 @@ export async function warnIfTerminating(
     const advice =
       search.lastComplete === undefined
         ? noState
-        : `the last known revision before the deletion is ${search.lastComplete.revision}, ` +
-          `which --namespace ${name} --deleted exports`
+        : `to export the state before the deletion (revision ${search.lastComplete.revision}), ` +
+          `use --namespace ${name} --deleted`
     ctx.warn(`the namespace ${name} was being deleted, so objects may be missing; ${advice}\n`)
   }
 }

@@ -105,7 +105,7 @@ test('protects the annotation of client-side apply from apply and from replace',
   const args = ['/registry/configmaps/l/app', '--from', `${await currentRevision()}`]
   await remove('configmaps/l/app')
   const { stderr } = await exportManifest(...args)
-  expect(stderr).toMatch(/1 object is managed with client-side apply.*--field-manager restore/)
+  expect(stderr).toMatch(/1 object is managed with plain `kubectl apply`.*--field-manager restore/)
   expect(commandsOf(stderr)).toEqual([`${args.join(' ')} | ${apply}`])
   await put('configmaps/l/app', 'v1 ConfigMap')
   expect(commandsOf((await exportManifest(...args)).stderr).at(-1)).toMatch(/-managers .*\| sh$/)
@@ -152,7 +152,7 @@ test('warns about a new token and a lost status only for objects that are create
   await put('secrets/t/token', 'v1 Secret', { ...token, metadata: { labels: { a: 'b' } } })
   await remove('example.com/databases/t/db')
   const { stderr } = await exportManifest(...args)
-  expect(stderr).not.toContain('without their token')
+  expect(stderr).not.toContain('without their service account token')
   expect(stderr).toMatch(/without their status.*\n {2}Database.example.com: db\n/)
 })
 
@@ -224,5 +224,5 @@ test('converts a beta version only if the APIServices show that it is not served
     1,
     expect.stringContaining('old: it is stored as policy/v1beta1'),
   ])
-  expect(stderr).toContain('Error: 1 object is exported, but incomplete or in an API version')
+  expect(stderr).toContain('Error: 1 object is exported, but may not be restored correctly')
 })

@@ -20,7 +20,14 @@ function putDefinition(metadata = {}) {
 let complete = 0
 beforeAll(async () => {
   const owners = (...names: string[]) => ({
-    metadata: { ownerReferences: names.map((owner) => ({ uid: `uid-${owner}` })) },
+    metadata: {
+      ownerReferences: names.map((owner) => ({
+        apiVersion: 'example.com/v1',
+        kind: 'Database',
+        name: owner,
+        uid: `uid-${owner}`,
+      })),
+    },
   })
   const deleted = [
     ['example.com/databases/a/orders', 'example.com/v1 Database', {}],
@@ -78,7 +85,7 @@ test('exports the objects of all namespaces, after the data that they owned', as
   expect(stderr).toContain(`exporting revision ${complete}\n`)
   expect(stderr).toContain('StatefulSet.apps: a/db (owned by Database.example.com orders)')
   expect(stderr).toContain(`not-yet-collected --from ${complete} | kubectl replace -f -`)
-  expect(stderr).toContain('their owner cannot be read: 1\n')
+  expect(stderr).toContain('1 object is encrypted and not exported')
 })
 
 test('leaves out what has been created again, and offers to replace what differs', async () => {
@@ -101,7 +108,7 @@ test('writes nothing if a Secret that may have had an owner is gone and unreadab
     [],
     expect.stringContaining('survivor: it is encrypted'),
   ])
-  expect(stderr).toContain(`replace --deleted with --from and revision ${complete}\n`)
+  expect(stderr).toContain(`leave out --deleted and set --from to revision ${complete}\n`)
 })
 
 test('names a definition that does not exist', async () => {

@@ -60,15 +60,15 @@ describe('the selection', () => {
     )
     expect(stderr).toMatch(/an operator.*\n {2}Pod: db-0 \(owned by Database.example.com db\)\n/)
     expect(stderr).toContain(
-      'run again (--all keeps them):\n  Job.batch: done, failed\n  Pod: once\n',
+      'run again (--all exports them):\n  Job.batch: done, failed\n  Pod: once\n',
     )
-    expect(stderr).toContain('when applied:\n  Job.batch: running\n')
+    expect(stderr).toContain('when you apply the export:\n  Job.batch: running\n')
   })
 
   test('has a finished Job only with --all or by its key, and then with a warning', async () => {
     const all = await exportManifest('-n', 'a', '--all')
     expect(all.names).toHaveLength(12)
-    expect(all.stderr).toContain('when applied:\n  Job.batch: done, failed, running\n')
+    expect(all.stderr).toContain('when you apply the export:\n  Job.batch: done, failed, running\n')
     const one = await exportManifest('/registry/jobs/a/done')
     expect([one.names, one.stderr]).toEqual([['Job done'], expect.stringContaining('will run')])
   })
@@ -135,7 +135,7 @@ describe('a namespace in use', () => {
     /left out, although they had not finished.*\n {2}Job.batch: cron-1 \(/,
     /during a rollout.*\n {2}StatefulSet.apps: canary\n\S/,
     /they were already Terminating.*\n {2}ConfigMap: held\n/,
-    /without their token.*\n {2}Secret: token\n/,
+    /without their service account token.*\n {2}Secret: token\n/,
   ])('is described by %s', (note) => {
     expect(result.stderr).toMatch(note)
   })
@@ -161,7 +161,7 @@ test('names the objects that server-side apply rejects or changes', async () => 
   }
   const { stderr } = await exportManifest('-n', 'text')
   expect(stderr).toMatch(
-    /^.*rejects ConfigMap text\/del.*\n.*text\/del .*kubectl create.*\n.*changes.*\n.*nel .*replace.*\n$/,
+    /^.*rejects ConfigMap text\/del.*\n.*text\/del .*kubectl create.*\n.*will alter.*\n.*nel .*replace.*\n$/,
   )
 })
 
@@ -251,7 +251,7 @@ describe('--deleted', () => {
     expect(stderr.split('\n')[0]).toBe(
       `the deletion of the namespace d began at revision ${complete + 1}; exporting revision ${complete}`,
     )
-    expect(stderr).toMatch(/--from is where --deleted starts to search.*--deleted --from \d/s)
+    expect(stderr).toMatch(/finds the last deletion up to that revision.*--deleted --from \d/s)
   })
 
   test('is suggested for a moment during the deletion, where it still works', async () => {
@@ -261,7 +261,7 @@ describe('--deleted', () => {
       expect([code, stderr]).toEqual([
         0,
         expect.stringContaining(
-          `may be missing; the last known revision before the deletion is ${complete},`,
+          `may be missing; to export the state before the deletion (revision ${complete}),`,
         ),
       ])
     }
@@ -341,7 +341,7 @@ describe('--deleted', () => {
     expect([code, names, stderr]).toEqual([
       1,
       [],
-      expect.stringContaining(`--from and revision ${complete}\n`),
+      expect.stringContaining(`--from to revision ${complete}\n`),
     ])
   })
 
