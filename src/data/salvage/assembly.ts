@@ -13,6 +13,7 @@ import { viewOf } from './database/leaf-store.js'
 import type { Evidence, Recovery } from './evidence.js'
 import type { IndexRange } from './log/member-log.js'
 import type { Alignment, Anchor } from './replay/alignment.js'
+import { disputeNotice } from './replay/apply-rules.js'
 import { findDependencies } from './replay/key-candidates.js'
 import type { LiveKeys } from './replay/live-keys.js'
 import { Replay } from './replay/replay.js'
@@ -138,6 +139,11 @@ export class Assembly {
     const rest = { after: Math.max(gapStart, replay.appliedIndex), through: endIndex }
     const settings = await replay.run(rest, settingsBeforeGap, isNotCompaction)
     await this.#adopt(replay)
+    const disputed = replay.disputedAfter(this.#storedRevision)
+    if (disputed !== undefined) {
+      this.#lost.push(disputed)
+      notices.push(disputeNotice)
+    }
     const leaseIds = new Set(settings.leases.map(({ id }) => id))
     const missingLeases = [...keys.unknownLeases()].filter((id) => !leaseIds.has(id))
     // The permission to revoke a lease depends on the users, and on the keys of the lease.

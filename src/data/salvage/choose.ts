@@ -1,3 +1,4 @@
+// This module tries the possible recoveries of a member in order, and selects the best one.
 import { type Candidate, listCandidates } from './candidates.js'
 import type { Evidence, Recovery } from './evidence.js'
 import { recoverFromCommit } from './from-commit.js'
@@ -6,6 +7,13 @@ import { isExact, mergeRanges, type RevisionRange, rangeAfter } from './report.j
 
 /** `reachedIndex` is the highest log index of which any file of the member has evidence. */
 export async function chooseRecovery(evidence: Evidence, reachedIndex: number): Promise<Recovery> {
+  const first = await chooseWithRules(evidence, reachedIndex)
+  const rules = isExact(first.losses) ? undefined : evidence.rules.alternative()
+  if (rules === undefined) return first
+  return selectBest([await chooseWithRules({ ...evidence, rules }, reachedIndex), first], 1)
+}
+
+async function chooseWithRules(evidence: Evidence, reachedIndex: number): Promise<Recovery> {
   const candidates = await listCandidates(evidence)
   const reachedRevision = evidence.allLeaves.reduce((max, it) => Math.max(max, it.lastMain), 1)
   const results: Recovery[] = []

@@ -6,6 +6,7 @@ import type { KeyLeaf } from './database/key-leaf.js'
 import type { LeafStore } from './database/leaf-store.js'
 import type { PageScan } from './database/page-scan.js'
 import type { LogSurvey } from './log/survey.js'
+import type { ApplyRules } from './replay/apply-rules.js'
 import type { DamagedValue, Losses, SalvageBase } from './report.js'
 import type { Settings } from './settings/settings.js'
 
@@ -20,6 +21,7 @@ export interface Evidence {
   readonly endIndex: number
   /** Whether the log begins with the first entry of a cluster that was not restored. */
   readonly startsEmpty: boolean
+  readonly rules: ApplyRules
   /** Provides the salts for the passwords that etcd 3.4 has logged as plain text. */
   readonly random: Random
 }

@@ -2,15 +2,21 @@
 // other pages, aligns the records with the log, and lets `Assembly` replay what is still missing.
 import { Assembly } from './assembly.js'
 import type { Commit } from './database/commits.js'
-import { fillGaps } from './database/fill-gaps.js'
-import type { KeyTree } from './database/key-tree.js'
-import { createObsoleteTest } from './database/obsolete-records.js'
+import { fillGaps, type KeyHistory } from './database/fill-gaps.js'
+import { findRevisionEnds, type KeyTree } from './database/key-tree.js'
+import { findObsoleteRecords, noObsoleteRecords } from './database/obsolete-records.js'
 import type { Evidence, Recovery } from './evidence.js'
 import { alignWithLog } from './replay/alignment.js'
 import { createCandidates } from './replay/key-candidates.js'
 import { LiveKeys } from './replay/live-keys.js'
 import { repairValues } from './replay/repair-values.js'
-import { containsRevision } from './report.js'
+import {
+  clipRanges,
+  containsRevision,
+  mergeRanges,
+  overlapsRanges,
+  type RevisionRange,
+} from './report.js'
 import { readSettings } from './settings/stored-settings.js'
 
 export async function recoverFromCommit(
@@ -20,13 +26,9 @@ export async function recoverFromCommit(
   const { store, survey, endIndex } = evidence
   const { consistentIndex, compactRevision } = commit
   const deps = { ...evidence, consistentIndex, compactRevision }
-  const hasCompactedGap = tree.gaps.some(
-    ({ position }) => (tree.leaves[position - 1]?.lastMain ?? 1) <= compactRevision,
-  )
-  const isObsolete = hasCompactedGap ? await createObsoleteTest(deps, survey) : () => false
-  const filled = await fillGaps(tree, { ...deps, isObsolete })
+  const filled = await fillFromOtherPages(tree, deps)
   const alignment = await alignWithLog(filled, deps)
-  const history = await repairValues(filled, alignment.sections, deps)
+  const history = await repairValues(filled, [alignment.head, ...alignment.sections], deps)
   const stored = await readSettings(commit, evidence)
   // The state before a compacted revision is unknown, so no replay can start there.
   const sections = alignment.sections.filter(
@@ -62,3 +64,30 @@ export async function recoverFromCommit(
     notices: [...recovery.notices, ...repairs],
   }
 }
+
+async function fillFromOtherPages(
+  tree: KeyTree,
+  deps: Evidence & { compactRevision: number },
+): Promise<KeyHistory> {
+  if (tree.gaps.length === 0) return { leaves: tree.leaves, gaps: [] }
+  const { scan, survey, compactRevision } = deps
+  const fillDeps = { ...deps, revisionEnds: await findRevisionEnds(scan, compactRevision) }
+  // The search for obsolete records reads most of the file, so it is skipped if it cannot matter.
+  const compactedGaps = clipRanges(gapRanges(tree), { from: 0, to: compactRevision })
+  const referenced = new Set(tree.leaves)
+  const hasCandidates = deps.allLeaves.some(
+    (leaf) =>
+      overlapsRanges(compactedGaps, { from: leaf.firstMain, to: leaf.lastMain }) &&
+      !referenced.has(leaf),
+  )
+  const obsolete = hasCandidates ? await findObsoleteRecords(deps, survey) : noObsoleteRecords
+  return fillGaps(tree, { ...fillDeps, obsolete })
+}
+
+const gapRanges = ({ leaves, gaps }: KeyTree): RevisionRange[] =>
+  mergeRanges(
+    gaps.map(({ position }) => ({
+      from: leaves[position - 1]?.lastMain ?? 1,
+      to: leaves[position]?.firstMain ?? Number.POSITIVE_INFINITY,
+    })),
+  )

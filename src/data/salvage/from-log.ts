@@ -11,6 +11,7 @@ import {
   viewOf,
 } from './database/leaf-store.js'
 import type { Evidence, Recovery } from './evidence.js'
+import { disputeNotice } from './replay/apply-rules.js'
 import { createCandidates, KeyCandidates } from './replay/key-candidates.js'
 import { LiveKeys } from './replay/live-keys.js'
 import { Replay } from './replay/replay.js'
@@ -22,28 +23,36 @@ import { emptySettings } from './settings/settings.js'
  */
 export async function recoverFromLog(
   stored: readonly KeyLeaf[],
-  { store, survey: { log }, endIndex, random }: Evidence,
+  { store, survey: { log }, endIndex, random, rules }: Evidence,
 ): Promise<Recovery | undefined> {
   const range = { after: 0, through: Math.min(endIndex, log.contiguousThrough(0)) }
   const keys = createKeys(store, await createCandidates(log, [range]))
-  const replay = new Replay(keys, { revision: 1, compactRevision: 0 }, { log, store, random })
+  const replay = new Replay(
+    keys,
+    { revision: 1, compactRevision: 0 },
+    { log, store, random, rules },
+  )
   const settings = await replay.run(range, emptySettings)
   const { revision, compactRevision } = replay
   if (!(await agreesWithReplay(stored, replay, store))) return undefined
+  const disputed = replay.disputedAfter(
+    stored.findLast((it) => it.firstMain <= revision)?.lastMain ?? 1,
+  )
+  const isDisputed = disputed !== undefined
   return {
     base: 'emptyStore',
     keyCount: keys.count(),
-    leaves: await compact(replay, store),
+    leaves: isDisputed ? replay.leaves : await compact(replay, store),
     revision,
     compactRevision,
     appliedIndex: range.through,
     settings,
     replayedEntryCount: replay.entryCount,
-    losses: { revisions: [], auth: false, leases: false },
+    losses: { revisions: isDisputed ? [disputed] : [], auth: false, leases: isDisputed },
     isConfirmed: true,
     damagedValues: [],
     missingLeases: [],
-    notices: [],
+    notices: isDisputed ? [disputeNotice] : [],
   }
 }
 

@@ -10,13 +10,13 @@
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
-import { decodeMember, type MemberRecord } from '../../storage/schema.js'
+import { decodeMember, type MemberRecord, metaKey } from '../../storage/schema.js'
 import { unpackSnapshot } from '../snapshot/compressed.js'
 import { blockSize, hasDigest, readDigest } from '../snapshot/digest.js'
 import { SnapshotError } from '../snapshot/errors.js'
 import { findStoppedDatabase } from '../snapshot/member-records.js'
 import { chooseRecovery, withLostRange, withUnknownEnd } from './choose.js'
-import { findCommits, readBucketOrOlder } from './database/commits.js'
+import { findCommits, findValue, readBucketOrOlder } from './database/commits.js'
 import { compareLeaves } from './database/key-leaf.js'
 import { LeafStore, storeBytesMax } from './database/leaf-store.js'
 import { scanPages } from './database/page-scan.js'
@@ -25,6 +25,7 @@ import type { Evidence, Recovery } from './evidence.js'
 import { findCluster } from './log/cluster.js'
 import { findLogEnd } from './log/log-end.js'
 import { surveyLog } from './log/survey.js'
+import { ApplyRules } from './replay/apply-rules.js'
 import { isExact, type SalvageReport } from './report.js'
 import { checkPaths, type SalvageSource } from './source-paths.js'
 import { makeRestorable, writeRecovery } from './write-snapshot.js'
@@ -56,12 +57,15 @@ export async function salvage(
   }
   // The temporary file is still empty, and stands in for a database that is missing.
   const scan = await scanPages(database ?? temp)
+  const commits = await findCommits(scan)
+  const survey = await surveyLog(walDir, files)
   const evidence: Evidence = {
     scan,
     store: new LeafStore(scan, temp),
-    commits: await findCommits(scan),
+    commits,
     allLeaves: scan.keyLeaves.filter((leaf) => leaf !== undefined).sort(compareLeaves),
-    survey: await surveyLog(walDir, files),
+    survey,
+    rules: new ApplyRules({ isRecent: isRecent({ commits, survey }), isLenient: false }),
     endIndex: 0,
     startsEmpty: false,
     random,
@@ -89,6 +93,16 @@ export async function salvage(
     member,
     notices,
   }
+}
+
+/** Returns whether the files name no version before 3.7. Every new cluster begins with 3.0. */
+function isRecent({ commits, survey }: Pick<Evidence, 'commits' | 'survey'>): boolean {
+  const stored = commits
+    .slice(0, 1)
+    .map((it) => `${findValue(it.metaItems, metaKey.storageVersion)}`)
+  const logged = survey.events.flatMap((event) => (event.kind === 'version' ? [event.version] : []))
+  const minors = [...stored, ...logged].map((it) => Number(it.split('.')[1])).filter((it) => it > 0)
+  return minors.length > 0 && minors.every((minor) => minor >= 7)
 }
 
 const newestIndex = ({ commits }: Evidence): number =>

@@ -176,7 +176,7 @@ function checkAlarms(alarms: Alarms, request: Partial<InternalRaftRequest>): voi
  * Returns the identity of the user who proposed the request, or undefined if the request was not
  * authenticated.
  */
-function proposerIdentity({ header }: InternalRaftRequest): Identity | undefined {
+export function proposerIdentity({ header }: InternalRaftRequest): Identity | undefined {
   const revision = Number(header?.auth_revision ?? 0)
   return revision === 0 ? undefined : { user: header?.username ?? '', revision }
 }

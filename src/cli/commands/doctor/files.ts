@@ -168,7 +168,8 @@ function* checkSnapshotMembers({ storageVersion, members }: DatabaseInfo): Itera
       learners.length > 0
         ? `the snapshot lists ${formatCount(learners.length, 'learner')}; ` +
           'if one was already promoted, etcd 3.6 will treat it as a learner again'
-        : 'cannot tell from a snapshot whether removed members would reappear in etcd 3.6',
+        : 'an upgrade to etcd 3.6 can bring back removed members; ' +
+          'a snapshot does not show whether this cluster is affected',
     remedy:
       'check the data directory of a stopped member, or upgrade to etcd 3.5.26 or a later ' +
       '3.5 first',

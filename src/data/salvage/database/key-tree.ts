@@ -14,7 +14,7 @@ import {
 } from './key-leaf.js'
 import type { LeafStore } from './leaf-store.js'
 import type { PageScan } from './page-scan.js'
-import { type PageBounds, walkDamagedTree } from './tree-walk.js'
+import { type PageBounds, readChildren, walkDamagedTree } from './tree-walk.js'
 
 /** A place at which records may be missing. */
 export interface TreeGap {
@@ -79,4 +79,27 @@ function fitsBounds(leaf: KeyLeaf | undefined, { first, end }: PageBounds): bool
   }
   if (first !== undefined && compare(firstOf(leaf), first) !== 0) return false
   return end === undefined || compare(lastOf(leaf), end) < 0
+}
+
+/**
+ * Returns the last sub-revision of each uncompacted revision that ends a leaf, if some branch page
+ * names the next revision as the start of the following leaf.
+ */
+export async function findRevisionEnds(
+  scan: PageScan,
+  compactRevision: number,
+): Promise<Map<number, number>> {
+  const lastSubs = new Map<number, number>()
+  for (const branchId of scan.branchIds) {
+    const children = await readChildren(scan, branchId)
+    for (const [index, { id, key }] of children.entries()) {
+      const leaf = scan.keyLeaves[id]
+      if (leaf === undefined || leaf.lastMain <= compactRevision) continue
+      const end = children[index + 1]?.key
+      const next = end && decodeRevision(end)
+      if (next?.sub !== 0 || !fitsBounds(leaf, { first: key, end })) continue
+      if (isSuccessor(lastOf(leaf), next)) lastSubs.set(leaf.lastMain, leaf.lastSub)
+    }
+  }
+  return lastSubs
 }

@@ -9,13 +9,22 @@ import { KeyTable } from '../../snapshot/key-table.js'
 import { visitOperations } from '../../snapshot/operations.js'
 import { findUserKey } from '../../snapshot/record.js'
 import type { LogSurvey } from '../log/survey.js'
-import type { FillDeps } from './fill-gaps.js'
-import { revisionOf } from './leaf-store.js'
+import type { KeyLeaf } from './key-leaf.js'
+import { type KeyRecord, revisionOf } from './leaf-store.js'
+import type { SweepDeps } from './leaf-sweep.js'
 
-export async function createObsoleteTest(
-  { store, allLeaves, compactRevision }: Omit<FillDeps, 'isObsolete'>,
+export interface ObsoleteRecords {
+  has(record: KeyRecord): boolean
+  /** The leaves that have such a record, among those that overlap no other leaf. */
+  readonly leaves: ReadonlySet<KeyLeaf>
+}
+
+export const noObsoleteRecords: ObsoleteRecords = { has: () => false, leaves: new Set() }
+
+export async function findObsoleteRecords(
+  { store, allLeaves, compactRevision }: SweepDeps & { compactRevision: number },
   { log, events }: LogSurvey,
-): Promise<FillDeps['isObsolete']> {
+): Promise<ObsoleteRecords> {
   /** For each key, the revision up to which its puts were overwritten or deleted. */
   const limits = new KeyTable((length) => new Float64Array(length))
   const compaction = events.find(
@@ -32,21 +41,30 @@ export async function createObsoleteTest(
       if (key !== undefined) limits.set(key, 0, key.length, revision)
     }
   }
-  const compacted = allLeaves.filter(({ firstMain }) => firstMain <= compactRevision)
+  // Reading backward shows the later changes of a key before its obsolete records.
+  const compacted = allLeaves.filter(({ firstMain }) => firstMain <= compactRevision).reverse()
+  const descriptions = compacted.values()
+  const leaves = new Set<KeyLeaf>()
   for await (const batch of store.scan(compacted)) {
     for (const leaf of batch) {
-      for (let index = 0; index < leaf.count; index++) {
+      const { value: description } = descriptions.next()
+      for (let index = leaf.count - 1; index >= 0; index--) {
         const { main } = revisionOf(leaf, index)
         const key = findUserKey(leaf.bytes, leaf.valueStart(index), leaf.valueEnd(index))
         if (key === undefined || main > compactRevision) continue
         const limit = limits.get(leaf.bytes, key.start, key.end) ?? 0
-        limits.set(leaf.bytes, key.start, key.end, Math.max(limit, main - 1))
+        if (main > limit) limits.set(leaf.bytes, key.start, key.end, main - 1)
+        else if (description !== undefined) leaves.add(description)
       }
     }
   }
-  return ({ main, value, tombstone }) => {
-    const key = findUserKey(value, 0, value.length)
-    return !tombstone && key !== undefined && main <= (limits.get(value, key.start, key.end) ?? 0)
+  return {
+    leaves,
+    has({ main, value, tombstone }) {
+      const key =
+        tombstone || main > compactRevision ? undefined : findUserKey(value, 0, value.length)
+      return key !== undefined && main <= (limits.get(value, key.start, key.end) ?? 0)
+    },
   }
 }
 

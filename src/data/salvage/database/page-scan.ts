@@ -26,6 +26,7 @@ export interface PageScan {
   readonly keyLeaves: readonly (KeyLeaf | undefined)[]
   /** The IDs of the pages that list buckets. Each was the root of a commit. */
   readonly rootIds: readonly number[]
+  readonly branchIds: readonly number[]
   readonly suspects: SuspectValues
 }
 
@@ -47,12 +48,17 @@ export async function scanPages(handle: FileHandle): Promise<PageScan> {
   const geometry = { pageSizeBytes, pageCount }
   const keyLeaves = new Array<KeyLeaf | undefined>(pageCount)
   const rootIds: number[] = []
+  const branchIds: number[] = []
   const suspects = new SuspectValues()
   for (let id = 2; id < pageCount; id++) {
     const offset = id * pageSizeBytes
     const page = window.peek(offset, pageSizeBytes) ?? (await window.load(offset, pageSizeBytes))
     const blockBytes = blockSizeOf(page, id, geometry)
-    if (blockBytes === undefined || page.readUInt16LE(8) !== pageFlag.leaf) continue
+    if (blockBytes === undefined) continue
+    if (page.readUInt16LE(8) === pageFlag.branch) {
+      branchIds.push(id)
+      continue
+    }
     if (page.readUInt32LE(pageHeaderSize) === bucketFlag) {
       rootIds.push(id)
       continue
@@ -62,7 +68,7 @@ export async function scanPages(handle: FileHandle): Promise<PageScan> {
     keyLeaves[id] = leaf && describeKeyLeaf(leaf, offset)
     if (leaf !== undefined && keyLeaves[id] !== undefined) suspects.addZeroed(leaf)
   }
-  return { handle, ...geometry, metas, keyLeaves, rootIds, suspects }
+  return { handle, ...geometry, metas, keyLeaves, rootIds, branchIds, suspects }
 }
 
 /** Reads a branch or a leaf with its overflow pages. Returns undefined if there is none at `id`. */

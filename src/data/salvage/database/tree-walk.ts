@@ -26,27 +26,9 @@ export async function walkDamagedTree(
   rootId: number,
   visitor: TreeVisitor,
 ): Promise<void> {
-  // The pages beyond the end of a truncated file are lost, but the branch that names them is
-  // intact.
-  const meta = createMeta(scan.pageSizeBytes, rootId, Number.MAX_SAFE_INTEGER)
-  const pages = new PageFile('', scan.handle, meta, { reusesMemory: false })
-
-  async function readChildren(id: number): Promise<ChildRef[]> {
-    const data = await readBlock(scan, id)
-    if (data === undefined) return []
-    const header = readPageHeader(data)
-    try {
-      const block = { header, data, offset: pages.offsetOf(id) }
-      return header.flags === pageFlag.branch ? parseBranchChildren(pages, block) : []
-    } catch (error) {
-      if (error instanceof CorruptionError) return []
-      throw error
-    }
-  }
-
   async function visit(id: number, bounds: PageBounds, depth: number): Promise<void> {
     if (await visitor.takeLeaf(id, bounds)) return
-    const children = depth < depthMax ? await readChildren(id) : []
+    const children = depth < depthMax ? await readChildren(scan, id) : []
     if (!isWithinBounds(children, bounds)) return visitor.onLostPage(bounds)
     for (const [index, child] of children.entries()) {
       const end = children[index + 1]?.key ?? bounds.end
@@ -55,6 +37,24 @@ export async function walkDamagedTree(
   }
 
   await visit(rootId, { first: undefined, end: undefined }, 0)
+}
+
+/** Returns the children of a branch, or none if the page is not an intact branch. */
+export async function readChildren(scan: PageScan, id: number): Promise<ChildRef[]> {
+  // The pages beyond the end of a truncated file are lost, but the branch that names them is
+  // intact.
+  const meta = createMeta(scan.pageSizeBytes, id, Number.MAX_SAFE_INTEGER)
+  const pages = new PageFile('', scan.handle, meta, { reusesMemory: false })
+  const data = await readBlock(scan, id)
+  if (data === undefined) return []
+  const header = readPageHeader(data)
+  try {
+    const block = { header, data, offset: pages.offsetOf(id) }
+    return header.flags === pageFlag.branch ? parseBranchChildren(pages, block) : []
+  } catch (error) {
+    if (error instanceof CorruptionError) return []
+    throw error
+  }
 }
 
 /** Returns whether a page with these items, of which there must be one, fits its parent. */

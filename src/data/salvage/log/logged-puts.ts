@@ -28,17 +28,16 @@ export class LoggedPuts {
 
   /** Returns the index of the only entry that can have written a record. */
   find(key: Buffer, value: Buffer): number | 'ambiguous' | 'absent' {
-    const kept = this.#keysWithKeptValues
-    if (kept.size > 0 && kept.has(key.toString('latin1'))) return 'ambiguous'
     const bytes = this.#fingerprintOf(key, value)
     const position = this.#indexes.get(bytes, 0, bytes.length)
     if (position === undefined) return 'absent'
+    const kept = this.#keysWithKeptValues
+    if (kept.size > 0 && kept.has(key.toString('latin1'))) return 'ambiguous'
     return position === severalEntries ? 'ambiguous' : position + (this.#baseIndex ?? 0)
   }
 
-  has(key: Buffer, value: Buffer): boolean {
-    const bytes = this.#fingerprintOf(key, value)
-    return this.#indexes.get(bytes, 0, bytes.length) !== undefined
+  get hasKeptValues(): boolean {
+    return this.#keysWithKeptValues.size > 0
   }
 
   #fingerprintOf(key: Buffer, value: Buffer): Buffer {

@@ -22,6 +22,7 @@ export type LogEvent = { readonly index: number } & (
   | { readonly kind: 'grant'; readonly lease: bigint; readonly ttlSeconds: number }
   | { readonly kind: 'revoke'; readonly lease: bigint }
   | { readonly kind: 'compaction'; readonly revision: number }
+  | { readonly kind: 'version'; readonly version: string }
   | { readonly kind: 'members'; readonly entry: Entry }
 )
 
@@ -163,6 +164,8 @@ class Surveyor {
     } else if (grant) {
       const ttlSeconds = Number(grant.TTL)
       this.#events.push({ kind: 'grant', index, lease: BigInt(grant.ID), ttlSeconds })
+    } else if (request.cluster_version_set) {
+      this.#events.push({ kind: 'version', index, version: request.cluster_version_set.ver })
     } else if (compaction) {
       this.#events.push({ kind: 'compaction', index, revision: Number(compaction.revision) })
     } else if (alarm && alarm.action !== AlarmAction.GET)

@@ -29,6 +29,8 @@ export interface Section {
 export interface Alignment {
   /** The sections that have a gap or an unlogged put, followed by the one without an end. */
   readonly sections: readonly Section[]
+  /** The revisions before the first anchor that the log may cover. Its start is not known. */
+  readonly head: Section
   /** The last anchor, even if it lies in a gap or after the consistent index. */
   readonly newest: Anchor | undefined
 }
@@ -61,18 +63,24 @@ export async function alignWithLog(history: KeyHistory, options: AlignOptions): 
   return aligner.finish()
 }
 
+/** The first anchor is usually among the first few entries of the log. */
+const headRevisionsMax = 20
+
 class Aligner {
   readonly #gaps: KeyHistory['gaps']
   readonly #consistentIndex: number
   #sections: Section[] = []
+  readonly #firstIndex: number
+  #head: Section | undefined
   #start: Anchor | undefined
   #newest: Anchor | undefined
   #unlogged: number[] = []
   /** The match of the current revision. It is used when all puts of the revision have been seen. */
   #pending: { revision: number; index: number } | undefined
 
-  constructor({ gaps }: KeyHistory, { consistentIndex, startsEmpty }: AlignOptions) {
+  constructor({ gaps }: KeyHistory, { consistentIndex, startsEmpty, survey }: AlignOptions) {
     this.#gaps = gaps
+    this.#firstIndex = survey.log.firstIndex
     this.#consistentIndex = consistentIndex
     if (startsEmpty) this.#addAnchor({ revision: 1, index: 0 })
   }
@@ -91,7 +99,18 @@ class Aligner {
     const start = this.#start
     if (start !== undefined)
       this.#sections.push({ start, end: undefined, unlogged: this.#unlogged })
-    return { sections: this.#sections, newest: this.#newest }
+    return {
+      sections: this.#sections,
+      head: this.#head ?? this.#headBefore(undefined),
+      newest: this.#newest,
+    }
+  }
+
+  #headBefore(end: Anchor | undefined): Section {
+    const index = this.#firstIndex - 1
+    const revision = end === undefined ? 0 : end.revision - (end.index - index)
+    const unlogged = this.#unlogged.slice(-headRevisionsMax).filter((it) => it > revision)
+    return { start: { revision, index, support: 0 }, end, unlogged }
   }
 
   #addAnchor({ revision, index }: { revision: number; index: number }): void {
@@ -101,6 +120,7 @@ class Aligner {
     this.#newest = end
     if (!fits) {
       this.#sections = []
+      this.#head = undefined
       this.#start = undefined
     }
     const isIntact = this.#unlogged.at(-1) !== revision && !containsRevision(this.#gaps, revision)
@@ -111,6 +131,7 @@ class Aligner {
       const hasGap = overlapsRanges(this.#gaps, { from: start.revision, to: revision })
       if (hasGap || unlogged.length > 0) this.#sections.push({ start, end, unlogged })
     }
+    this.#head ??= this.#headBefore(end)
     this.#start = end
     this.#unlogged = []
   }

@@ -50,22 +50,25 @@ export async function repairValues(
   async function repair(record: KeyRecord, { start }: Section, range: IndexRange): Promise<Item> {
     const { key, value } = viewOf(record)
     if (record.tombstone || puts.find(key, value) !== 'absent') return record
-    const [logged, other] = await findLoggedValues(log, range, { key, sizeBytes: value.length })
+    const values = await findLoggedValues(log, range, { key, sizeBytes: value.length })
+    if (values === 'kept') return record
+    const [logged, other] = values
     const support = log.covers(range) ? start.support : 0
     if (logged !== undefined && other === undefined && support >= supportMin) {
       repairedCount++
       return withValue(record, logged)
     }
     // Without this evidence, the record's entry may just be missing from the log.
-    if (logged !== undefined || support > 0) addDamaged(record)
+    const isSolePut = logged !== undefined && typeof puts.find(key, logged) === 'number'
+    if (isSolePut || support > 0) addDamaged(record)
     return record
   }
 
   for (const section of sections) {
     const { start, end, unlogged } = section
-    const range = { after: start.index, through: end?.index ?? consistentIndex }
+    const range = { after: start.index, through: end ? end.index - 1 : consistentIndex }
     if (unlogged.length > repairsMax) {
-      const isCovered = start.support > 0 && log.covers(range)
+      const isCovered = start.support > 0 && log.covers(range) && !puts.hasKeptValues
       if (isCovered) for (const main of unlogged) gaps.push({ from: main, to: main })
       continue
     }
@@ -87,28 +90,33 @@ export async function repairValues(
     if (!overlapsRanges(suspectRevisions, { from: leaf.firstMain, to: leaf.lastMain })) continue
     for (const record of await store.readRecords(leaf)) {
       const { key, value } = viewOf(record)
-      if (scan.suspects.has(record) && !puts.has(key, value)) addDamaged(record)
+      if (scan.suspects.has(record) && puts.find(key, value) === 'absent') addDamaged(record)
     }
   }
   return { leaves, gaps: mergeRanges(gaps), repairedCount, damaged }
 }
 
-/** Returns up to two different values of the given size that entries in the range put to `key`. */
+/**
+ * Returns up to two different values of the given size that entries in the range put to `key`, or
+ * 'kept' if one of them keeps the key's earlier value.
+ */
 async function findLoggedValues(
   log: MemberLog,
   range: IndexRange,
   { key, sizeBytes }: { key: Buffer; sizeBytes: number },
-): Promise<Buffer[]> {
+): Promise<Buffer[] | 'kept'> {
+  let isKept = false
   const values: Buffer[] = []
   for await (const requests of log.requests(range)) {
     for (const { request } of requests) {
       visitOperations(request, {
         onPut(put) {
+          isKept ||= put.ignore_value && put.key.equals(key)
           const fits = put.value.length === sizeBytes && put.key.equals(key)
           if (fits && values.length < 2 && !values[0]?.equals(put.value)) values.push(put.value)
         },
       })
     }
   }
-  return values
+  return isKept ? 'kept' : values
 }

@@ -8,11 +8,13 @@ import type { Item } from '../../../storage/bbolt/page.js'
 import { sortByKey } from '../../../storage/bucket-items.js'
 import { encodeRevision } from '../../../storage/schema.js'
 import { canChangeKeys } from '../../snapshot/operations.js'
-import { applyLoggedRequest, type LoggedRequest, loadKeys } from '../../snapshot/replay.js'
+import { type LoggedRequest, loadKeys } from '../../snapshot/replay.js'
 import type { KeyLeaf } from '../database/key-leaf.js'
 import { type LeafStore, withValue } from '../database/leaf-store.js'
 import type { IndexRange, MemberLog } from '../log/member-log.js'
+import { type RevisionRange, rangeAfter } from '../report.js'
 import { type Settings, settingsOf, toState } from '../settings/settings.js'
+import type { ApplyRules } from './apply-rules.js'
 import { findDependencies } from './key-candidates.js'
 import type { LiveKeys } from './live-keys.js'
 
@@ -20,6 +22,7 @@ export interface ReplayDeps {
   readonly log: MemberLog
   readonly store: LeafStore
   readonly random: Random
+  readonly rules: ApplyRules
 }
 
 export interface StoreRevisions {
@@ -35,6 +38,8 @@ export class Replay {
   readonly #keys: LiveKeys
   readonly #deps: ReplayDeps
   #revisions: StoreRevisions
+  /** The revision before each disputed request. */
+  readonly #disputes: number[] = []
   #entryCount = 0
   #writeCount = 0
   #appliedIndex = 0
@@ -67,6 +72,12 @@ export class Replay {
     return this.#writeCount
   }
 
+  /** Returns the revisions that depend on a disputed request after the last confirmed record. */
+  disputedAfter(confirmedRevision: number): RevisionRange | undefined {
+    const revision = this.#disputes.find((it) => it >= confirmedRevision)
+    return revision === undefined ? undefined : rangeAfter(revision)
+  }
+
   /** Applies the selected requests of the range, and returns the resulting settings. */
   async run(
     range: IndexRange,
@@ -93,7 +104,8 @@ export class Replay {
     const { revision: lastRevision, compactRevision } = this.#revisions
     loadKeys(state, records, { file: 'db', lastRevision, compactRevision })
     for (const logged of requests) {
-      applyLoggedRequest(state, logged)
+      const { revision } = state.store
+      if (this.#deps.rules.apply(state, logged)) this.#disputes.push(revision)
       if (canChangeKeys(logged.request)) this.#writeCount++
     }
     const { store } = state

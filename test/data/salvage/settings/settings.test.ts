@@ -1,5 +1,5 @@
 // Tests the salvage of users, roles and leases.
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { encodeLease } from '../../../../src/storage/schema.js'
 import { createMember, grant, noLosses, put, puts, zeroAround } from '../member.js'
 
@@ -53,5 +53,37 @@ test('a key whose lease is lost still expires', async () => {
   expect(await member.salvage()).toMatchObject({
     losses: { leases: true },
     leases: [{ id: 5n, ttlSeconds: 3600 }],
+  })
+})
+
+describe('a nested put without permission, which only old releases apply', () => {
+  const by = (username: string, request: object) => ({
+    header: { username, auth_revision: '99' },
+    ...request,
+  })
+  const nested = {
+    txn: { success: [{ request_txn: { success: [{ request_put: put('a', '1').put }] } }] },
+  }
+  const history = (user: string) => [
+    ...puts(9),
+    addUser('app'),
+    ...enable,
+    by(user, nested),
+    ...puts(30, 11).map((it) => by('root', it)),
+  ]
+
+  test('makes the result inexact if the database does not show its outcome', async () => {
+    const member = await createMember(history('app'), { stored: 8 })
+    expect((await member.salvage()).losses.revisions).toEqual([{ from: 10, to: Infinity }])
+  })
+
+  test.each([
+    ['root', true],
+    ['app', false],
+  ])('is replayed as the later records require (%s)', async (user, isApplied) => {
+    const member = await createMember(history('app'), { storedRequests: history(user) })
+    await zeroAround(member.db, '<9>')
+    const { losses, keys } = await member.salvage()
+    expect([losses, keys.has('a')]).toEqual([noLosses, isApplied])
   })
 })

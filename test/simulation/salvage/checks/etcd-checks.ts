@@ -1,0 +1,56 @@
+// This module has the checks that start a real etcd. Each returns its failures.
+import { run } from '../../../cli/framework/run.js'
+import type { Scenario } from '../damage/scenario.js'
+import { writeDirectory } from '../directory.js'
+import {
+  allKeys,
+  type EtcdOptions,
+  EtcdStartError,
+  restoreMember,
+  startEtcd,
+} from '../etcd-process.js'
+import { type State, toKeyState } from '../model.js'
+import { differingEntries } from './differences.js'
+
+/** If `doctor` accepts the directory `damagedDir`, etcd must start on a copy of it. */
+export async function checkDoctor(
+  scenario: Scenario,
+  damagedDir: string,
+  copy: EtcdOptions,
+): Promise<string[]> {
+  const { code, shown } = await run(['doctor', '--from', damagedDir])
+  if (code !== 0) {
+    return scenario.damage.size > 0 ? [] : [`doctor: it rejects an undamaged directory: ${shown}`]
+  }
+  writeDirectory(copy.dataDir, scenario.files)
+  try {
+    await using _etcd = await startEtcd(copy)
+    return []
+  } catch (error) {
+    if (!(error instanceof EtcdStartError)) throw error
+    return [`doctor: it exits with 0, but etcd does not start: ${error.message}`]
+  }
+}
+
+/** etcd must start from the restored snapshot `file`, serve its keys and accept a write. */
+export async function checkRestore(
+  file: string,
+  state: State,
+  options: EtcdOptions & { bumpRevision: number },
+): Promise<string[]> {
+  const { dataDir, bumpRevision } = options
+  await restoreMember(file, { dataDir, bumpRevision })
+  await using etcd = await startEtcd(options)
+  await using client = await etcd.connect(state.settings.has('authentication') ? 'root' : undefined)
+  const callOptions = { deadlineMs: 60_000 }
+  const { kvs, header } = await client.kv.range(allKeys, callOptions)
+  await client.kv.put({ key: Buffer.from('/probe') }, callOptions)
+  const served = new Map(kvs.map((record) => [record.key.toString(), toKeyState(record)]))
+  const failures = differingEntries(state.keys, served).map(
+    (difference) => `restore: etcd serves another key: ${JSON.stringify(difference)}`,
+  )
+  if (bumpRevision === 0 && Number(header?.revision) !== state.revision) {
+    failures.push(`restore: etcd is at revision ${header?.revision}, not ${state.revision}`)
+  }
+  return failures
+}
