@@ -2,6 +2,7 @@
 // a snapshot, a data directory or a backup. Records are read in place, and a value can be read
 // again later by the offset of its record.
 import type { Files } from '../../platform/files.js'
+import type { AuthRecords } from '../../storage/auth/store.js'
 import type { Database } from '../../storage/bbolt/reader.js'
 import type { Item } from '../../storage/bbolt/writer.js'
 import { crc32c } from '../../storage/crc32c.js'
@@ -36,6 +37,8 @@ export interface Records extends AsyncDisposable {
   read(offset: number, size: number): Promise<Buffer>
   /** Returns the granted TTL in seconds of each lease that exists at the newest revision. */
   leaseTtls(): Promise<ReadonlyMap<bigint, number>>
+  /** The users and roles after a replay of the WAL, which supersede those of the database. */
+  readonly replayedAuth?: AuthRecords
   close(): Promise<void>
 }
 
@@ -77,7 +80,7 @@ const tailOffset = 2 ** 52
 export function appendRecords(
   records: Records,
   items: readonly Item[],
-  state: Pick<Records, 'compactRevision' | 'lastRevision' | 'leaseTtls'>,
+  state: Pick<Records, 'compactRevision' | 'lastRevision' | 'leaseTtls' | 'replayedAuth'>,
 ): Records {
   const tail = new MemoryBlock(items, tailOffset)
   return {

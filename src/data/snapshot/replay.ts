@@ -53,6 +53,7 @@ export async function replayRequests(
     lastRevision,
     compactRevision,
     leaseTtls: async () => ttls,
+    replayedAuth: state.auth.records(),
   })
 }
 

@@ -9,7 +9,8 @@ import type { Files } from '../../../platform/files.js'
 import { readVarint64 } from '../../../protocol/etcd/varint.js'
 import { keyValueTag, locateField } from '../../../protocol/etcd/wire.js'
 import type { Database } from '../../../storage/bbolt/reader.js'
-import type { BucketStream, Item } from '../../../storage/bbolt/writer.js'
+import type { Bucket, BucketStream, Item } from '../../../storage/bbolt/writer.js'
+import { encodeAuthBuckets } from '../../../storage/bucket-items.js'
 import {
   bucketNames,
   encodeLease,
@@ -78,18 +79,22 @@ class UsedLeases {
   }
 }
 
-function bucketStreams(contents: SnapshotContents, leases: UsedLeases): BucketStream[] {
-  const { settingsDatabase } = contents
+function bucketStreams(contents: SnapshotContents, leases: UsedLeases): (Bucket | BucketStream)[] {
+  const { settingsDatabase, records } = contents
+  const replayed: Readonly<Record<string, Item[]>> = records.replayedAuth
+    ? encodeAuthBuckets(records.replayedAuth)
+    : {}
   const generators: Readonly<Record<string, () => AsyncIterable<Iterable<Item>>>> = {
     alarm: () => noItems(),
     key: () => keyItems(contents, leases),
     lease: () => leaseItems(contents, leases),
     meta: () => metaItems(contents),
   }
-  return bucketNames.map((name) => ({
-    name,
-    batches: generators[name]?.() ?? settingsDatabase.leaves(name),
-  }))
+  return bucketNames.map((name) => {
+    const items = replayed[name]
+    if (items !== undefined) return { name, items }
+    return { name, batches: generators[name]?.() ?? settingsDatabase.leaves(name) }
+  })
 }
 
 async function* noItems(): AsyncGenerator<Item[]> {}

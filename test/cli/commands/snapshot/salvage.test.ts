@@ -7,6 +7,7 @@ import {
   type Member,
   overwrite,
   puts,
+  readSnapshot,
   zeroAround,
 } from '../../../data/salvage/member.js'
 import { lastLine, run } from '../../framework/run.js'
@@ -42,6 +43,13 @@ test('an inexact result exits with 7, and names the users first', async () => {
     expect.stringMatching(/^Users and roles .*: 8 to 10, 41 and later\./s),
   ])
   expect(stderr).not.toContain('Nothing is missing')
+})
+
+test('without --salvage, a user that is only in the log is saved too', async () => {
+  const addUser = { auth_user_add: { name: 'app', options: { no_password: true } } }
+  const { dir, target } = await createMember([...puts(4), addUser], { stored: 3 })
+  await run(['snapshot', 'save', target, '--from', dir])
+  expect((await readSnapshot(target)).users).toEqual(['app'])
 })
 
 test('--wal-dir names a log outside the data directory', async () => {
