@@ -1,13 +1,7 @@
 // These mutations put bugs of earlier releases back into the source, to show that the backup
 // simulation detects them. `npm run sim:backup -- --mutations` builds and runs each.
 
-export interface SourceMutation {
-  readonly name: string
-  /** The file in `src/data/`. */
-  readonly file: string
-  readonly original: string
-  readonly replacement: string
-}
+import type { SourceMutation } from '../seed-runner.js'
 
 export const backupMutations: readonly SourceMutation[] = [
   {

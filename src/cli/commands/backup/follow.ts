@@ -19,9 +19,10 @@ import {
   runWithLog,
 } from '../../framework/log/agent-log.js'
 import type { LogConfig } from '../../framework/log/log-settings.js'
+import { parseMetricsAddress, serveMetrics } from '../../framework/metrics-server.js'
 import { logOutages } from '../../framework/waiting-notice.js'
 import { requireFolderArg } from './folder.js'
-import { parseMetricsAddress, serveMetrics } from './metrics.js'
+import { formatMetrics } from './metrics.js'
 
 interface FollowFlags extends LogFlags {
   snapshotEvery?: number | undefined
@@ -106,8 +107,8 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
   let metricsServer: Server | undefined
   try {
     let monitor: Pick<BackupMonitor, 'status'> | undefined
-    const getStatus = () => monitor?.status
-    metricsServer = options.metrics && (await serveMetrics(getStatus, options.metrics))
+    const format = () => formatMetrics(monitor?.status)
+    metricsServer = options.metrics && (await serveMetrics(format, options.metrics))
     const readStore = await openStore(folder, ctx)
     const connection = await ctx.connect()
     using _outages = logOutages({ clock, log }, connection)

@@ -7,6 +7,7 @@ import { isAfterDamage } from '../../../data/backup/chain/ranges.js'
 import { maxClockSkewMs } from '../../../data/backup/read/timeline.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
+import { alignColumns } from '../../output/aligned-columns.js'
 import type { Column } from '../../output/column.js'
 
 interface RangeRow extends Omit<BackupRange, 'state'> {
@@ -83,16 +84,5 @@ export function formatRangesTable(chain: Chain, now: number): string {
     ]
   })
   const lines = [['HISTORY', 'FROM', 'TO', 'REVISIONS', 'STATE'], ...cells]
-  const widthOf = (column: number): number =>
-    Math.max(...lines.map((line) => line[column]?.length ?? 0))
-  const widths = lines[0]?.map((_, column) => widthOf(column)) ?? []
-  return lines
-    .map(
-      (line) =>
-        `${line
-          .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-          .join('  ')
-          .trimEnd()}\n`,
-    )
-    .join('')
+  return alignColumns(lines)
 }

@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseFollowOptions } from '../../../../src/cli/commands/backup/follow.js'
-import { parseMetricsAddress, serveMetrics } from '../../../../src/cli/commands/backup/metrics.js'
+import { formatMetrics } from '../../../../src/cli/commands/backup/metrics.js'
+import { parseMetricsAddress, serveMetrics } from '../../../../src/cli/framework/metrics-server.js'
 import type { Connection } from '../../../../src/connection/connect.js'
 import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import {
@@ -145,7 +146,10 @@ test('status works as a probe: it fails if the backup lags or is missing', async
 
 test('the metrics are healthy only while the newest state is restorable', async () => {
   let status: BackupStatus | undefined
-  const metricsServer = await serveMetrics(() => status, parseMetricsAddress('127.0.0.1:0'))
+  const metricsServer = await serveMetrics(
+    () => formatMetrics(status),
+    parseMetricsAddress('127.0.0.1:0'),
+  )
   try {
     const { port } = metricsServer.address() as AddressInfo
     const scrape = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
