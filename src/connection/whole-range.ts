@@ -88,6 +88,8 @@ interface PagesOptions {
    * request.
    */
   firstPageMaxKeys: number
+  /** A smaller target size of a page than the default, for a caller that must save memory. */
+  pageBytes?: number
   clock: Clock
   /** The options for each page, including its deadline. */
   callOptions: CallOptions
@@ -177,7 +179,7 @@ class PageReader {
     const durationMs = clock.now() - start
     this.#firstPageMs ??= durationMs
     const byTime = targetPageMs / Math.max(1, durationMs - this.#firstPageMs)
-    const bySize = targetPageBytes / message.length
+    const bySize = (this.#options.pageBytes ?? targetPageBytes) / message.length
     const growth = Math.min(maxGrowthFactor, byTime, bySize)
     this.#maxKeys = Math.max(1, Math.floor(kvCount * growth))
     return page

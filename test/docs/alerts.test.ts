@@ -19,6 +19,7 @@ interface Scenario {
   /** The values of the metrics in a scrape at `time`, in seconds. */
   reached(time: number): number | 'stale'
   problems?(time: number): number
+  mirrorReached?(time: number): number | 'stale'
   /** The alert that fires from this minute on. No other alert may fire. */
   readonly firing?: { alert: string; fromMinute: number; hasLabels?: false }
 }
@@ -63,6 +64,18 @@ const scenarios: readonly Scenario[] = [
     firing: { alert: 'EtcdBackupDamaged', fromMinute: 20 },
   },
   { name: 'damage is repaired', reached: upToDate, problems: (time) => Number(time < 600) },
+  {
+    name: 'a mirror stalls',
+    reached: upToDate,
+    mirrorReached: (time) => Math.min(time, 600),
+    firing: { alert: 'EtcdMirrorBehind', fromMinute: 17 },
+  },
+  {
+    name: 'a mirror stops',
+    reached: upToDate,
+    mirrorReached: (time) => (time < 600 ? time : 'stale'),
+    firing: { alert: 'EtcdMirrorBehind', fromMinute: 15, hasLabels: false },
+  },
 ]
 
 const minutes = 25
@@ -72,7 +85,7 @@ function toPromtoolTest(scenario: Scenario) {
   const length = Math.ceil((minutes * 60) / scrapeSeconds) + 1
   const times = Array.from({ length }, (_, index) => index * scrapeSeconds)
   const series = (metric: string, valueAt: (time: number) => number | string) => ({
-    series: `tsctl_backup_${metric}{job="prod"}`,
+    series: `tsctl_${metric}{job="prod"}`,
     values: times.map(valueAt).join(' '),
   })
   const expectation = (alert: string, minute: number) => ({
@@ -87,9 +100,10 @@ function toPromtoolTest(scenario: Scenario) {
     name,
     interval: `${scrapeSeconds}s`,
     input_series: [
-      series('reached_timestamp_seconds', reached),
-      series('upload_interval_seconds', () => uploadSeconds),
-      series('problems', problems ?? (() => 0)),
+      series('backup_reached_timestamp_seconds', reached),
+      series('backup_upload_interval_seconds', () => uploadSeconds),
+      series('backup_problems', problems ?? (() => 0)),
+      series('mirror_reached_timestamp_seconds', scenario.mirrorReached ?? ((time) => time - 15)),
     ],
     alert_rule_test: rules.flatMap(({ alert }) =>
       Array.from({ length: minutes }, (_, minute) => expectation(alert, minute)),
@@ -102,7 +116,7 @@ test('each alert of the manual has a scenario in which it fires', () => {
   expect(rules.map(({ alert }) => alert)).toEqual([...tested])
 })
 
-test('the alerts fire for failing backups, and never for healthy ones', ({ skip }) => {
+test('the alerts fire for failing backups and mirrors, and never for healthy ones', ({ skip }) => {
   const cwd = mkdtempSync(path.join(tmpdir(), 'alerts-'))
   onTestFinished(() => rmSync(cwd, { recursive: true }))
   const write = (name: string, content: unknown): void =>

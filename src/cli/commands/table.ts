@@ -249,6 +249,13 @@ export const table: readonly CommandEntry[] = [
     load: async () => (await import('./backup.js')).backupCommand,
   },
   {
+    name: 'mirror',
+    summary: 'Keeps a standby copy of keys in another cluster, and shows its lag',
+    helpSection: maintenance,
+    isTsctlOnly: true,
+    load: async () => (await import('./mirror.js')).mirrorCommand,
+  },
+  {
     name: 'status',
     summary: 'Prints the state of the cluster and of each member',
     helpSection: maintenance,

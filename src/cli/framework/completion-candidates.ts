@@ -167,7 +167,8 @@ function positionalCandidates(
     )
   }
   const command = path.join(' ')
-  if (/^(copy|del|diff|get)$/.test(command) && index < 2) return 'keys'
+  if (/^(copy|del|diff|get|mirror (follow|promote|reset))$/.test(command) && index < 2)
+    return 'keys'
   if (command === 'role grant-permission' && index === 1) {
     return toCandidates(['read', 'write', 'readwrite'])
   }

@@ -89,6 +89,8 @@ export interface Plan {
   overwrites?: 'report' | 'confirm' | 'expect'
   /** A further confirmation before the first write, which --yes skips. It throws to refuse. */
   confirm?(): Promise<void>
+  /** Called after all checks and confirmations, directly before the first write. */
+  beforeWrite?(): Promise<void>
   /**
    * Yields the planned changes in batches, with a `SkippedKey` in place of each key that is
    * skipped. It is called several times and must yield the same items each time.
@@ -192,6 +194,7 @@ async function confirmAndApply(
     await plan.confirm?.()
     await confirmLosses(ctx, plan, summary)
   }
+  await plan.beforeWrite?.()
   await applyPlan(ctx, plan, { total: written + deleted, leases: flags.leases })
 }
 

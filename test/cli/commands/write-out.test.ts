@@ -27,6 +27,8 @@ const printingLines: readonly (readonly [line: string, formats: readonly FormatN
   ['backup status DIR/backup', rows],
   ['backup status DIR/backup --ranges', rows],
   ['backup verify DIR/backup', rows],
+  ['mirror status --to URL', rows],
+  ['mirror reset /app /new --to URL --dry-run', rows],
   ['context list', rows],
   ['context show dev', rows],
   ['auth export', rows],
@@ -56,6 +58,7 @@ const summaryLines = [
 /** The commands without data that need a terminal or a child, or cannot be repeated. */
 const commandsWithoutData = [
   ...['edit', 'env', 'browse', 'ui', 'backup follow', 'context remove', 'context import'],
+  ...['mirror follow', 'mirror promote'],
   ...['server', 'run'], // These reject all global flags.
 ]
 
@@ -77,7 +80,9 @@ let server: EmbeddedServer
 const folder = mkdtempSync(path.join(tmpdir(), 'tsctl-write-out-'))
 
 async function tsctl(line: string, env: Record<string, string> = {}) {
-  const args = line.split(' ').map((arg) => arg.replace('DIR', folder))
+  const args = line
+    .split(' ')
+    .map((arg) => arg.replace('URL', `http://${server.endpoint}`).replace('DIR', folder))
   const { code, stdout, stderr, dialled } = await run(args, {
     connection: 'real',
     env: { ETCDCTL_ENDPOINTS: server.endpoint, XDG_CONFIG_HOME: folder, ...env },
@@ -93,6 +98,7 @@ beforeAll(async () => {
   await tsctl('put /app/a 2')
   await tsctl('put /same 2')
   await backup.follow((revision) => Date.now() - 60_000 + revision * 2000)
+  await tsctl('mirror reset /app /mirrored --to URL')
   await tsctl('role add app')
   await tsctl('role grant-permission app read /app/a')
   await tsctl('context set dev --endpoints 127.0.0.1:1')

@@ -4,6 +4,7 @@ import { bulkPages } from './bulk.js'
 import { clusterPages } from './cluster.js'
 import { contextPages } from './contexts.js'
 import { keyPages } from './keys.js'
+import { mirrorPages } from './mirror.js'
 import { parsePages } from './page.js'
 import { snapshotPages } from './snapshots.js'
 import { toolPages } from './tools.js'
@@ -16,6 +17,7 @@ export const pages = parsePages(
     browsingPages,
     clusterPages,
     snapshotPages,
+    mirrorPages,
     userPages,
     contextPages,
     toolPages,

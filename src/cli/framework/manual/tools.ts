@@ -13,7 +13,8 @@ $ tsctl --version
 # make-mirror
 Copies all keys, or those that begin with --prefix, to another cluster, and then replicates every
 change until it is interrupted. The destination is an endpoint or a context name. Leases are not
-copied. The number of copied keys is printed every 30 seconds.
+copied. The number of copied keys is printed every 30 seconds. For a copy that resumes after a
+restart and shows its lag, use \`mirror follow\`.
 - mirror /app/ to another cluster
 $ tsctl make-mirror --prefix /app/ other.example.com:2379
 ! runs until interrupted

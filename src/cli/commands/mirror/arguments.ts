@@ -1,0 +1,90 @@
+// This module declares and validates the arguments that the `mirror` commands share.
+
+import { isUtf8 } from 'node:buffer'
+import { destinationPrefix, startsWith } from '../../../data/keyspace/key-directory.js'
+import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
+import { type MirrorSettings, positionDirectory } from '../../../data/mirror/mirror.js'
+import { argToBytes, UsageError } from '../../framework/command.js'
+import { ValueError } from '../../framework/flag-values.js'
+import type { ArgsDeclaration } from '../../framework/parse.js'
+import { parseSeparator, parseSourceFlag } from '../../framework/sources.js'
+
+interface DestinationFlags {
+  to?: SourceSpec | undefined
+  positionKey?: string | undefined
+}
+
+export interface DestinationOptions {
+  to: SourceSpec
+  positionKey: Buffer
+}
+
+export interface MirrorOptions extends DestinationOptions, Omit<MirrorSettings, 'leases'> {
+  /** Whether the command line has both prefixes. */
+  hasNewPrefix: boolean
+}
+
+export const declareDestinationFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
+  command
+    .option('--to <cluster>', 'the destination cluster (URL or context)', parseSourceFlag)
+    .option(
+      '--position-key <key>',
+      'key of the position (default /.tsctl/mirror/ + destination prefix)',
+    )
+
+export const declareMirrorArgs = <Flags>(command: ArgsDeclaration<Flags>) =>
+  declareDestinationFlags(command.argument('<prefix>').argument('[new-prefix]')).option(
+    '--separator <string>',
+    'separator between key path segments',
+    '/',
+  )
+
+export function parseMirrorLeases(text: string): MirrorSettings['leases'] {
+  if (text === 'skip' || text === 'drop') return text
+  throw new ValueError('must be skip or drop')
+}
+
+export const defaultPositionKey = (prefix: string): Buffer =>
+  Buffer.concat([positionDirectory, Buffer.from(prefix)])
+
+export function parseDestinationOptions(
+  { to, positionKey }: DestinationFlags,
+  prefix: string,
+): DestinationOptions {
+  if (to === undefined) {
+    throw new UsageError('--to is required: give the URL or the context of the destination cluster')
+  }
+  if (positionKey === '') throw new UsageError('--position-key must not be empty')
+  return { to, positionKey: positionKey ? argToBytes(positionKey) : defaultPositionKey(prefix) }
+}
+
+export function parseMirrorOptions(
+  flags: DestinationFlags & { separator: string },
+  args: readonly string[],
+): MirrorOptions {
+  const [sourcePrefix, newPrefix = sourcePrefix, ...rest] = args
+  if (sourcePrefix === undefined || newPrefix === undefined || rest.length > 0) {
+    throw new UsageError('expected a prefix, and optionally another prefix for the destination')
+  }
+  const separator = parseSeparator(flags.separator)
+  const from = argToBytes(sourcePrefix)
+  const to = destinationPrefix(from, argToBytes(newPrefix), separator)
+  if (![from, to, separator].every((bytes) => isUtf8(bytes))) {
+    throw new UsageError('the prefixes and the separator of a mirror must be valid UTF-8')
+  }
+  if ([from, to].some((prefix) => startsWith(prefix, positionDirectory))) {
+    throw new UsageError(`${positionDirectory} is reserved for the positions of mirrors`)
+  }
+  const isDirectory = (prefix: string): boolean => prefix === '' || prefix.endsWith(flags.separator)
+  if (isDirectory(to.toString()) && !isDirectory(sourcePrefix)) {
+    const advice = `use the source prefix ${sourcePrefix}${separator}`
+    throw new UsageError(`the key ${sourcePrefix} would have no name in the destination; ${advice}`)
+  }
+  return {
+    ...parseDestinationOptions(flags, to.toString()),
+    sourcePrefix,
+    destinationPrefix: to.toString(),
+    separator: flags.separator,
+    hasNewPrefix: args.length === 2,
+  }
+}

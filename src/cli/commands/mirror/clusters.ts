@@ -1,0 +1,105 @@
+// This module connects the `mirror` commands to their clusters, and formats the commands that they
+// suggest for the same clusters.
+
+import type { Connection } from '../../../connection/connection.js'
+import {
+  formatMoment,
+  type OtherCluster,
+  otherClusterOf,
+} from '../../../data/keyspace/source-spec.js'
+import {
+  createMirror,
+  hasErrorCode,
+  type Mirror,
+  type MirrorSettings,
+  type PositionDeps,
+} from '../../../data/mirror/mirror.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
+import { quoteGoString } from '../../../protocol/etcd/quote.js'
+import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
+import { requireSingleCluster } from '../../framework/single-cluster.js'
+import { resolveSourceSpec } from '../../framework/sources.js'
+import { formatSuggestedCommand } from '../../framework/suggested-command.js'
+import { type DestinationOptions, defaultPositionKey } from './arguments.js'
+
+/** The cluster that --to names, and the position in it. */
+export interface MirrorTarget extends PositionDeps {
+  readonly destination: { readonly connection: Connection }
+  readonly cluster: OtherCluster
+  readonly name: string
+}
+
+export async function connectToTarget(
+  ctx: CommandContext,
+  { to, positionKey }: DestinationOptions,
+): Promise<MirrorTarget> {
+  const spec = (await resolveSourceSpec(ctx, to)) ?? to
+  if (spec.kind === 'path') {
+    throw new UsageError(`--to: there is no context ${spec.path}`, ExitCode.failure)
+  }
+  const cluster = otherClusterOf(spec)
+  if (cluster === undefined || formatMoment(spec) !== undefined) {
+    throw new UsageError('--to takes the URL or the context of another cluster')
+  }
+  await requireSingleCluster(ctx, cluster)
+  return {
+    destination: { connection: await ctx.connectTo(cluster) },
+    cluster,
+    name: 'context' in cluster ? cluster.context : cluster.endpoints.join(','),
+    positionKey,
+    random: ctx.random,
+    call: { deadlineMs: ctx.globals.commandTimeoutMs },
+  }
+}
+
+/** Connects to the source. The mirror prints each of its warnings once. */
+export async function openMirror(
+  ctx: CommandContext,
+  target: MirrorTarget,
+  settings: MirrorSettings,
+): Promise<{ mirror: Mirror; source: Connection }> {
+  const { positionKey, random, call, destination } = target
+  await requireSingleCluster(ctx)
+  const source = await ctx.connect()
+  const sourceName = ctx.settings.context?.name ?? (await ctx.endpoints()).join(',')
+  const warnings = new Set<string>()
+  const warn = (message: string): void => {
+    if (!warnings.has(message)) (ctx.logWarning ?? ctx.warn)(`${message}\n`)
+    warnings.add(message)
+  }
+  const options = { settings, sourceName, positionKey, random, call, clock: ctx.clock, warn }
+  return { mirror: createMirror(options, { source, destination: destination.connection }), source }
+}
+
+/** Names the permissions of a mirror if `error` is a denial. Returns other errors unchanged. */
+export function explainDenial(error: unknown, { source, destination, positionKey }: Mirror) {
+  if (!hasErrorCode(error, 'permissionDenied')) return error
+  const message =
+    'permission denied: a mirror needs read permission for the prefix ' +
+    `${quoteGoString(source.prefix)} in the source, and readwrite permission for the prefix ` +
+    `${quoteGoString(destination.prefix)} and the key ${quoteGoString(positionKey)} ` +
+    'in the destination'
+  return new CommandError(message, { exitCode: ExitCode.failure })
+}
+
+export function formatMirrorCommand(
+  ctx: CommandContext,
+  subcommand: 'follow' | 'reset',
+  { target, settings }: { target: MirrorTarget; settings: MirrorSettings },
+): string {
+  const { sourcePrefix, destinationPrefix, separator, leases } = settings
+  const { name, positionKey } = target
+  const args = ['mirror', subcommand, sourcePrefix, destinationPrefix, '--to', name]
+  args.push('--leases', leases)
+  if (separator !== '/') args.push('--separator', separator)
+  if (!positionKey.equals(defaultPositionKey(destinationPrefix))) {
+    args.push('--position-key', positionKey.toString())
+  }
+  return formatSuggestedCommand(args, ctx)
+}
+
+export const noMirrorError = ({ name, positionKey }: MirrorTarget): Error =>
+  new CommandError(
+    `${name} has no such mirror: the key ${quoteGoString(positionKey)} does not exist`,
+    { exitCode: ExitCode.failure },
+  )

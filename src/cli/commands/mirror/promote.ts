@@ -1,0 +1,119 @@
+// `mirror promote <prefix> [new-prefix]` ends a mirror, so that applications can use the copy.
+
+import { isTransientFailure } from '../../../connection/failure-rules.js'
+import { messageOf } from '../../../data/backup/agent/agent-errors.js'
+import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
+import { fetchHeader } from '../../../data/mirror/comparison.js'
+import { type Mirror, MirrorError } from '../../../data/mirror/mirror.js'
+import type { Position } from '../../../data/mirror/position.js'
+import { readPosition } from '../../../data/mirror/position-store.js'
+import { forcePromotion, promoteMirror } from '../../../data/mirror/promote.js'
+import { exitCodeOfError } from '../../../platform/exit-codes.js'
+import {
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  UsageError,
+} from '../../framework/command.js'
+import { parseLongDurationMs } from '../../framework/flag-values.js'
+import { formatCount } from '../../ui/model/format.js'
+import { declareMirrorArgs, parseMirrorOptions } from './arguments.js'
+import {
+  connectToTarget,
+  explainDenial,
+  type MirrorTarget,
+  noMirrorError,
+  openMirror,
+} from './clusters.js'
+import { formatLag } from './status.js'
+
+/** The default leaves a standby agent the time to take over. */
+const defaultTimeoutMs = 60_000
+
+export const promoteCommand = defineCommand({
+  declareArgs: (command) =>
+    declareMirrorArgs(command)
+      .option('--force', 'promote the copy as it is, without contacting the source', false)
+      .option(
+        '--timeout <duration>',
+        'how long to wait for the last changes (default 1m)',
+        parseLongDurationMs,
+      ),
+  options({ force, timeout, ...flags }, args) {
+    if (force && timeout !== undefined) {
+      throw new UsageError('--force does not wait, so it cannot be used with --timeout')
+    }
+    return { ...parseMirrorOptions(flags, args), force, timeoutMs: timeout ?? defaultTimeoutMs }
+  },
+  formats: 'any',
+  async run(ctx, options) {
+    const target = await connectToTarget(ctx, options)
+    const position = (await readPosition(target))?.position
+    if (position === undefined) throw noMirrorError(target)
+    const { sourcePrefix, destinationPrefix, state, revision } = position
+    const hasOtherSource = options.hasNewPrefix && options.sourcePrefix !== sourcePrefix
+    if (hasOtherSource || options.destinationPrefix !== destinationPrefix) {
+      throw new MirrorError(
+        `nothing was promoted: the mirror copies "${sourcePrefix}" to "${destinationPrefix}"`,
+      )
+    }
+    if (state === 'promoted') {
+      ctx.warn('the copy was not compared with the source again\n')
+      requireCompleteCopy(position)
+      return ctx.write(`The mirror has already ended, at source revision ${revision}.\n`)
+    }
+    if (options.force) return promoteWithoutSource(ctx, target)
+    const mirror = await reachSource(ctx, target, position)
+    const result = await promoteMirror(mirror, options.timeoutMs).catch((error) => {
+      if (!(error instanceof MirrorError)) throw explainDenial(error, mirror)
+      throw new MirrorError(`nothing was promoted: ${error.message}`)
+    })
+    const keys = formatCount(result.keyCount, 'key is', 'keys are')
+    await ctx.write(
+      `${keys} identical at source revision ${result.revision}. The mirror has ended.\n`,
+    )
+  },
+})
+
+async function reachSource(
+  ctx: CommandContext,
+  target: MirrorTarget,
+  position: Position,
+): Promise<Mirror> {
+  try {
+    const { mirror } = await openMirror(ctx, target, position)
+    await fetchHeader(mirror, mirror.source)
+    return mirror
+  } catch (error) {
+    // A failed login has the failure of its call as the cause.
+    const cause = error instanceof Error ? error.cause : undefined
+    if (!isTransientFailure(error) && !isTransientFailure(cause)) throw error
+    const problem = `nothing was promoted: the source does not respond (${messageOf(error)})`
+    throw new CommandError(`${problem}; if it is lost, add --force`, {
+      exitCode: exitCodeOfError(error),
+    })
+  }
+}
+
+async function promoteWithoutSource(ctx: CommandContext, target: MirrorTarget): Promise<void> {
+  const position = await forcePromotion(target)
+  const { revision, reachedMs, reason, leases } = position
+  ctx.warn('the copy was not compared with the source\n')
+  if (leases === 'skip') ctx.warn('keys that have a lease were not copied\n')
+  if (reason !== undefined) ctx.warn(`the mirror had stopped: ${reason}\n`)
+  if (reachedMs !== undefined) {
+    const lag = formatLag(ctx.clock.wall() - reachedMs)
+    ctx.warn(`changes after ${formatLocalTime(reachedMs)} (${lag} ago) may be missing\n`)
+  }
+  requireCompleteCopy(position)
+  await ctx.write(`The copy is at source revision ${revision}. The mirror has ended.\n`)
+}
+
+function requireCompleteCopy({ partial, revision }: Position): void {
+  if (!partial) return
+  const detail =
+    revision === 0
+      ? 'the first copy or a reset had not finished'
+      : `it has only some of the changes after source revision ${revision}`
+  throw new MirrorError(`the mirror has ended, but the copy is incomplete: ${detail}`)
+}

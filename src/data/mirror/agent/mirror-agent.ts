@@ -1,0 +1,165 @@
+// This module is the agent behind `mirror follow`. It waits until no other agent owns the mirror,
+// and then runs sessions until it is stopped or the mirror ends. Ownership only keeps two agents
+// from interrupting each other: the safety of the copy does not depend on it, or on any clock.
+import { isTransientFailure } from '../../../connection/failure-rules.js'
+import { GuardError } from '../../../connection/guard.js'
+import { pause } from '../../../connection/retry.js'
+import { messageOf } from '../../backup/agent/agent-errors.js'
+import {
+  hasErrorCode,
+  InterruptedError,
+  MirrorError,
+  type MirrorSettings,
+  ResetRequiredError,
+} from '../mirror.js'
+import { type Position, PositionFormatError, withoutAgent } from '../position.js'
+import { readPosition, type StoredPosition, updatePosition } from '../position-store.js'
+import { requireRecordedSource } from '../source-checks.js'
+import { runSession, type SessionDeps } from './session.js'
+
+/** A standby takes over when the position has not changed for three heartbeats. */
+const takeoverMs = 30_000
+const standbyPollMs = 1000
+/** The delay between sessions doubles for as long as they make no progress. */
+const minRetryMs = 100
+const maxRetryMs = 5000
+/** Even a denied permission can be transient, because etcd 3.4 reports an old token in that way. */
+const maxRejections = 5
+/** An unreachable destination delays the exit of an agent by this time. */
+const releaseTimeoutMs = 2000
+
+/**
+ * Resolves when `mirror.call.signal` is aborted or the mirror is promoted. Throws errors that a
+ * retry cannot fix.
+ */
+export async function runMirrorAgent(deps: SessionDeps): Promise<void> {
+  try {
+    await new MirrorAgent(deps).run()
+  } catch (error) {
+    if (!deps.mirror.call.signal?.aborted) throw error
+  } finally {
+    const mirror = { ...deps.mirror, call: { deadlineMs: releaseTimeoutMs } }
+    await release({ ...deps, mirror }, {}).catch((error) => {
+      if (!isRetryable(error)) return
+      deps.log.warn('failed to release the mirror; the next agent may wait for 30 s', {
+        error: messageOf(error),
+      })
+    })
+  }
+}
+
+class MirrorAgent {
+  readonly #deps: SessionDeps
+  #retryMs = minRetryMs
+  #rejectionCount = 0
+  #reachedMs: number | undefined
+  /** The last write of another agent, and when it was first seen. */
+  #seen: { agentId: string; writeId: string; sinceMs: number } | undefined
+  /** Why the mirror must stop, until that has been stored. */
+  #stopReason: string | undefined
+
+  constructor(deps: SessionDeps) {
+    this.#deps = deps
+  }
+
+  async run(): Promise<void> {
+    for (;;) {
+      try {
+        const reason = this.#stopReason
+        // If another agent has taken over, its writes were the reason, and the mirror continues.
+        if (reason !== undefined) await release(this.#deps, { state: 'stopped', reason })
+        this.#stopReason = undefined
+        const stored = await this.#waitUntilUnowned()
+        if (stored?.position.state === 'promoted') break
+        await this.#runSession(stored)
+      } catch (error) {
+        await this.#backOff(error)
+      }
+    }
+    this.#deps.log.info('the mirror was promoted, so no more changes are copied')
+  }
+
+  /** Returns the position once no other agent is working on it. */
+  async #waitUntilUnowned(): Promise<StoredPosition | undefined> {
+    const { mirror, owner, log, onPosition } = this.#deps
+    const { clock } = mirror
+    for (;;) {
+      const stored = await readPosition(mirror)
+      if (stored === undefined) return undefined
+      const { state, reason, agent, agentId, writeId } = stored.position
+      onPosition(stored.position)
+      requireSameSettings(stored.position, mirror.settings)
+      if (state === 'stopped') throw new ResetRequiredError(`the mirror has stopped: ${reason}`)
+      if (agentId === undefined || agentId === owner.agentId) return stored
+      if (this.#seen?.agentId !== agentId) {
+        // A standby with the wrong source must fail now, and not when it is needed.
+        await requireRecordedSource(mirror, stored)
+        log.info('another agent owns the mirror; waiting until it is inactive for 30 s', { agent })
+      }
+      if (this.#seen?.writeId !== writeId) this.#seen = { agentId, writeId, sinceMs: clock.now() }
+      if (clock.now() - this.#seen.sinceMs >= takeoverMs) return stored
+      await pause(mirror, standbyPollMs, mirror.call)
+    }
+  }
+
+  async #runSession(stored: StoredPosition | undefined): Promise<void> {
+    let isOwner = false
+    const onPosition = (position: Position): void => {
+      isOwner = true
+      this.#deps.onPosition(position)
+      if (position.reachedMs === this.#reachedMs) return
+      this.#reachedMs = position.reachedMs
+      this.#retryMs = minRetryMs
+      this.#rejectionCount = 0
+    }
+    await runSession({ ...this.#deps, onPosition }, stored).catch(async (error) => {
+      if (!(error instanceof ResetRequiredError)) throw error
+      if (isOwner) this.#stopReason = error.message
+      // If two agents start a new mirror together, one may see the first keys of the other.
+      else if (stored !== undefined || !(await readPosition(this.#deps.mirror))) throw error
+    })
+  }
+
+  /** Waits before the next session, or throws `error` if a retry cannot fix it. */
+  async #backOff(error: unknown): Promise<void> {
+    const { mirror, log } = this.#deps
+    const isFatal = [MirrorError, GuardError, PositionFormatError].some(
+      (type) => error instanceof type,
+    )
+    if (isFatal || mirror.call.signal?.aborted) throw error
+    if (!isRetryable(error) && ++this.#rejectionCount >= maxRejections) throw error
+    log.warn('mirror interrupted; retrying', { error: messageOf(error) })
+    await pause(mirror, this.#retryMs, mirror.call)
+    this.#retryMs = Math.min(2 * this.#retryMs, maxRetryMs)
+  }
+}
+
+const isRetryable = (error: unknown): boolean =>
+  error instanceof InterruptedError ||
+  isTransientFailure(error) ||
+  hasErrorCode(error, 'noSpace', 'tooManyRequests', 'compacted', 'futureRevision')
+
+const settingNames = [
+  ['sourcePrefix', 'the source prefix'],
+  ['destinationPrefix', 'the destination prefix'],
+  ['separator', '--separator'],
+  ['leases', '--leases'],
+] as const
+
+function requireSameSettings(recorded: MirrorSettings, requested: MirrorSettings): void {
+  for (const [field, name] of settingNames) {
+    if (recorded[field] === requested[field]) continue
+    const values = `${JSON.stringify(recorded[field])}, not ${JSON.stringify(requested[field])}`
+    throw new ResetRequiredError(`the existing mirror has ${name} ${values}`)
+  }
+}
+
+/** Gives up the mirror and sets `fields`, if this agent owns it. */
+async function release({ mirror, owner }: SessionDeps, fields: Partial<Position>): Promise<void> {
+  // An attempt fails only if the agent's last transaction arrives late or the owner changes.
+  for (;;) {
+    const stored = await readPosition(mirror)
+    if (stored?.position.agentId !== owner.agentId) return
+    if (await updatePosition(mirror, stored, { ...fields, ...withoutAgent })) return
+  }
+}

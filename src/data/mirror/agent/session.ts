@@ -1,0 +1,129 @@
+// A session is the work of an agent between two interruptions. It takes over the position, verifies
+// the copy, writes the differences if changes were missed, and then follows the source. A watch of
+// each cluster is open from its start, so a restore of either cluster ends the session.
+import { pause } from '../../../connection/retry.js'
+import type { Log } from '../../../platform/log.js'
+import {
+  type ComparedRevisions,
+  compareKeys,
+  fetchHeader,
+  findDifference,
+  isCopyEmpty,
+} from '../comparison.js'
+import { type KeyChange, type Mirror, ResetRequiredError } from '../mirror.js'
+import { initialPosition, type Position } from '../position.js'
+import { type StoredPosition, updatePosition } from '../position-store.js'
+import { createPosition, requireRecordedSource, sampleSource } from '../source-checks.js'
+import { BatchWriter } from './batch-writer.js'
+import { DestinationWatch } from './destination-watch.js'
+import { PositionWriter, positionChangedError } from './position-writer.js'
+import { SessionScope } from './session-scope.js'
+import { SourceFeed } from './source-feed.js'
+import { SourceMonitor } from './source-monitor.js'
+import { verifyCopy } from './verify-copy.js'
+
+export interface SessionDeps {
+  readonly mirror: Mirror
+  readonly log: Log
+  readonly owner: { readonly agent: string; readonly agentId: string }
+  /** Receives each position that the agent has read or written. */
+  onPosition(position: Position): void
+}
+
+/** The interval between samples of the source, and thus the resolution of the lag. */
+const sampleIntervalMs = 250
+const heartbeatCheckIntervalMs = 1000
+
+/** Runs until it is interrupted, and throws the cause. */
+export async function runSession(
+  deps: SessionDeps,
+  stored: StoredPosition | undefined,
+): Promise<never> {
+  const scope = new SessionScope(deps.mirror)
+  await follow({ ...deps, mirror: scope.mirror }, scope, stored).catch((error) => scope.fail(error))
+  throw scope.signal.reason
+}
+
+async function follow(
+  deps: SessionDeps,
+  scope: SessionScope,
+  previous: StoredPosition | undefined,
+): Promise<never> {
+  const { mirror, log, onPosition } = deps
+  const watch = new DestinationWatch(scope)
+  // The filters NOPUT and NODELETE leave a watch that only reports a broken connection.
+  await Promise.all([scope.watch('source', { filters: [0, 1] }, () => {}), watch.open()])
+  const stored = await takeOver(deps, previous)
+  onPosition(stored.position)
+  watch.checkAfter(stored.modRevision)
+  const monitor = new SourceMonitor(mirror, stored.position)
+  const writer = new PositionWriter({ scope, monitor, watch, onPosition }, stored)
+  scope.start(() => repeat(mirror, sampleIntervalMs, () => monitor.sample()))
+  scope.start(() => repeat(mirror, heartbeatCheckIntervalMs, () => writer.sendHeartbeatIfDue()))
+
+  if (previous) log.info('verifying the copy', { revision: stored.position.revision })
+  const { revisions, isEqual } = await verifyCopy(mirror, stored, monitor)
+  writer.markVerified()
+  const revision = revisions.sourceRevision
+  const batchWriter = new BatchWriter(writer, mirror.destination)
+  if (!isEqual) log.info('copying the keys that differ', { revision })
+  await batchWriter.writeInParts(isEqual ? [] : readDifferences(mirror, revisions), revision)
+
+  const feed = new SourceFeed(scope, monitor, revision)
+  await feed.open()
+  await monitor.sample()
+  log.info('following the source', { 'after-revision': revision })
+  for (;;) await batchWriter.writeRevisions(await feed.take())
+}
+
+async function repeat(mirror: Mirror, intervalMs: number, task: () => Promise<unknown>) {
+  for (;;) {
+    await pause(mirror, intervalMs, mirror.call)
+    await task()
+  }
+}
+
+/** Rewrites the position, after which no earlier transaction of any agent can succeed. */
+async function takeOver(
+  { mirror, owner }: SessionDeps,
+  previous: StoredPosition | undefined,
+): Promise<StoredPosition> {
+  // An agent that was started with the wrong source must not stop a healthy mirror.
+  const isNewOwner = previous !== undefined && previous.position.agentId !== owner.agentId
+  if (isNewOwner) await requireRecordedSource(mirror, previous)
+  const stored =
+    previous === undefined
+      ? await createPosition(mirror, { ...(await findFirstPosition(mirror)), ...owner })
+      : await updatePosition(mirror, previous, owner)
+  if (stored === undefined) throw positionChangedError()
+  return stored
+}
+
+/** A new mirror needs a destination prefix that is empty or equal to the source. */
+async function findFirstPosition(mirror: Mirror): Promise<Position> {
+  const { identity } = await sampleSource(mirror)
+  const { revision: destinationRevision } = await fetchHeader(mirror, mirror.destination)
+  const position = { ...initialPosition(mirror, identity), checkedRevision: destinationRevision }
+  if (await isCopyEmpty(mirror, destinationRevision)) return position
+  const sourceRevision = identity.seenRevision
+  const result = await findDifference(mirror, { sourceRevision, destinationRevision })
+  if ('keyCount' in result) return { ...position, revision: sourceRevision }
+  throw new ResetRequiredError(
+    `the destination prefix is not empty, and the key ${result.quotedKey} differs from the source`,
+  )
+}
+
+async function* readDifferences(
+  mirror: Mirror,
+  revisions: ComparedRevisions,
+): AsyncGenerator<KeyChange[]> {
+  for await (const batch of compareKeys(mirror, revisions)) {
+    // The bytes are copied, because a few pending changes would otherwise retain many pages.
+    yield batch
+      .filter(({ isEqual }) => !isEqual)
+      .map(({ suffix, value }) => ({
+        suffix: Buffer.from(suffix),
+        value: value && Buffer.from(value),
+      }))
+  }
+}

@@ -1,0 +1,173 @@
+// This module reads and compares the two prefixes of a mirror, each at a fixed revision and with
+// constant memory.
+import type { CallOptions } from '../../connection/calls.js'
+import { readRangePages } from '../../connection/whole-range.js'
+import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { mergeByKey } from '../keyspace/compare.js'
+import { decodeKeyValues } from '../keyspace/key-values.js'
+import {
+  hasErrorCode,
+  isMirroredKey,
+  type KeyChange,
+  type Mirror,
+  type MirrorConnection,
+  type Side,
+  skipsLeasedKey,
+} from './mirror.js'
+
+export interface ComparedRevisions {
+  readonly sourceRevision: number
+  readonly destinationRevision: number
+  /** Called after each page of the source has arrived, and before it is used. */
+  checkSource?(): Promise<unknown>
+}
+
+/** A key of either side. `value` is the value that the copy should have. */
+export interface ComparedKey extends KeyChange {
+  readonly original: KeyValueView | undefined
+  readonly copy: KeyValueView | undefined
+  readonly isEqual: boolean
+}
+
+/** Yields all keys of both sides, in key order. */
+export async function* compareKeys(
+  mirror: Mirror,
+  { sourceRevision, destinationRevision, checkSource }: ComparedRevisions,
+): AsyncGenerator<readonly ComparedKey[], void, undefined> {
+  const { source, destination } = mirror
+  const needsFilter = source.mayHavePositions || destination.mayHavePositions
+  const originals = readKeys(mirror, source, {
+    revision: sourceRevision,
+    isWanted: (kv) => !needsFilter || isMirroredKey(mirror, kv.key),
+    checkPage: checkSource,
+  })
+  const copies = readKeys(mirror, destination, {
+    revision: destinationRevision,
+    isWanted: (kv) => !needsFilter || destination.includes(kv.key),
+  })
+  for await (const batch of mergeByKey(copies, originals)) {
+    yield batch.map(({ key: suffix, before: copy, after: original }) => {
+      const isSkipped = original !== undefined && original.lease !== 0n && skipsLeasedKey(mirror)
+      const value = isSkipped ? undefined : original?.value
+      const isEqual = copy === undefined ? value === undefined : hasPermanentValue(copy, value)
+      return { suffix, value, original, copy, isEqual }
+    })
+  }
+}
+
+const hasPermanentValue = (kv: KeyValueView, value: Buffer | undefined): boolean =>
+  value !== undefined && kv.lease === 0n && kv.value.equals(value)
+
+/** Returns the first key that differs, or the number of keys if both sides are equal. */
+export async function findDifference(
+  mirror: Mirror,
+  revisions: ComparedRevisions,
+): Promise<{ quotedKey: string } | { keyCount: number }> {
+  let keyCount = 0
+  for await (const batch of compareKeys(mirror, revisions)) {
+    for (const { suffix, copy, isEqual } of batch) {
+      if (!isEqual) return { quotedKey: mirror.destination.quoteKey(suffix) }
+      if (copy !== undefined) keyCount++
+    }
+  }
+  return { keyCount }
+}
+
+export async function isCopyEmpty(mirror: Mirror, revision: number): Promise<boolean> {
+  const { destination } = mirror
+  const isWanted = ({ key }: KeyValueView): boolean => destination.includes(key)
+  for await (const _ of readKeys(mirror, destination, { revision, isWanted })) return false
+  return true
+}
+
+interface ReadKeysOptions {
+  revision: number
+  isWanted(kv: KeyValueView): boolean
+  checkPage?: (() => Promise<unknown>) | undefined
+}
+
+/** A comparison holds up to three pages of each side. */
+const pageLimits = { firstPageMaxKeys: 1000, pageBytes: 4 * 1024 * 1024 }
+
+/** A read of many keys may cross a slow link, or make a member load the whole prefix. */
+const minScanTimeoutMs = 60_000
+
+const scanOptions = (call: CallOptions): CallOptions => ({
+  ...call,
+  deadlineMs: Math.max(call.deadlineMs ?? 0, minScanTimeoutMs),
+})
+
+/** Yields the key-values of one side, with their suffixes as keys. */
+async function* readKeys(
+  { clock, call }: Mirror,
+  { connection, ranges, prefix }: Side,
+  { revision, isWanted, checkPage }: ReadKeysOptions,
+): AsyncGenerator<readonly KeyValueView[], void, undefined> {
+  const rangeRaw: MirrorConnection['rangeRaw'] = (request, options) =>
+    connection.rangeRaw({ ...request, revision: String(revision) }, options)
+  const options = { keysOnly: false, ...pageLimits, clock, callOptions: scanOptions(call) }
+  for (const range of ranges) {
+    for await (const { message } of readRangePages({ rangeRaw }, range, options)) {
+      await checkPage?.()
+      for (const batch of decodeKeyValues(message, isWanted)) {
+        for (const kv of batch) kv.keyFrom += prefix.length
+        yield batch
+      }
+    }
+  }
+}
+
+/** Returns the header of a linearizable read. */
+export async function fetchHeader({ call }: Mirror, { connection, watchRange }: Side) {
+  const { header } = await connection.kv.range({ key: watchRange.key, count_only: true }, call)
+  return {
+    clusterId: BigInt(header?.cluster_id ?? 0).toString(16),
+    memberId: header?.member_id,
+    revision: Number(header?.revision),
+  }
+}
+
+/** Returns the number of keys at a revision, or undefined if that revision is compacted or 0. */
+export async function countKeysAt(
+  { call }: Mirror,
+  { connection, ranges }: Side,
+  revision: number,
+): Promise<number | undefined> {
+  if (revision === 0) return undefined
+  const request = { count_only: true, revision: String(revision) }
+  try {
+    const responses = await Promise.all(
+      ranges.map((range) => connection.kv.range({ ...range, ...request }, scanOptions(call))),
+    )
+    return responses.reduce((sum, { count }) => sum + Number(count), 0)
+  } catch (error) {
+    if (hasErrorCode(error, 'compacted')) return undefined
+    throw error
+  }
+}
+
+/** The limit of a search for modified keys. It leaves room for positions, which do not count. */
+const maxModifiedKeys = 100
+
+/**
+ * Returns whether a side has the same keys at two revisions, or undefined if the first has been
+ * compacted. If no key was put and the number of keys is the same, then none was deleted either.
+ */
+export async function isUnchanged(
+  mirror: Mirror,
+  side: Side,
+  { from, to }: { from: number; to: number },
+): Promise<boolean | undefined> {
+  if (from >= to) return true
+  const count = await countKeysAt(mirror, side, from)
+  if (count === undefined) return undefined
+  if (count !== (await countKeysAt(mirror, side, to))) return false
+  const search = { revision: String(to), min_mod_revision: String(from + 1), keys_only: true }
+  for (const range of side.ranges) {
+    const request = { ...range, ...search, limit: String(maxModifiedKeys) }
+    const { kvs, more } = await side.connection.kv.range(request, scanOptions(mirror.call))
+    const hasPut = kvs.some((kv) => side.includes(kv.key) || Number(kv.create_revision) > from)
+    if (more || hasPut) return false
+  }
+  return true
+}

@@ -1,0 +1,124 @@
+// This module checks, without reading the keys, that the source is the cluster that a position
+// describes. It uses the same evidence as the backup agent: the cluster ID, the revision and the
+// applied Raft index. A mirror records them continuously and stops for good on a mismatch, so it
+// records only lower bounds, and believes only a member that is known to be up to date.
+import { rangesOverlap } from '../../connection/guard.js'
+import { pause } from '../../connection/retry.js'
+import { fetchHeader } from './comparison.js'
+import {
+  hasErrorCode,
+  InterruptedError,
+  type Mirror,
+  MirrorError,
+  ResetRequiredError,
+} from './mirror.js'
+import type { Position, SourceIdentity } from './position.js'
+import { commitPosition, deletePosition, type StoredPosition } from './position-store.js'
+
+/** The source had no revision above `identity.seenRevision` at the Unix time `timeMs`. */
+export interface Sample {
+  readonly identity: SourceIdentity
+  readonly timeMs: number
+}
+
+const maxAttempts = 20
+const retryIntervalMs = 100
+
+/** @throws ResetRequiredError if the source cannot have the history that `known` identifies */
+export async function sampleSource(mirror: Mirror, known?: SourceIdentity): Promise<Sample> {
+  const { source, clock, call } = mirror
+  const knownOffset = known?.appliedIndexOffset ?? Number.NEGATIVE_INFINITY
+  const upToDateMembers = new Set<string | undefined>()
+  for (let attempt = 0; attempt < maxAttempts; attempt++) {
+    const status = await fetchStatus(mirror)
+    const timeMs = Math.floor(clock.wall())
+    const { clusterId, revision, memberId } = await fetchHeader(mirror, source)
+    const identity = { clusterId, seenRevision: revision }
+    if (known !== undefined) requireContinuation(known, identity)
+    if (status === undefined) return { identity, timeMs }
+    const appliedIndex = Number(status.raftAppliedIndex)
+    if (appliedIndex - Number(status.header?.revision) >= knownOffset) {
+      // The revision was read after the index, so the difference is a lower bound. It is lowered by
+      // one, because a member raises its revision before its applied index.
+      const appliedIndexOffset = Math.max(knownOffset, appliedIndex - revision - 1)
+      return { identity: { ...identity, appliedIndexOffset }, timeMs }
+    }
+    if (upToDateMembers.has(status.header?.member_id)) {
+      throw restoredError('its Raft index is too low for its revision')
+    }
+    upToDateMembers.add(memberId)
+    await pause(mirror, retryIntervalMs, call)
+  }
+  throw new InterruptedError('no up-to-date member of the source reported its status')
+}
+
+async function fetchStatus({ source, call, warn }: Mirror) {
+  try {
+    return await source.connection.maintenance.status(call)
+  } catch (error) {
+    if (!hasErrorCode(error, 'permissionDenied')) throw error
+    warn('the user may not read the status of the source, so fewer restores can be detected')
+    return undefined
+  }
+}
+
+const restoredError = (evidence: string): Error =>
+  new ResetRequiredError(`the source was restored from a snapshot or wiped: ${evidence}`)
+
+function requireContinuation(known: SourceIdentity, current: SourceIdentity): void {
+  if (current.clusterId !== known.clusterId) {
+    const change = `from ${known.clusterId} to ${current.clusterId}`
+    throw new ResetRequiredError(`the source was replaced: its cluster ID has changed ${change}`)
+  }
+  if (current.seenRevision < known.seenRevision) {
+    throw restoredError(`its revision fell from ${known.seenRevision} to ${current.seenRevision}`)
+  }
+}
+
+/** Throws if the command line names another source cluster than the position does. */
+export async function requireRecordedSource(mirror: Mirror, stored: StoredPosition): Promise<void> {
+  const { position } = stored
+  const { clusterId } = await fetchHeader(mirror, mirror.source)
+  if (clusterId !== position.clusterId) {
+    throw new ResetRequiredError(
+      `the source of the mirror is the cluster ${position.clusterId} (${position.source}), ` +
+        `but ${mirror.sourceName} has the cluster ID ${clusterId}`,
+    )
+  }
+  await requireSeparateSource(mirror, stored)
+}
+
+/**
+ * Throws if the mirror would write to its own source. Separate clusters often have the same ID, so
+ * the test is whether the source contains the position.
+ */
+export async function requireSeparateSource(mirror: Mirror, stored: StoredPosition): Promise<void> {
+  const { source, destination, positionKey: key, call } = mirror
+  const overlaps = source.ranges.some((range) =>
+    destination.ranges.some((other) => rangesOverlap(range, other)),
+  )
+  if (!overlaps) return
+  try {
+    const revision = String(stored.readRevision)
+    const { kvs } = await source.connection.kv.range({ key, revision }, call)
+    if (!kvs[0]?.value.equals(stored.value)) return
+  } catch (error) {
+    if (hasErrorCode(error, 'permissionDenied', 'compacted', 'futureRevision')) return
+    throw error
+  }
+  throw new MirrorError('the source and --to are the same cluster, and the prefixes overlap')
+}
+
+/** Stores the first position of a mirror. Returns undefined if there is one already. */
+export async function createPosition(
+  mirror: Mirror,
+  next: Position,
+): Promise<StoredPosition | undefined> {
+  const stored = await commitPosition(mirror, { expected: undefined, next })
+  if (stored === undefined) return undefined
+  await requireSeparateSource(mirror, stored).catch(async (error) => {
+    if (error instanceof MirrorError) await deletePosition(mirror, stored)
+    throw error
+  })
+  return stored
+}

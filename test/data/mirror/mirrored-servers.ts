@@ -1,0 +1,61 @@
+// This helper starts a source and a destination for one test, and runs `mirror` commands on them.
+import { onTestFinished } from 'vitest'
+import { prefixRange } from '../../../src/connection/key-range.js'
+import type { ServerConfig } from '../../../src/server/config.js'
+import { liveRun } from '../../cli/framework/live-run.js'
+import { type RunOptions, run } from '../../cli/framework/run.js'
+import { connected } from '../../connection/connecting.js'
+import { eventually } from '../../support/cluster.js'
+import { startEmbedded } from '../../support/embedded.js'
+
+async function startSide(config: Partial<ServerConfig> = {}) {
+  const server = await startEmbedded({ storage: 'memory', config })
+  const connection = await connected(server.endpoint)
+  onTestFinished(async () => {
+    await connection.close()
+    await server[Symbol.asyncDispose]()
+  })
+  const { kv } = connection
+  const read = async (prefix: string): Promise<Record<string, string>> => {
+    const { kvs } = await kv.range(prefixRange(Buffer.from(prefix)))
+    return Object.fromEntries(kvs.map(({ key, value }) => [`${key}`, `${value}`]))
+  }
+  return {
+    server,
+    connection,
+    url: `http://${server.endpoint}`,
+    read,
+    put: (key: string, value = '1', lease = '0') =>
+      kv.put({ key: Buffer.from(key), value: Buffer.from(value), lease }),
+    deletePrefix: (prefix: string) => kv.deleteRange(prefixRange(Buffer.from(prefix))),
+    waitForKey: (key: string) => eventually(key, async () => (await read(key))[key]),
+  }
+}
+
+export async function startMirroredServers(destinationConfig: Partial<ServerConfig> = {}) {
+  const source = await startSide()
+  const destination = await startSide(destinationConfig)
+  const flags = ['--endpoints', source.url, '--to', destination.url]
+  return {
+    source,
+    destination,
+    /** Returns the exit code, followed by the output. */
+    async mirror(line: string, options: RunOptions = {}): Promise<string> {
+      const [subcommand = '', ...args] = line.split(' ')
+      const argv = ['mirror', subcommand, ...flags, ...args]
+      const { code, shown } = await run(argv, { connection: 'real', ...options })
+      return `${code} ${shown}`
+    },
+    /** Resolves once the agent is following or is a standby. */
+    async follow(...args: string[]) {
+      const agent = liveRun(['mirror', 'follow', ...args, ...flags])
+      const stop = (): Promise<number> => {
+        agent.interrupt()
+        return agent.code
+      }
+      onTestFinished(async () => void (await stop()))
+      await agent.waitForOutput(/following the source|another agent owns/)
+      return { ...agent, stop }
+    },
+  }
+}
