@@ -28,4 +28,6 @@ export const budgets = {
   /** The duration relative to tsctl's own `snapshot restore`, and the absolute peak memory. */
   salvage: { wall: { atMost: 3 }, peakMebibytes: 300 },
   serverStart: { atMost: 0.19 },
+  /** The keys per second relative to `make-mirror`, and absolute limits for lag and memory. */
+  mirror: { rate: { atLeast: 5 }, lagMs: 1000, peakMib: 200 },
 } as const

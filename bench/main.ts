@@ -27,6 +27,7 @@ import {
 import { loadDataset } from './dataset.js'
 import { benchGrowth } from './growth.js'
 import { benchImportExport } from './imports.js'
+import { benchMirror } from './mirror.js'
 import { benchMixedLoad, benchMixedLoadOnCluster } from './mixed.js'
 import type { MixedLoadOptions } from './mixed-load.js'
 import { isInstalled } from './processes.js'
@@ -67,6 +68,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   screen: { run: benchTerminalUi, needsEtcd: false },
   growth: { run: benchGrowth, needsEtcd: false },
   backup: { run: benchBackup, needsEtcd: false },
+  mirror: { run: benchMirror, needsEtcd: true },
 }
 
 /** @throws if a flag is unknown or its value is not a positive number */
