@@ -48,7 +48,7 @@ export class MirrorChecks {
   }
 
   /** Checks the newest revision. `read` is the history that its writer has read last. */
-  checkCommit(role: Role, read: History): void {
+  checkCommit({ role, startMs }: { role: Role; startMs: number }, read: History): void {
     const [before, after] = this.#destination.history.revisions.slice(-2)
     assert(before && after)
     const previous = this.positionIn(before.state)
@@ -70,7 +70,8 @@ export class MirrorChecks {
     if (hasAdvanced || hasCompleted || role !== 'agent') history = read
     this.#histories.set(position.writeId, history)
     if (position.state === 'following' || position.state === 'promoted') {
-      this.#checkInvariant(position, { history, excusesForeignKeys: role !== 'promote' })
+      // A promotion must notice the writes of other clients that precede it.
+      this.#checkInvariant(position, { history, excusedAfterMs: role === 'promote' ? startMs : 0 })
     }
     if (position.reachedMs !== previous?.reachedMs) {
       const missedAtMs = read.revisions[position.revision + 1]?.timeMs ?? Number.POSITIVE_INFINITY
@@ -80,23 +81,23 @@ export class MirrorChecks {
 
   #checkInvariant(
     { revision }: Position,
-    { history, excusesForeignKeys }: { history: History; excusesForeignKeys: boolean },
+    { history, excusedAfterMs }: { history: History; excusedAfterMs: number },
   ): void {
     const expected = history.revisions[revision]?.state
     assert(expected, `the source has no revision ${revision}`)
     const copied = this.copiedValues(this.#destination.state)
     const [key] = differingKeys(this.expectedValues(expected), copied).filter(
-      (suffix) => !(excusesForeignKeys && this.#isForeign(suffix)),
+      (suffix) => (this.#findForeignWrite(suffix)?.timeMs ?? 0) <= excusedAfterMs,
     )
     assert(key === undefined, `the key ${key} differs from source revision ${revision}`)
   }
 
-  /** Returns whether another client made the last change of a key, among the first revisions. */
-  #isForeign(suffix: string, end?: number): boolean {
+  /** Returns the last change of a key before the index `end`, if another client made it. */
+  #findForeignWrite(suffix: string, end?: number): Revision | undefined {
     const key = this.#settings.destinationPrefix + suffix
     const revisions = this.#destination.history.revisions.slice(0, end)
     const last = revisions.findLast(({ events }) => events.some(({ kv }) => `${kv.key}` === key))
-    return last?.isForeign === true
+    return last?.isForeign ? last : undefined
   }
 
   /** Only the transaction that directly follows a put of another client may overwrite it. */
@@ -125,7 +126,9 @@ export class MirrorChecks {
     if (restored.appliedIndexOffset < old.appliedIndexOffset) return false
     const copied = this.copiedValues(copy)
     const differences = (state: State) =>
-      differingKeys(this.expectedValues(state), copied).filter((key) => !this.#isForeign(key, -1))
+      differingKeys(this.expectedValues(state), copied).filter(
+        (key) => !this.#findForeignWrite(key, -1),
+      )
     if (differences(atPosition).length === 0) return true
     if (!partial && restored.compactRevision <= revision) return false
     return restored.revisions.slice(revision).some(({ state }) => {

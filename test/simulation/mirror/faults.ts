@@ -18,6 +18,7 @@ export function writeToSource(world: World, maxChanges: number): void {
   if (world.checks.expectedValues(source.state).size === 0) world.expectedStops.add(emptySource)
 }
 
+const restoredSource = /restored|wiped|cluster ID|is not empty/
 const emptySource = /the source has no keys/
 
 const pickAgent = ({ agents, random }: World): Command | undefined =>
@@ -32,7 +33,7 @@ function restoreSource(world: World, revision: number, { isReplaced = false } = 
   const { source, random } = world
   const oldRevision = source.revision
   const bump = random(5) === 0 ? oldRevision + 200 : 0
-  world.expectedStops.add(/restored|wiped|cluster ID|is not empty/)
+  world.expectedStops.add(restoredSource)
   source.restore(revision, { bump, lostIndexes: random(3) === 0 ? 1000 : 0, isReplaced })
   const load = random(3)
   while (load > 0 && source.revision <= oldRevision) {
@@ -65,6 +66,10 @@ export const transientFaults: Faults = {
   backlog(world) {
     for (let count = 0; count < 100; count++) writeToSource(world, 3)
   },
+  lateDeletion({ source, wall, random }) {
+    source.watchesStalledUntilMs = wall() + 8000
+    source.write([{ key: `/app/${random(4)}` }])
+  },
   fullDestination({ destination, wall, random }) {
     destination.fullUntilMs = wall() + random(5000)
   },
@@ -81,6 +86,13 @@ export const stoppingFaults: Faults = {
   restoreSource: (world) =>
     restoreSource(world, Math.max(1, world.source.revision - world.random(30))),
   wipeSource: (world) => restoreSource(world, 1),
+  wipeAndOvertake({ source, expectedStops }) {
+    const oldRevision = source.revision
+    expectedStops.add(restoredSource)
+    source.restore(1)
+    while (source.revision <= oldRevision) source.write([{ key: '/other', value: '' }])
+    source.history.compactRevision = source.revision
+  },
   replaceSource: (world) => restoreSource(world, world.source.revision, { isReplaced: true }),
   foreignWrite({ destination, settings, random, expectedStops }) {
     expectedStops.add(/another client|is not empty/)

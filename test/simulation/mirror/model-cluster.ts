@@ -59,6 +59,7 @@ export class ModelCluster {
   sendsProgress = true
   fullUntilMs = 0
   downUntilMs = 0
+  watchesStalledUntilMs = 0
   disconnectCount = 0
   /** They are called after each write and each disconnect. */
   readonly listeners = new Set<() => void>()

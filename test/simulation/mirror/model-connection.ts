@@ -135,8 +135,9 @@ function openWatch(link: Link, create: WatchCreate, { signal, onInterrupt }: Wat
     if (isBroken() || create.filters) return
     await process.delay()
     // A slow watch still notices at once that its connection has broken.
-    let steps = link.isUnlucky(30) ? machine.random(40) : 0
-    while (steps-- > 0 && !isBroken()) await process.sleep(100)
+    const delayMs = link.isUnlucky(30) ? machine.random(4000) : 0
+    const untilMs = Math.max(cluster.wall() + delayMs, cluster.watchesStalledUntilMs)
+    while (cluster.wall() < untilMs && !isBroken()) await process.sleep(100)
   }
 
   return {

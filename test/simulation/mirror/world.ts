@@ -152,6 +152,7 @@ export class World {
     const { process, name } = command
     const isUnlucky = (odds: number): boolean => this.hasFaults && this.random(odds) === 0
     const link = { machine: this, process, isUnlucky }
+    const startMs = this.wall()
     let lastRead = source.history
     const countRequest = (): void => {
       if (command.requestsLeft-- === 0) process.lifetime.end()
@@ -169,7 +170,7 @@ export class World {
         const position = destination.state.get(this.checks.positionKey)?.value
         this.log(`${name} wrote ${destination.revision}: ${position}`)
         try {
-          this.checks.checkCommit(role, history)
+          this.checks.checkCommit({ role, startMs }, history)
         } catch (error) {
           this.fail(error)
         }

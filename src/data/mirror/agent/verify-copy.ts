@@ -32,8 +32,7 @@ export async function verifyCopy(
     isEqual &&= batch.every((key) => key.isEqual)
     isSourceEmpty &&= batch.every(({ value }) => value === undefined)
   }
-  // If the source still has the keys at the position, its history shows that they were deleted.
-  if (isSourceEmpty && !isEqual && !countAtPosition) {
+  if (isSourceEmpty && !isEqual) {
     throw new ResetRequiredError('the source has no keys to mirror, so it may have been wiped')
   }
   return { revisions, isEqual }
