@@ -50,7 +50,9 @@ async function runStep(world: World, mayStop: boolean): Promise<void> {
       isPrefixIdle ? source.write([{ key: '/other', value: '' }]) : writeToSource(world, 3),
     )
   }
-  if (mayStop && random(15) === 0) await waitForExit(world, world.startPromotion())
+  // A promotion must also notice a write of another client that no agent has seen.
+  const promotionOdds = name === 'foreignWrite' ? 2 : 15
+  if (mayStop && random(promotionOdds) === 0) await waitForExit(world, world.startPromotion())
   await world.run(durationMs)
 }
 
