@@ -44,13 +44,24 @@ export function compileGlob(glob: string): Pattern {
 export function compileRegex(text: string): Pattern {
   const [, flags = '', source = ''] = /^(?:\(\?([ims]+)\))?(.*)$/s.exec(text) ?? []
   const allFlags = [...new Set(`${flags}m`)].join('')
+  const tokens: readonly string[] = source.match(/\\.|\[:\^?[a-z]+:\]|./gsu) ?? []
+  // JavaScript would take this syntax of Go and POSIX as literal text, and find nothing.
+  const foreign = tokens.find((token) => /^(\\[AzZQE]$|\[:)/.test(token))
+  if (foreign !== undefined) {
+    throw new SyntaxError(`${foreign} is not supported in JavaScript's regular expressions`)
+  }
+  // Other languages allow any punctuation to be escaped, as in `\-`, but Unicode mode does not.
+  const portable = tokens.map((token) =>
+    /^\\[ !"#%&',:;<=>@_`~-]$/.test(token) ? `\\x${token.charCodeAt(1).toString(16)}` : token,
+  )
   try {
-    return withBoundedTime(new RegExp(source, `${allFlags}u`))
+    return withBoundedTime(new RegExp(portable.join(''), `${allFlags}u`))
   } catch (error) {
-    // Other languages allow any character to be escaped, as in `\-`. JavaScript allows that only
-    // outside Unicode mode, so retry without it, at the cost of support for characters beyond 16
-    // bits.
-    if (!(error instanceof SyntaxError)) throw error
+    // Outside Unicode mode, a lone brace or bracket is literal text, but so is `\p{L}`.
+    const needsUnicode = tokens.some((token, index) =>
+      /^\\([pP]|[ux]\{)/.test(token + tokens[index + 1]),
+    )
+    if (!(error instanceof SyntaxError) || needsUnicode) throw error
     return withBoundedTime(new RegExp(source, allFlags))
   }
 }

@@ -97,3 +97,12 @@ test('a search continues beyond the first chunk that it scans', () => {
     expected.slice(1),
   )
 })
+
+test('escaped punctuation does not change the meaning of the rest of an expression', () => {
+  expect(compileRegex('^\\p{L}+\\-.$').test('äb-😀')).toBe(true)
+  expect(compileRegex('{"a"\\:').test('{"a":1}')).toBe(true)
+})
+
+test.each(['\\Aa', '[[:digit:]]+', '{\\p{L}'])('%s is refused instead of read as text', (text) => {
+  expect(() => compileRegex(text)).toThrow(SyntaxError)
+})

@@ -22,6 +22,7 @@ $ tsctl ls /app --from backup.db
 # find
 Prints the keys at and under PREFIX that match all conditions. Results are streamed, so memory use
 does not grow with the number of keys. With --sort-by, all keys are read before any is printed.
+Regular expressions have JavaScript's syntax, and ^ and $ match at every line break.
 
 With --deleted, it searches the keys that no longer exist, with their last values. It searches the
 cluster's history and the context's backup, back to --since if that is set. Keys that had a lease
