@@ -11,6 +11,7 @@ import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/clus
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { errorMessage, withEndpoint } from '../../framework/endpoints.js'
 import { surveyMembers } from '../../framework/member-survey.js'
@@ -38,6 +39,7 @@ export async function runRollingDefrag(ctx: CommandContext, minFree?: MinFree): 
   if (selected.length === 0) return
   await ctx.write(formatPlan(selected, views))
   const pendingIds = new Set(selected.map(({ member }) => member.ID))
+  const skipped: string[] = []
   let slowestMs: number | undefined
   while (pendingIds.size > 0) {
     const next = pickNextMember(views, pendingIds)
@@ -53,10 +55,15 @@ export async function runRollingDefrag(ctx: CommandContext, minFree?: MinFree): 
       views = await waitForCatchUp(ctx, next)
       await ctx.write(formatMemberResult(next, views, tookMs))
     } catch (error) {
-      throw stoppedError(error, views, pendingIds)
+      const isLearner = error instanceof EtcdError && error.code === 'notSupportedForLearner'
+      if (!isLearner) throw stoppedError(error, views, pendingIds)
+      skipped.push(memberName(next))
     }
     pendingIds.delete(next.member.ID)
   }
+  if (skipped.length === 0) return
+  const message = `not defragmented, because etcd refuses that on a learner: ${skipped.join(', ')}`
+  throw new CommandError(message, { exitCode: ExitCode.failure })
 }
 
 const pollMembers = (ctx: CommandContext): Promise<readonly MemberView[]> =>

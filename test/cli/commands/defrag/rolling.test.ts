@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { run } from '../../framework/run.js'
 
 const members = ['1', '2', '3'].map((ID) => {
@@ -13,7 +14,10 @@ const members = ['1', '2', '3'].map((ID) => {
  * Runs the command on three fake members, of which the first is the leader. `tookMs` is the
  * duration of each defragmentation. With `fragmentedIds`, --min-free selects only those members.
  */
-async function runRollingDefrag({ tookMs = 0, dead = '', dyingAt = '' }, fragmentedIds?: string[]) {
+async function runRollingDefrag(
+  { tookMs = 0, dead = '', dyingAt = '', learner = '' },
+  fragmentedIds?: string[],
+) {
   const events: string[] = []
   let leader = '1'
   const minFreeFlags = fragmentedIds ? ['--min-free=40%'] : []
@@ -40,6 +44,7 @@ async function runRollingDefrag({ tookMs = 0, dead = '', dyingAt = '' }, fragmen
           return StatusResponse.fromPartial({ header: { member_id: ID }, leader, ...more })
         }
         const defragment = async () => {
+          if (ID === learner) throw new EtcdError('notSupportedForLearner')
           events.push(`defragment ${ID}`)
           aheadMs += tookMs
           if (ID === dyingAt) dead = ID
@@ -98,4 +103,10 @@ test.each([
 test('--rolling requires --cluster', async () => {
   const { code, stderr } = await run(['defrag', '--rolling'])
   expect([code, stderr]).toEqual([128, 'Error: --rolling needs --cluster\n'])
+})
+
+test('continues with the other members if a learner refuses, and names it', async () => {
+  const { code, events, stderr } = await runRollingDefrag({ learner: '2' })
+  expect([code, events]).toEqual([1, ['defragment 3', 'defragment 1']])
+  expect(stderr).toContain('on a learner: m2')
 })
