@@ -18,7 +18,7 @@ import {
 import { readLines } from '../framework/input-lines.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 import { goWhitespaceClass, parseCompare, parseCompareFlag } from './txn/compare.js'
-import { findCompareWarning, parseOperation } from './txn/operation.js'
+import { findCompareWarning, hasSecondComparison, parseOperation } from './txn/operation.js'
 
 type TxnFlags = FlagsOf<typeof declareFlags>
 
@@ -55,6 +55,8 @@ export const txnCommand = defineCommand({
   options: parseTxnOptions,
   async run(ctx, options) {
     const { interactive, fromFlags } = options
+    if (fromFlags !== undefined && interactive)
+      ctx.warn('--interactive has no effect with --then\n')
     if (fromFlags !== undefined) return runFromFlags(ctx, fromFlags)
     const { kv } = await ctx.connect()
     const input = withLineCount(readLines(ctx.input))
@@ -91,7 +93,10 @@ function parseTxnOptions(flags: TxnFlags, args: readonly string[]): TxnOptions {
     return { interactive, fromFlags: undefined }
   }
   if (success.length === 0) throw new UsageError('txn: --if and --else require --then')
-  return { interactive: false, fromFlags: { compares, success, failure } }
+  // Ignoring a second comparison, as etcdctl does on standard input, would write unconditionally.
+  const joined = compares.find(hasSecondComparison)
+  if (joined !== undefined) throw new UsageError(`txn: use one --if for each comparison: ${joined}`)
+  return { interactive, fromFlags: { compares, success, failure } }
 }
 
 async function runFromFlags(
@@ -113,6 +118,10 @@ async function runFromFlags(
   const { kv } = await ctx.connect()
   const response = await kv.txn(request, ctx.startCommandTimeout()())
   await ctx.print({ kind: 'txn', response })
+  const executed = response.succeeded ? request.success : request.failure
+  if (ctx.globals.writeOut === 'simple' && executed.some((it) => it.request_range?.count_only)) {
+    onWarning('the result of --count-only is printed only with -w fields or -w json')
+  }
   if (!response.succeeded && failure.length === 0)
     throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
 }

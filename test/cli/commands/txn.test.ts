@@ -301,3 +301,23 @@ describeWithEtcd('txn on a real etcd', () => {
     await checkLeaseComparisons(etcd)
   })
 })
+
+test('txn refuses two comparisons in one --if', async () => {
+  const result = await run([
+    'txn',
+    '--if',
+    'value("a") = "1" && value("b") = "2"',
+    '--then',
+    'put a 2',
+  ])
+  expect([result.code, lastLine(result)]).toEqual([
+    128,
+    expect.stringContaining('one --if for each'),
+  ])
+})
+
+test('txn says that the default format does not print a count', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const args = ['txn', '--then', 'get a --count-only', '--endpoints', server.endpoint]
+  expect((await run(args, { connection: 'real' })).stderr).toContain('only with -w fields')
+})

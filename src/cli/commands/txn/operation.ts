@@ -155,6 +155,10 @@ const typographicQuotesWarning = 'typographic quotes are treated as text; use "'
 
 const quotedTextPattern = /"(?:[^"\\]|\\.)*"|`[^`]*`/gsu
 
+/** A comparison has two quoted texts: its key and its value. */
+export const hasSecondComparison = (line: string): boolean =>
+  [...line.matchAll(quotedTextPattern)].length > 3
+
 /**
  * Returns a warning if a comparison has typographic quotes or text after its value, which is
  * ignored.
