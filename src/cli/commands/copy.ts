@@ -2,6 +2,7 @@
 // it renames them within a cluster.
 
 import {
+  childPrefix,
   coveredDirectory,
   destinationPrefix,
   directoryRanges,
@@ -12,6 +13,7 @@ import { isOverlapping, planMove } from '../../data/keyspace/plan-move.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { otherClusterOf, type SourceSpec } from '../../data/keyspace/source-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import {
   argToBytes,
   type CommandContext,
@@ -56,6 +58,8 @@ export interface CopyOptions extends PlanFlags {
   prune: boolean
   /** Whether each key is deleted together with the write of its copy (--move). */
   move: boolean
+  /** Whether only the new prefix was written with a trailing separator, as in `mv file dir/`. */
+  namesDirectory: boolean
 }
 
 export const copyCommand = defineCommand({
@@ -87,7 +91,8 @@ export const copyCommand = defineCommand({
       prefix: destinationPrefix(source.prefix, argToBytes(newPrefix), separator),
       separator,
     }
-    const options = { ...plan, source, destination, from, to, onlyNew, prune, move }
+    const namesDirectory = destination.prefix.length < argToBytes(newPrefix).length
+    const options = { ...plan, namesDirectory, source, destination, from, to, onlyNew, prune, move }
     if (move) checkMoveOptions(options)
     // The prefixes can conflict only within one cluster. With --to, or when reading from a file,
     // the writes do not change what is being copied.
@@ -159,6 +164,7 @@ async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void
       const message = `there are no keys to move at or under ${displayText(source.prefix)}`
       throw new CommandError(message, { exitCode: ExitCode.conditionNotMet })
     }
+    await checkOwnKey(ctx, options)
     const move = { from: source, to: destination }
     const plan: Plan = {
       move,
@@ -171,6 +177,30 @@ async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void
     }
     await executePlan(ctx, plan, options)
   })
+}
+
+/** Checks the key that equals the old prefix, which a move renames too. */
+async function checkOwnKey(
+  ctx: CommandContext,
+  { source, destination, namesDirectory }: CopyOptions,
+): Promise<void> {
+  const { prefix: key } = source
+  if (childPrefix(source).equals(key)) return
+  const { kv } = await ctx.connect()
+  const response = await kv
+    .range({ key, count_only: true }, ctx.startCommandTimeout()())
+    .catch((error) => {
+      if (!(error instanceof EtcdError && error.code === 'permissionDenied')) throw error
+      ctx.warn(
+        `only the keys under ${displayText(key)} are moved: the user may not read that key\n`,
+      )
+    })
+  if (!namesDirectory || Number(response?.count ?? 0) === 0) return
+  const name = displayText(destination.prefix)
+  throw new UsageError(
+    `nothing moved: the key ${displayText(key)} would become ${name}, not a key under it; ` +
+      'write its whole new name, without a trailing separator',
+  )
 }
 
 const areNested = (first: string, second: string): boolean =>

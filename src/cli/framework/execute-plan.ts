@@ -170,8 +170,8 @@ export async function executePlan(
   }
   if (written + deleted === 0) await ctx.write('nothing to change\n')
   else await confirmAndApply(ctx, plan, { summary, flags })
-  const { leased, there, renamed } = summary.omitted
-  if (plan.move !== undefined && leased + there + renamed + endedLeaseKeys.count > 0) {
+  const { leased, there, renamed, newer } = summary.omitted
+  if (plan.move !== undefined && leased + there + renamed + newer + endedLeaseKeys.count > 0) {
     throw new CommandError('some keys were not moved', { exitCode: ExitCode.conditionNotMet })
   }
 }

@@ -63,11 +63,16 @@ export class LiveLeases {
     onEnded: (key: Buffer) => void = () => undefined,
   ): AsyncGenerator<readonly PlanItem[], void, undefined> {
     for await (const batch of plan) {
-      const ended = await this.findEnded(batch.map((item) => (isSkipped(item) ? 0n : item.lease)))
+      const ended = await this.findEnded(
+        batch.flatMap((item) => (isSkipped(item) ? [] : [item.lease, item.movedFrom?.lease ?? 0n])),
+      )
       const kept: PlanItem[] = []
       for (const item of batch) {
-        if (!isSkipped(item) && ended.has(item.lease)) onEnded((item.movedFrom ?? item).key)
-        else kept.push(item)
+        if (isSkipped(item)) kept.push(item)
+        else if (ended.has(item.lease)) onEnded((item.movedFrom ?? item).key)
+        else if (item.movedFrom === undefined || !ended.has(item.movedFrom.lease)) kept.push(item)
+        // The value that a move has overwritten would have expired by now.
+        else kept.push({ ...item, movedFrom: { ...item.movedFrom, value: undefined, lease: 0n } })
       }
       yield kept
     }

@@ -187,3 +187,23 @@ test.each([
   const { code, stderr } = await tsctl(`rollback ${args}`)
   expect([code, stderr]).toEqual([128, expect.stringContaining(text)])
 })
+
+test('an undo moves a key back if the lease of the value that it replaced has ended', async () => {
+  await direct('put /b/x leased --ttl 1h')
+  const { lease } = JSON.parse(await direct('get /b/x -w jsonl'))
+  const result = await tsctl('copy /a /b --move --yes', { terminal })
+  await direct(`lease revoke ${lease}`)
+  await undo(result)
+  expect(await dump()).toBe(initial)
+})
+
+test('an undo exits with 7 if a key stays at its new name because it has changed', async () => {
+  const result = await tsctl('copy /a /b --move --yes', { terminal })
+  await direct('put /b/x theirs')
+  expect(await undo(result, 7)).toContain('/b/x')
+})
+
+test('a key is not renamed to the directory into which the user meant to move it', async () => {
+  expect((await tsctl('copy /ab /b/ --move --yes')).code).toBe(128)
+  expect(await dump()).toBe(initial)
+})
