@@ -172,7 +172,7 @@ export async function executePlan(
   else await confirmAndApply(ctx, plan, { summary, flags })
   const { leased, there, renamed, newer } = summary.omitted
   if (plan.move !== undefined && leased + there + renamed + newer + endedLeaseKeys.count > 0) {
-    throw new CommandError('some keys were not moved', { exitCode: ExitCode.conditionNotMet })
+    throw notMovedError()
   }
 }
 
@@ -554,4 +554,8 @@ async function applyPlan(
       exitCode: ExitCode.conditionNotMet,
     })
   }
+  if (plan.move !== undefined && endedLeaseKeys.count > 0) throw notMovedError()
 }
+
+const notMovedError = (): Error =>
+  new CommandError('some keys were not moved', { exitCode: ExitCode.conditionNotMet })
