@@ -19,9 +19,9 @@ import {
   runCheck,
   withRemedy,
 } from './doctor/finding.js'
-import type { CheckedPaths } from './doctor/integrity.js'
 import { getUpgradeAdvice } from './doctor/member.js'
 import type { MetricsOptions } from './doctor/metrics.js'
+import type { CheckedPaths } from './doctor/recovery-remedy.js'
 import { type FindingRow, reportFindings } from './doctor/report.js'
 import { checkStoredTypes } from './doctor/stored-types.js'
 

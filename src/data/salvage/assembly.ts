@@ -162,7 +162,7 @@ export class Assembly {
       replayedEntryCount: this.#entryCount,
       losses: {
         revisions: mergeRanges(this.#lost),
-        auth: hasGap || !stored.isAuthExact,
+        auth: hasGap || !stored.isAuthExact || replay.hasAuthDispute,
         leases:
           hasGap || !stored.leases.isExact || missingLeases.length > 0 || hasUncertainRevocation,
       },

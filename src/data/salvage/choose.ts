@@ -25,17 +25,13 @@ async function chooseWithRules(evidence: Evidence, reachedIndex: number): Promis
   const exactResults = (): Recovery[] => results.filter(({ losses }) => isExact(losses))
   const isSettled = (): boolean => exactResults().some(({ isConfirmed }) => isConfirmed)
 
-  async function tryLog(): Promise<void> {
-    if (!evidence.startsEmpty || isSettled()) return
+  // A replay of the whole log is slower than reading a commit, but it verifies everything.
+  if (evidence.startsEmpty) {
     const stored = candidates.find(({ tree }) => tree.leaves.length > 0)?.tree.leaves
     const recovery = await recoverFromLog(stored ?? evidence.allLeaves.slice(-1), evidence)
     if (recovery !== undefined) add(recovery)
     else notices.push('a replay of the whole WAL contradicts the database, and was not used')
   }
-
-  // A replay of the whole log is slower, but it is the only check of compacted revisions.
-  const isCompacted = candidates.some(({ commit }) => commit.compactRevision > 0)
-  if (isCompacted) await tryLog()
   for (const [position, candidate] of candidates.entries()) {
     // An exact result that the log has not confirmed is compared with that of one more commit.
     if (isSettled() || exactResults().length > 1) break
@@ -44,7 +40,6 @@ async function chooseWithRules(evidence: Evidence, reachedIndex: number): Promis
       continue
     add(await recoverFromCommit(candidate, evidence))
   }
-  if (!isCompacted) await tryLog()
   const best = selectBest(results, reachedRevision)
   return { ...best, notices: [...notices, ...best.notices] }
 }
@@ -80,12 +75,15 @@ function isNoWorse(tried: Candidate, next: Candidate, results: readonly Recovery
 
 function selectBest(results: readonly Recovery[], reachedRevision: number): Recovery {
   const end = Math.max(reachedRevision, ...results.map(({ revision }) => revision)) + 1
-  const cost = ({ losses: { revisions, auth, leases }, isConfirmed }: Recovery): number =>
+  const cost = ({ losses: { revisions, auth, leases } }: Recovery): number =>
     revisions.reduce((sum, { from, to }) => sum + Math.min(to, end) - from + 1, 0) +
     Number(auth) +
-    Number(leases) +
-    (isConfirmed ? 0 : 0.5)
-  const best = results.reduce((a, b) => (cost(b) < cost(a) ? b : a))
+    Number(leases)
+  const compare = (a: Recovery, b: Recovery): number =>
+    cost(a) - cost(b) ||
+    b.appliedIndex - a.appliedIndex ||
+    Number(b.isConfirmed) - Number(a.isConfirmed)
+  const best = results.reduce((a, b) => (compare(b, a) < 0 ? b : a))
   const isContradicted = results.some(
     ({ losses, revision, keyCount }) =>
       isExact(losses) && (revision !== best.revision || keyCount !== best.keyCount),

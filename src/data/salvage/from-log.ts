@@ -16,6 +16,7 @@ import { createCandidates, KeyCandidates } from './replay/key-candidates.js'
 import { LiveKeys } from './replay/live-keys.js'
 import { Replay } from './replay/replay.js'
 import { emptySettings } from './settings/settings.js'
+import { withResetPasswords } from './settings/stored-auth.js'
 
 /**
  * Returns undefined if the `stored` records contradict the replay. The log then belongs to another
@@ -23,8 +24,10 @@ import { emptySettings } from './settings/settings.js'
  */
 export async function recoverFromLog(
   stored: readonly KeyLeaf[],
-  { store, survey: { log }, endIndex, random, rules }: Evidence,
+  evidence: Evidence,
 ): Promise<Recovery | undefined> {
+  const { store, survey, endIndex, random, rules } = evidence
+  const { log } = survey
   const range = { after: 0, through: Math.min(endIndex, log.contiguousThrough(0)) }
   const keys = createKeys(store, await createCandidates(log, [range]))
   const replay = new Replay(
@@ -46,13 +49,17 @@ export async function recoverFromLog(
     revision,
     compactRevision,
     appliedIndex: range.through,
-    settings,
+    settings: { ...settings, auth: await withResetPasswords(settings.auth, evidence) },
     replayedEntryCount: replay.entryCount,
-    losses: { revisions: isDisputed ? [disputed] : [], auth: false, leases: isDisputed },
+    losses: {
+      revisions: isDisputed ? [disputed] : [],
+      auth: replay.hasAuthDispute,
+      leases: isDisputed,
+    },
     isConfirmed: true,
     damagedValues: [],
     missingLeases: [],
-    notices: isDisputed ? [disputeNotice] : [],
+    notices: isDisputed || replay.hasAuthDispute ? [disputeNotice] : [],
   }
 }
 

@@ -19,6 +19,8 @@ export interface Losses {
   readonly auth: boolean
   /** Whether leases may be missing, may have been revoked, or may have another TTL. */
   readonly leases: boolean
+  /** Set if the member had keys of the v2 API, which no snapshot can hold. */
+  readonly v2Keys?: true
 }
 
 /** A record that was saved, although its value looks damaged. */
@@ -44,8 +46,8 @@ export interface SalvageReport {
   readonly notices: readonly string[]
 }
 
-export const isExact = ({ revisions, auth, leases }: Losses): boolean =>
-  revisions.length === 0 && !auth && !leases
+export const isExact = ({ revisions, auth, leases, v2Keys }: Losses): boolean =>
+  revisions.length === 0 && !auth && !leases && !v2Keys
 
 /** Sorts ranges, drops the empty ones, and joins those that overlap or touch. */
 export function mergeRanges(ranges: readonly RevisionRange[]): RevisionRange[] {

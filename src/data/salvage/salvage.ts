@@ -10,21 +10,18 @@
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
-import { decodeMember, type MemberRecord, metaKey } from '../../storage/schema.js'
+import { metaKey } from '../../storage/schema.js'
 import { unpackSnapshot } from '../snapshot/compressed.js'
-import { blockSize, hasDigest, readDigest } from '../snapshot/digest.js'
 import { SnapshotError } from '../snapshot/errors.js'
 import { findStoppedDatabase } from '../snapshot/member-records.js'
-import { chooseRecovery, withLostRange, withUnknownEnd } from './choose.js'
-import { findCommits, findValue, readBucketOrOlder } from './database/commits.js'
+import { findCommits, findValue } from './database/commits.js'
 import { compareLeaves } from './database/key-leaf.js'
 import { LeafStore, storeBytesMax } from './database/leaf-store.js'
 import { scanPages } from './database/page-scan.js'
-import { SuspectValues } from './database/suspect-values.js'
-import type { Evidence, Recovery } from './evidence.js'
-import { findCluster } from './log/cluster.js'
-import { findLogEnd } from './log/log-end.js'
+import { splitDamagedLeaves } from './database/partial-leaves.js'
+import type { Evidence } from './evidence.js'
 import { surveyLog } from './log/survey.js'
+import { recoverFile, recoverMember } from './recover.js'
 import { ApplyRules } from './replay/apply-rules.js'
 import { isExact, type SalvageReport } from './report.js'
 import { checkPaths, type SalvageSource } from './source-paths.js'
@@ -59,11 +56,13 @@ export async function salvage(
   const scan = await scanPages(database ?? temp)
   const commits = await findCommits(scan)
   const survey = await surveyLog(walDir, files)
+  const store = new LeafStore(scan, temp)
+  const intactLeaves = scan.keyLeaves.filter((leaf) => leaf !== undefined)
   const evidence: Evidence = {
     scan,
-    store: new LeafStore(scan, temp),
+    store,
     commits,
-    allLeaves: scan.keyLeaves.filter((leaf) => leaf !== undefined).sort(compareLeaves),
+    allLeaves: intactLeaves.concat(await splitDamagedLeaves(scan, store)).sort(compareLeaves),
     survey,
     rules: new ApplyRules({ isRecent: isRecent({ commits, survey }), isLenient: false }),
     endIndex: 0,
@@ -75,7 +74,9 @@ export async function salvage(
       ? { recovery: await recoverFile(file, evidence), member: undefined }
       : await recoverMember({ snapDir: path.dirname(file), walDir }, evidence, files)
   if (found.leaves.length === 0 && !isExact(found.losses)) {
-    throw new SnapshotError(`nothing was saved: no etcd key could be read from ${source.path}`)
+    const problem = `nothing was saved: no etcd key could be read from ${source.path}`
+    const advice = 'without a backup, the member can only start with an empty data directory'
+    throw new SnapshotError(isMember ? `${problem}; ${advice}` : problem)
   }
   const recovery = makeRestorable(found)
   await writeRecovery(target, recovery, { evidence, files })
@@ -103,75 +104,6 @@ function isRecent({ commits, survey }: Pick<Evidence, 'commits' | 'survey'>): bo
   const logged = survey.events.flatMap((event) => (event.kind === 'version' ? [event.version] : []))
   const minors = [...stored, ...logged].map((it) => Number(it.split('.')[1])).filter((it) => it > 0)
   return minors.length > 0 && minors.every((minor) => minor >= 7)
-}
-
-const newestIndex = ({ commits }: Evidence): number =>
-  Math.max(0, ...commits.map(({ consistentIndex }) => consistentIndex))
-
-const withNotices = (recovery: Recovery, ...notices: string[]): Recovery => ({
-  ...recovery,
-  notices: [...notices, ...recovery.notices],
-})
-
-async function recoverMember(
-  dirs: { snapDir: string; walDir: string },
-  evidence: Evidence,
-  files: Files,
-): Promise<{ recovery: Recovery; member: MemberRecord | undefined }> {
-  const [commit] = evidence.commits
-  const bucket = commit && (await readBucketOrOlder(evidence, commit, 'members'))
-  const stored = {
-    members: bucket?.items.flatMap(({ value }) => decodeMember(`${value}`) ?? []) ?? [],
-    index: commit?.consistentIndex ?? 0,
-  }
-  const { members, local: member } = await findCluster(evidence.survey, { ...dirs, stored }, files)
-  const voterCount = members.filter(({ isLearner }) => !isLearner).length
-  const facts = {
-    ...dirs,
-    voterCount: member?.isLearner ? 0 : voterCount,
-    consistentIndex: newestIndex(evidence),
-  }
-  const { endIndex, reachedIndex, startsEmpty, problem, notices } = await findLogEnd(
-    evidence.survey,
-    facts,
-    files,
-  )
-  const chosen = await chooseRecovery({ ...evidence, endIndex, startsEmpty }, reachedIndex)
-  const isChecked = chosen.base === 'emptyStore' || (startsEmpty && !evidence.survey.hasGap)
-  const caveat =
-    'the database has no checksums, so data that is older than the WAL was not verified'
-  const recovery = withNotices(chosen, ...notices, ...(isChecked ? [] : [caveat]))
-  if (problem === undefined) return { recovery, member }
-  return { recovery: withNotices(withUnknownEnd(recovery), problem), member }
-}
-
-/** Recovers a single file. Without a log, only the digest of a snapshot can verify it. */
-async function recoverFile(file: string, evidence: Evidence): Promise<Recovery> {
-  const { handle, metas } = evidence.scan
-  const size = await handle.size()
-  const digest = hasDigest(size) ? await readDigest(handle) : undefined
-  if (digest?.stored?.equals(digest.computed)) {
-    // The free pages of a snapshot can hold commits that the server made while it sent the file.
-    const commits = evidence.commits.filter(({ base }) => base === 'lastCommit')
-    const scan = { ...evidence.scan, suspects: new SuspectValues() }
-    const recovery = await chooseRecovery({ ...evidence, scan, commits, allLeaves: [] }, 0)
-    if (isExact(recovery.losses)) return recovery
-  }
-  const recovery = await chooseRecovery(evidence, newestIndex(evidence))
-  if (digest === undefined && size % blockSize === 0) {
-    const isLast = recovery.base === 'lastCommit' && metas.length === 2
-    return withNotices(
-      isLast ? recovery : withUnknownEnd(recovery),
-      `${file} has no checksum, so its values were not verified; ` +
-        'if it belongs to a member, salvage the data directory, whose WAL has the last writes',
-    )
-  }
-  const notice = `${file} fails its checksum, and damage inside a value cannot be located`
-  if (!isExact(recovery.losses)) return withNotices(recovery, notice)
-  return withNotices(
-    withLostRange(withUnknownEnd(recovery), { from: 2, to: recovery.revision }),
-    notice,
-  )
 }
 
 /** The file holds secrets. Without a name, it disappears however this process ends. */

@@ -58,6 +58,8 @@ export interface WalInfo {
   readonly unusableSnapFile: string | undefined
   /** Whether the last write is incomplete. A member truncates it at startup. */
   readonly isTorn: boolean
+  /** Whether that write claims 10 MiB or more. etcd 3.4 does not truncate such a write. */
+  readonly endsInInvalidLength: boolean
   /**
    * The members according to the WAL, as etcd 3.5 and earlier see them, or undefined if they cannot
    * be determined.
@@ -143,6 +145,7 @@ async function readWalInfo(
     unusableSnapFile: canStart ? undefined : `${snapDir}/${snapFileName(newest)}`,
     lastIndex,
     commitIndex: hardState.commit,
+    endsInInvalidLength: (end.claimedBytes ?? 0) >= 10 * 1024 * 1024,
     isTorn: end.torn !== undefined,
     // Ignore the entries after the consistent index, so that the result can be compared with the
     // members in the database.

@@ -2,6 +2,7 @@
 // buckets other than `key`.
 import { ownValue } from '../../platform/own-value.js'
 import * as schema from '../../storage/schema.js'
+import { isWholeMessage } from './record.js'
 
 const metaChecks: [Buffer, (value: Buffer) => boolean][] = [
   [schema.metaKey.consistentIndex, (value) => schema.decodeUint64(value) !== undefined],
@@ -17,11 +18,13 @@ const checksByBucket: Readonly<Record<string, (key: Buffer, value: Buffer) => bo
     if (schema.authKey.enabled.equals(key)) return schema.decodeFlag(value) !== undefined
     return !schema.authKey.revision.equals(key) || schema.decodeUint64(value) !== undefined
   },
-  authRoles: (key, value) => schema.decodeRole(value)?.name.equals(key) === true,
-  authUsers: (key, value) => schema.decodeUser(value)?.name.equals(key) === true,
+  authRoles: (key, value) =>
+    isWholeMessage(value) && schema.decodeRole(value)?.name.equals(key) === true,
+  authUsers: (key, value) =>
+    isWholeMessage(value) && schema.decodeUser(value)?.name.equals(key) === true,
   cluster: (key, value) => !schema.clusterKey.clusterVersion.equals(key) || isVersion(value),
   lease(key, value) {
-    const lease = schema.decodeLease(value)
+    const lease = isWholeMessage(value) ? schema.decodeLease(value) : undefined
     return lease !== undefined && schema.encodeLeaseKey(lease.id).equals(key)
   },
   members(key, value) {

@@ -1,7 +1,9 @@
 // This module locates the user key in a record of the `key` bucket without decoding the record. A
 // snapshot has millions of records, and creating a Buffer view of each key would cost more than all
 // the other work.
+
 import { KeyValue } from '../../protocol/etcd/gen/kv.js'
+import { locateField } from '../../protocol/etcd/wire.js'
 
 /** The position of a record's user key within a buffer. */
 export interface KeySpan {
@@ -38,5 +40,17 @@ export function decodeRecord(value: Buffer): KeyValue | undefined {
     return KeyValue.decode(value)
   } catch {
     return undefined
+  }
+}
+
+/** Returns whether all bytes belong to fields. Our decoders stop at a zero tag, but etcd fails. */
+export function isWholeMessage(bytes: Buffer): boolean {
+  const field = { tag: 0, from: 0, to: 0 }
+  try {
+    while (field.to < bytes.length) locateField(bytes, field.to, bytes.length, field)
+    return true
+  } catch (error) {
+    if (error instanceof RangeError) return false
+    throw error
   }
 }

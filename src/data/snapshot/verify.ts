@@ -19,7 +19,7 @@ import {
 import { SnapshotError } from './errors.js'
 import { findMetadataProblem } from './metadata-checks.js'
 import { createLeafCounter, type Progress } from './progress.js'
-import { decodeRecord } from './record.js'
+import { decodeRecord, isWholeMessage } from './record.js'
 
 interface SnapshotFinding {
   file: string
@@ -191,7 +191,7 @@ class ContentChecker {
     // `snapshot restore --bump-revision` writes an empty record, which is valid.
     if (value.length === 0) return undefined
     const record = decodeRecord(value)
-    if (record === undefined) return `${label} is malformed`
+    if (record === undefined || !isWholeMessage(value)) return `${label} is malformed`
     if (record.key.length === 0) return `${label} has no key`
     if (!tombstone && record.mod_revision !== `${main}`) {
       return `${label} has the mismatched mod_revision ${record.mod_revision}`

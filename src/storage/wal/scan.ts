@@ -34,6 +34,8 @@ export interface SegmentEnd {
   offset: number
   /** A description of the torn record at `offset`, or undefined if the segment ends cleanly. */
   torn: string | undefined
+  /** The length that the torn record claims, if the file is too short for it. */
+  claimedBytes?: number
   /** The running checksum at `offset`. */
   crc: number
 }
@@ -69,9 +71,10 @@ export async function scanSegment(
     const { recordBytes, padBytes } = header
     const frameBytes = frameHeaderBytes + recordBytes + padBytes
     if (frameBytes > remainingBytes) {
-      return scanner.endAtTruncation(
+      const end = scanner.endAtTruncation(
         `a record of ${recordBytes} bytes with ${remainingBytes - frameHeaderBytes} left`,
       )
+      return { ...end, claimedBytes: recordBytes }
     }
     await input.fill(frameBytes)
     const start = input.position + frameHeaderBytes

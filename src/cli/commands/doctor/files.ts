@@ -14,7 +14,8 @@ import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 import { formatCount } from '../../ui/model/format.js'
 import { openBackupStore } from '../backup/folder.js'
 import { type FileFinding, okFileFinding, runFileCheck } from './finding.js'
-import { type CheckedPaths, checkIntegrity } from './integrity.js'
+import { checkIntegrity } from './integrity.js'
+import type { CheckedPaths } from './recovery-remedy.js'
 import { checkStoredTypes } from './stored-types.js'
 
 /** Checks the data directory, snapshot file or backup at `path`. */

@@ -1,19 +1,11 @@
-// This module checks for `doctor --from` whether a snapshot is intact and whether etcd would start
-// on a data directory, and chooses the remedy if it would not.
-import { findCluster } from '../../../data/salvage/log/cluster.js'
-import { surveyLog } from '../../../data/salvage/log/survey.js'
+// This module checks for `doctor --from` whether a snapshot is intact, and whether etcd would start
+// on a data directory.
 import type { SnapshotInspection, WalInfo } from '../../../data/snapshot/examine.js'
 import type { CommandContext } from '../../framework/command.js'
-import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 import { humanSize } from '../../output/numbers.js'
 import { formatCount } from '../../ui/model/format.js'
-import { formatRestoreCommand } from '../snapshot/restore-command.js'
 import { type FileFinding, okFileFinding } from './finding.js'
-
-export interface CheckedPaths {
-  readonly path: string
-  readonly walDir?: string | undefined
-}
+import { type CheckedPaths, chooseRemedy } from './recovery-remedy.js'
 
 /** Returns the finding for the database, followed by those for the log of a data directory. */
 export async function checkIntegrity(
@@ -82,6 +74,12 @@ function checkLog(
       `but the WAL ends at entry ${lastIndex}`
     return failure('log', 'shortLog', seen)
   }
+  if (wal.endsInInvalidLength && database?.storageVersion === undefined) {
+    const seen =
+      `the WAL is damaged after entry ${lastIndex}, ` +
+      'on which etcd 3.4 fails with "max entry size limit exceeded"'
+    return failure('log', 'damagedLog', seen)
+  }
   // etcd 3.7 and later do not read .snap files.
   if (unusableSnapFile !== undefined && Number(database?.storageVersion?.split('.')[1] ?? 0) < 7) {
     const seen =
@@ -93,65 +91,4 @@ function checkLog(
     ? '; its last write is incomplete, which the next start repairs'
     : ''
   return okFileFinding('log', `intact, up to entry ${lastIndex}${tornSuffix}`)
-}
-
-/** Returns the remedy, with a line for each alternative. */
-async function chooseRemedy(
-  ctx: CommandContext,
-  { path, walDir }: CheckedPaths,
-  { wal, database }: SnapshotInspection,
-): Promise<string> {
-  const walArgs = walDir === undefined ? [] : ['--wal-dir', walDir]
-  const salvage = formatSuggestedCommand([
-    'snapshot',
-    'save',
-    'salvaged.db',
-    '--from',
-    path,
-    ...walArgs,
-    '--salvage',
-  ])
-  if (wal === undefined)
-    return `use another snapshot; if there is none, save what is readable: ${salvage}`
-  const survey = await surveyLog(walDir ?? `${path}/member/wal`, ctx.files)
-  const stored = { members: database?.members ?? [], index: database?.consistentIndex ?? 0 }
-  const { members, local: member } = await findCluster(
-    survey,
-    { snapDir: `${path}/member/snap`, stored },
-    ctx.files,
-  )
-  const voterCount = members.filter(({ isLearner }) => !isLearner).length
-  const others = members.filter(({ id, isLearner }) => id !== member?.id && !isLearner)
-  const backup = ctx.settings.context?.backupLocation
-  const alternatives: string[] = []
-  if (members.length === 0) {
-    alternatives.push(
-      'if the cluster has other members with a quorum, ' +
-        'replace this one with `tsctl member replace`',
-    )
-  } else if (voterCount === 2 && !member?.isLearner) {
-    alternatives.push(
-      'if the other member is intact, restart it once with --force-new-cluster, ' +
-        'and add this one again',
-    )
-  } else if (voterCount > 2 || member?.isLearner) {
-    const endpoints = others.flatMap(({ clientUrls }) => clientUrls)
-    const otherCluster =
-      ctx.settings.context === undefined && endpoints.length > 0 ? { endpoints } : undefined
-    const replace = formatSuggestedCommand(
-      ['member', 'replace', member?.id.toString(16) ?? 'NAME'],
-      ctx,
-      otherCluster,
-    )
-    alternatives.push(`if the other members have a quorum, replace this one: ${replace}`)
-  }
-  if (backup !== undefined) {
-    const restore = formatRestoreCommand({ source: backup, oldDataDir: path, member }, ctx)
-    alternatives.push(
-      `if this member belongs to the context ${ctx.settings.context?.name}, ` +
-        `restore its backup: ${restore}`,
-    )
-  }
-  alternatives.push(`save the member's data, and restore that snapshot: ${salvage}`)
-  return alternatives.join('\notherwise, ')
 }

@@ -8,6 +8,7 @@ interface Restore {
   readonly source: string
   /** The damaged data directory, beside which the new one is created. */
   readonly oldDataDir: string | undefined
+  readonly oldWalDir: string | undefined
   readonly member: Pick<MemberRecord, 'name' | 'peerUrls'> | undefined
 }
 
@@ -15,7 +16,7 @@ interface Restore {
 const bumpArgs = ['--bump-revision', '1000000000', '--mark-compacted']
 
 export function formatRestoreCommand(
-  { source, oldDataDir, member }: Restore,
+  { source, oldDataDir, oldWalDir, member }: Restore,
   ctx: ClusterSettings,
 ): string {
   const dataDir = oldDataDir === undefined ? 'restored.etcd' : `${path.resolve(oldDataDir)}.new`
@@ -32,7 +33,18 @@ export function formatRestoreCommand(
           ],
           ...['--initial-advertise-peer-urls', peerUrls.join(',')],
         ]
-  const args = ['snapshot', 'restore', source, '--data-dir', dataDir, ...memberArgs, ...bumpArgs]
+  // etcd would replay the old WAL on the restored database.
+  const walArgs = oldWalDir === undefined ? [] : ['--wal-dir', `${path.resolve(oldWalDir)}.new`]
+  const args = [
+    'snapshot',
+    'restore',
+    source,
+    '--data-dir',
+    dataDir,
+    ...walArgs,
+    ...memberArgs,
+    ...bumpArgs,
+  ]
   // Only a bucket needs the settings of the running command.
   return formatSuggestedCommand(args, /^s3:/i.test(source) ? ctx : undefined)
 }

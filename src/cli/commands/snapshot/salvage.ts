@@ -31,11 +31,17 @@ export async function runSalvage(
   await ctx.write(`Snapshot saved at ${file}\nRevision ${report.revision}\n`)
   for (const line of describeSalvage(report)) ctx.warn(`${line}\n`)
   const oldDataDir = (await ctx.files.stat(source.path))?.isDirectory ? source.path : undefined
-  const command = formatRestoreCommand({ source: file, oldDataDir, member: report.member }, ctx)
+  const command = formatRestoreCommand(
+    { source: file, oldDataDir, oldWalDir: source.walDir, member: report.member },
+    ctx,
+  )
   const advice = !report.member?.name ? ', and add the name and peer URLs of your member' : ''
   ctx.warn(
     `To create a new data directory from the snapshot, run this command${advice}:\n  ${command}\n`,
   )
+  if (source.walDir !== undefined) {
+    ctx.warn('Start etcd with both new directories: the old WAL would corrupt the restored data.\n')
+  }
   if (isExact(report.losses)) return
   throw new CommandError(`${file} was saved, but it is not an exact copy of ${source.path}`, {
     exitCode: ExitCode.conditionNotMet,
@@ -45,7 +51,7 @@ export async function runSalvage(
 const baseNames = {
   lastCommit: "the database's last commit",
   previousCommit: "the database's previous commit",
-  pages: "the database's readable pages",
+  pages: 'what is left of the database',
   emptyStore: undefined,
 } as const
 
@@ -63,6 +69,7 @@ export function describeSalvage(report: SalvageReport): string[] {
       `Users and roles may be missing or outdated, and authentication is ${authState} ` +
         'in the snapshot. Check them before clients can connect.',
     losses.leases && 'Leases may be missing, and revoked ones may have returned.',
+    losses.v2Keys && 'The keys of the v2 API are not saved, because a snapshot cannot hold them.',
     isExact(losses) ? `${summary} Nothing is missing.` : summary,
     losses.revisions.length > 0 &&
       `These revisions are lost or could not be verified: ${formatRanges(losses.revisions)}. ` +
@@ -74,7 +81,7 @@ export function describeSalvage(report: SalvageReport): string[] {
     ),
     ...report.notices.map((notice) => `Note: ${notice}.`),
   ]
-  return lines.filter((line) => line !== false)
+  return lines.filter((line) => typeof line === 'string')
 }
 
 /** With more ranges than this, the last one that is printed spans all the remaining ones. */

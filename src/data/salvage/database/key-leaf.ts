@@ -65,7 +65,8 @@ export function describeKeyLeaf(leaf: Leaf, offset: number): KeyLeaf | undefined
   let lastSkipped = 0
   for (let index = 0; index < leaf.count; index++) {
     const revision = decodeRevision(leaf.bytes, leaf.keyStart(index), leaf.valueStart(index))
-    if (revision === undefined || !isValidRecord(leaf, index, revision)) return undefined
+    const value = { start: leaf.valueStart(index), end: leaf.valueEnd(index) }
+    if (revision === undefined || !isValidRecord(leaf.bytes, value, revision)) return undefined
     if (last !== undefined && !isSuccessor(last, revision)) lastSkipped = revisionBefore(revision)
     first ??= revision
     last = revision
@@ -82,11 +83,15 @@ export function describeKeyLeaf(leaf: Leaf, offset: number): KeyLeaf | undefined
   }
 }
 
-function isValidRecord(leaf: Leaf, index: number, { main, tombstone }: RevisionKey): boolean {
-  const size = leaf.valueSize(index)
+export function isValidRecord(
+  bytes: Buffer,
+  { start, end }: { start: number; end: number },
+  { main, tombstone }: RevisionKey,
+): boolean {
+  const size = end - start
   // `snapshot restore --bump-revision` writes an empty record.
   if (size === 0) return !tombstone
-  const record = parseKeyValue(leaf.bytes, leaf.valueStart(index), leaf.valueEnd(index))
+  const record = parseKeyValue(bytes, start, end)
   if (record === undefined || record.keyStart === record.keyEnd) return false
   if (tombstone) return size === tombstoneSize(record.keyEnd - record.keyStart)
   const { modRevision, createRevision, version } = record.fields

@@ -27,6 +27,8 @@ export interface PageScan {
   /** The IDs of the pages that list buckets. Each was the root of a commit. */
   readonly rootIds: readonly number[]
   readonly branchIds: readonly number[]
+  /** The IDs of the leaves that are damaged, or belong to another bucket. */
+  readonly otherLeafIds: readonly number[]
   readonly suspects: SuspectValues
 }
 
@@ -49,6 +51,7 @@ export async function scanPages(handle: FileHandle): Promise<PageScan> {
   const keyLeaves = new Array<KeyLeaf | undefined>(pageCount)
   const rootIds: number[] = []
   const branchIds: number[] = []
+  const otherLeafIds: number[] = []
   const suspects = new SuspectValues()
   for (let id = 2; id < pageCount; id++) {
     const offset = id * pageSizeBytes
@@ -67,8 +70,9 @@ export async function scanPages(handle: FileHandle): Promise<PageScan> {
     const leaf = isOverwritten(data, id, pageSizeBytes) ? undefined : tryParseLeaf(data, { offset })
     keyLeaves[id] = leaf && describeKeyLeaf(leaf, offset)
     if (leaf !== undefined && keyLeaves[id] !== undefined) suspects.addZeroed(leaf)
+    else otherLeafIds.push(id)
   }
-  return { handle, ...geometry, metas, keyLeaves, rootIds, branchIds, suspects }
+  return { handle, ...geometry, metas, keyLeaves, rootIds, branchIds, otherLeafIds, suspects }
 }
 
 /** Reads a branch or a leaf with its overflow pages. Returns undefined if there is none at `id`. */

@@ -32,8 +32,7 @@ export class SuspectValues {
       while (leaf.valueEnd(index) <= start) index++
       const view = new KeyValueView(bytes, leaf.valueStart(index), leaf.valueEnd(index))
       const main = decodeRevision(leaf.key(index))?.main ?? 0
-      if (!isZero(bytes, view.valueFrom, view.valueTo))
-        this.#add({ main, value: leaf.value(index) })
+      if (!isZero(bytes, view.valueFrom, view.valueTo)) this.add({ main, value: leaf.value(index) })
       start = Math.max(start, view.to - 1 - ((view.to - 1) % sectorBytes))
     }
   }
@@ -41,8 +40,8 @@ export class SuspectValues {
   /** Adds two copies of one record if they differ, unless one of them is suspect already. */
   addIfDifferent(a: RecordBytes, b: RecordBytes): void {
     if (a.value.equals(b.value) || this.has(a) || this.has(b)) return
-    this.#add(a)
-    this.#add(b)
+    this.add(a)
+    this.add(b)
   }
 
   has({ main, value }: RecordBytes): boolean {
@@ -53,7 +52,7 @@ export class SuspectValues {
     return mergeRanges([...this.#checksums.keys()].map((main) => ({ from: main, to: main })))
   }
 
-  #add({ main, value }: RecordBytes): void {
+  add({ main, value }: RecordBytes): void {
     this.#checksums.set(main, [...(this.#checksums.get(main) ?? []), crc32c(value)])
   }
 }

@@ -47,6 +47,8 @@ export async function findLogEnd(
     loggedIndex < reachedIndex &&
       `the WAL ends at entry ${loggedIndex}, but the member had reached entry ${reachedIndex}`,
     end === 'damaged' && `the WAL is damaged after entry ${loggedIndex}`,
+    survey.lacksFreeSpace &&
+      `the last WAL file is cut or full, so entries after ${loggedIndex} may be missing`,
     endIndex < log.lastIndex &&
       `WAL entries ${endIndex + 1} to ${log.lastIndex} were not applied, ` +
         'because this member does not know whether its cluster committed them',

@@ -4,6 +4,7 @@ import { silentLog } from '../../../platform/log.js'
 import { Entry, EntryType, HardState } from '../../../protocol/etcd/gen/raft.js'
 import { AlarmRequest_AlarmAction as AlarmAction } from '../../../protocol/etcd/gen/rpc.js'
 import { Metadata, SnapshotRecord } from '../../../protocol/etcd/gen/wal.js'
+import { decodeV2Request } from '../../../storage/v2-request.js'
 import { type LogRecord, RecordType, type SnapshotPosition } from '../../../storage/wal/record.js'
 import { listSegments } from '../../../storage/wal/segment.js'
 import {
@@ -36,8 +37,10 @@ export interface LogSurvey {
   readonly commitIndex: number
   /** What follows the last intact entry. */
   readonly end: 'clean' | 'torn' | 'damaged'
-  /** Whether an entry is missing although there are intact ones before and after it. */
-  readonly hasGap: boolean
+  /** Whether the last segment lacks the zeros that etcd preallocates. It is then cut, or full. */
+  readonly lacksFreeSpace: boolean
+  /** Whether an entry writes a key of the v2 API. */
+  readonly hasV2Keys: boolean
 }
 
 /** A chunk is read and replayed at once, so this limits the memory of a replay. */
@@ -46,6 +49,7 @@ const chunkBytesMax = 256 * 1024
 /** Surveys the WAL in `dir`. The survey is empty if there is no such directory. */
 export async function surveyLog(dir: string | undefined, files: Files): Promise<LogSurvey> {
   const surveyor = new Surveyor()
+  let lacksFreeSpace = false
   const exists = dir !== undefined && (await files.exists(dir))
   for (const { name } of exists ? await listSegments(dir, { files, log: silentLog }) : []) {
     const file = `${dir}/${name}`
@@ -60,8 +64,11 @@ export async function surveyLog(dir: string | undefined, files: Files): Promise<
     })
     // A segment gets its name only after its first records are on disk.
     if (isEmpty) surveyor.addDamage({ isTorn: false })
+    const tail = Buffer.alloc(64)
+    await handle.read(tail, Math.max(0, (await handle.size()) - tail.length))
+    lacksFreeSpace = tail.some((byte) => byte !== 0)
   }
-  return surveyor.finish(files)
+  return { ...surveyor.finish(files), lacksFreeSpace }
 }
 
 class Surveyor {
@@ -72,6 +79,7 @@ class Surveyor {
   readonly #events: LogEvent[] = []
   readonly #snapshots: SnapshotPosition[] = []
   #memberId: bigint | undefined
+  #hasV2Keys = false
   #hardState: HardState = { term: 0, vote: 0n, commit: 0 }
   #end: LogSurvey['end'] = 'clean'
 
@@ -97,9 +105,8 @@ class Surveyor {
     this.#end = isTorn && this.#end === 'clean' ? 'torn' : 'damaged'
   }
 
-  finish(files: Files): LogSurvey {
+  finish(files: Files): Omit<LogSurvey, 'lacksFreeSpace'> {
     const log = new MemberLog(this.#chunks, files)
-    const after = (this.#chunks[0]?.firstIndex ?? 1) - 1
     return {
       log,
       memberId: this.#memberId,
@@ -108,7 +115,7 @@ class Surveyor {
       snapshots: this.#snapshots,
       commitIndex: this.#hardState.commit,
       end: this.#end,
-      hasGap: !log.covers({ after, through: log.lastIndex }),
+      hasV2Keys: this.#hasV2Keys,
     }
   }
 
@@ -156,7 +163,11 @@ class Surveyor {
       this.#events.push({ kind: 'members', index, entry: { ...entry, Data: Buffer.from(Data) } })
     }
     const request = decodeRequest(entry)
-    if (request === undefined) return
+    if (request === undefined) {
+      const v2Request = Type === EntryType.EntryNormal && Data ? decodeV2Request(Data) : undefined
+      this.#hasV2Keys ||= /^(PUT|POST) \/1\//.test(`${v2Request?.Method} ${v2Request?.Path}`)
+      return
+    }
     const { lease_grant: grant, lease_revoke: revoke, compaction, alarm } = request
     if (revoke) this.#events.push({ kind: 'revoke', index, lease: BigInt(revoke.ID) })
     else if (canChangeKeys(request)) {

@@ -7,7 +7,7 @@ import type { AppliedState } from '../../../storage/apply/state.js'
 import type { Item } from '../../../storage/bbolt/page.js'
 import { sortByKey } from '../../../storage/bucket-items.js'
 import { encodeRevision } from '../../../storage/schema.js'
-import { canChangeKeys } from '../../snapshot/operations.js'
+import { canChangeAuth, canChangeKeys } from '../../snapshot/operations.js'
 import { type LoggedRequest, loadKeys } from '../../snapshot/replay.js'
 import type { KeyLeaf } from '../database/key-leaf.js'
 import { type LeafStore, withValue } from '../database/leaf-store.js'
@@ -40,6 +40,7 @@ export class Replay {
   #revisions: StoreRevisions
   /** The revision before each disputed request. */
   readonly #disputes: number[] = []
+  #hasAuthDispute = false
   #entryCount = 0
   #writeCount = 0
   #appliedIndex = 0
@@ -61,6 +62,10 @@ export class Replay {
 
   get appliedIndex(): number {
     return this.#appliedIndex
+  }
+
+  get hasAuthDispute(): boolean {
+    return this.#hasAuthDispute
   }
 
   get entryCount(): number {
@@ -105,7 +110,10 @@ export class Replay {
     loadKeys(state, records, { file: 'db', lastRevision, compactRevision })
     for (const logged of requests) {
       const { revision } = state.store
-      if (this.#deps.rules.apply(state, logged)) this.#disputes.push(revision)
+      if (this.#deps.rules.apply(state, logged)) {
+        this.#disputes.push(revision)
+        this.#hasAuthDispute ||= canChangeAuth(logged.request)
+      }
       if (canChangeKeys(logged.request)) this.#writeCount++
     }
     const { store } = state

@@ -38,6 +38,32 @@ export async function readAuth(
   return { auth: stored, isExact: describe(replayed) === describe(stored) }
 }
 
+/**
+ * Adds to the users of a replay the passwords that `user passwd --data-dir` has set, which are not
+ * in the log. That command stores a user without options, unlike etcd.
+ */
+export async function withResetPasswords(
+  auth: AuthRecords,
+  evidence: Evidence,
+): Promise<AuthRecords> {
+  const { log, events } = evidence.survey
+  const [commit] = evidence.commits
+  if (commit === undefined) return auth
+  const { items } = await readBucketOrOlder(evidence, commit, 'authUsers')
+  const stored = items.flatMap(({ value }) => schema.decodeUser(value) ?? [])
+  const reset = new Map(stored.filter((it) => !it.options).map((it) => [`${it.name}`, it.password]))
+  for (const { kind, index } of reset.size > 0 ? events : []) {
+    if (kind !== 'auth' || index <= commit.consistentIndex) continue
+    const request = await log.requestAt(index)
+    reset.delete((request?.auth_user_change_password ?? request?.auth_user_delete)?.name ?? '')
+  }
+  const users = auth.users.map((user) => {
+    const password = reset.get(`${user.name}`)
+    return password === undefined ? user : { ...user, password, options: undefined }
+  })
+  return { ...auth, users }
+}
+
 async function applyAgain(
   auth: AuthRecords,
   { after, through }: { after: number; through: number },

@@ -1,11 +1,13 @@
 // Tests `snapshot save --salvage`, and the findings and remedies of `doctor --from` that lead to
 // it.
-import { readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import {
   createMember,
+  editFile,
   type Member,
   overwrite,
+  pageBytes,
   puts,
   readSnapshot,
   zeroAround,
@@ -52,10 +54,21 @@ test('without --salvage, a user that is only in the log is saved too', async () 
   expect((await readSnapshot(target)).users).toEqual(['app'])
 })
 
+test('a password that was reset in the directory survives a replay of the whole log', async () => {
+  const { dir, db, target } = await createMember([{ auth_user_add: { name: 'root' } }, ...puts(4)])
+  await run(['user', 'passwd', 'root', '--data-dir', dir, '--interactive=false'], {
+    stdin: 'new\n',
+  })
+  await salvage(target, dir)
+  const [hash] = /\$2a\$.{56}/.exec(await readFile(db, 'latin1')) ?? ['no hash']
+  expect((await readFile(target)).includes(hash)).toBe(true)
+})
+
 test('--wal-dir names a log outside the data directory', async () => {
   const { dir, parent, target } = await createMember(puts(40), { stored: 9 })
   await rename(`${dir}/member/wal`, `${parent}/wal`)
-  const { code, stdout } = await salvage(target, dir, '--wal-dir', `${parent}/wal`)
+  const { code, stdout, stderr } = await salvage(target, dir, '--wal-dir', `${parent}/wal`)
+  expect(stderr).toContain(`--wal-dir ${parent}/wal.new`)
   expect([code, `${stdout}`]).toEqual([0, expect.stringContaining('Revision 40')])
   expect((await run(['doctor', '--from', dir, '--wal-dir', `${parent}/wal`])).code).toBe(0)
 })
@@ -94,6 +107,17 @@ describe('doctor --from', () => {
   test.each([
     ['missingDatabase', {}, ({ db }: Member) => rm(db)],
     ['damagedDatabase', {}, ({ db }: Member) => zeroAround(db, '<9>')],
+    [
+      'damagedDatabase',
+      {},
+      ({ db }: Member) =>
+        editFile(db, (it) => it.fill(0, it.indexOf('<9>') - 3, it.indexOf('<9>'))),
+    ],
+    [
+      'damagedLog',
+      {},
+      ({ wal }: Member) => editFile(wal, (it) => it.fill('x', it.length - 2 * pageBytes)),
+    ],
     ['outdatedDatabase', { stored: 5, snapshot: 10 }, () => {}],
     ['damagedLog', {}, ({ wal }: Member) => overwrite(wal, '<9>', '<0>')],
     ['damagedLog', {}, ({ dir }: Member) => rm(`${dir}/member/wal`, { recursive: true })],

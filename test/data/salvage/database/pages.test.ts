@@ -7,6 +7,7 @@ import {
   del,
   editFile,
   noLosses,
+  overwrite,
   pageBytes,
   put,
   puts,
@@ -87,4 +88,11 @@ test('a zeroed page inside a value is reported with its key', async () => {
     losses: { revisions: [{ from: 2, to: 2 }] },
     damagedValues: [{ key: Buffer.from('large'), revision: 2 }],
   })
+})
+
+test('a malformed record does not take the others of its leaf with it', async () => {
+  const member = await createMember(puts(40), { purged: 30 })
+  await overwrite(member.db, 'k9', '\0\0\0')
+  const { losses, keys } = await member.salvage()
+  expect([losses.revisions[0]?.from, keys.size, keys.has('k9')]).toEqual([8, 38, false])
 })

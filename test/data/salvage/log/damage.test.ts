@@ -1,5 +1,5 @@
 // Tests the salvage of members whose log is damaged, ends early or is not known to be committed.
-import { rm } from 'node:fs/promises'
+import { rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { createMember, editFile, noLosses, overwrite, puts, zeroAround } from '../member.js'
 
@@ -51,4 +51,19 @@ test.each([
 ])('with %d voters, the replay ends at revision %d', async (voters, revision, losses) => {
   const member = await createMember(puts(40), { stored: 30, committed: 35, voters })
   expect(await member.salvage()).toMatchObject({ revision, losses })
+})
+
+test('a log without its preallocated end may have had more entries', async () => {
+  const member = await createMember(puts(40), { stored: 10 })
+  await editFile(member.wal, (content) => content.subarray(0, content.indexOf('<30>')))
+  expect((await member.salvage()).losses).toEqual(lostAfter(29))
+})
+
+test('keys of the v2 API are reported as lost', async () => {
+  const member = await createMember(puts(4))
+  await writeFile(
+    `${member.dir}/member/snap/0000000000000002-0000000000000002.snap`,
+    '{"Path":"/1/coreos.com"}',
+  )
+  expect((await member.salvage()).losses).toEqual({ ...noLosses, v2Keys: true })
 })

@@ -87,3 +87,9 @@ test('a log that begins at index 1 does not replace a database that was there be
   })
   expect((await member.salvage()).keyCount).toBe(21)
 })
+
+test('a complete log corrects a deletion whose key is damaged', async () => {
+  const member = await createMember([...puts(9), del('k4'), ...puts(20, 11)])
+  await overwrite(member.db, 't\n\x02k4', 't\n\x02k5')
+  expect((await member.salvage()).keys).toEqual(member.keys)
+})

@@ -1,4 +1,8 @@
 // This module has the checks that start a real etcd. Each returns its failures.
+import { setPassword } from '../../../../src/data/snapshot/set-password.js'
+import { systemClock } from '../../../../src/platform/clock.js'
+import { systemFiles } from '../../../../src/platform/files.js'
+import { systemRandom } from '../../../../src/platform/random.js'
 import { run } from '../../../cli/framework/run.js'
 import type { Scenario } from '../damage/scenario.js'
 import { writeDirectory } from '../directory.js'
@@ -9,7 +13,7 @@ import {
   restoreMember,
   startEtcd,
 } from '../etcd-process.js'
-import { type State, toKeyState } from '../model.js'
+import { passwords, type State, toKeyState } from '../model.js'
 import { differingEntries } from './differences.js'
 
 /** If `doctor` accepts the directory `damagedDir`, etcd must start on a copy of it. */
@@ -40,6 +44,14 @@ export async function checkRestore(
 ): Promise<string[]> {
   const { dataDir, bumpRevision } = options
   await restoreMember(file, { dataDir, bumpRevision })
+  // If root was lost, the salvage says to set its password in this way.
+  if (
+    state.settings.has('authentication') &&
+    !state.settings.get('user root')?.includes(passwords[0])
+  ) {
+    const deps = { files: systemFiles, clock: systemClock, random: systemRandom }
+    await setPassword(dataDir, { user: 'root', password: passwords[0] }, deps)
+  }
   await using etcd = await startEtcd(options)
   await using client = await etcd.connect(state.settings.has('authentication') ? 'root' : undefined)
   const callOptions = { deadlineMs: 60_000 }
