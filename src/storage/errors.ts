@@ -4,8 +4,8 @@
 // suitable for users.
 
 /**
- * Reports a damaged file, with a message such as `wal 0000-0000.wal is invalid at byte 4096: found
- * checksum 1a2b, expected 3c4d`. The `fileKind` argument is the start of the message, here `wal`.
+ * Reports a damaged file, with a message such as `wal 0000-0000.wal is damaged at byte 4096 (found
+ * checksum 1a2b, expected 3c4d)`. The `fileKind` argument is the start of the message, here `wal`.
  */
 export class CorruptionError extends Error {
   /** The path of the damaged file. */
@@ -17,8 +17,8 @@ export class CorruptionError extends Error {
 
   constructor(fileKind: string, details: Omit<CorruptionError, keyof Error>, cause?: unknown) {
     const { file, offset, expected, found } = details
-    const problem = `${fileKind} ${file} is invalid at byte ${offset}`
-    super(`${problem}: found ${found}, expected ${expected}`, { cause })
+    const problem = `${fileKind} ${file} is damaged at byte ${offset}`
+    super(`${problem} (found ${found}, expected ${expected})`, { cause })
     this.name = 'CorruptionError'
     this.file = file
     this.offset = offset

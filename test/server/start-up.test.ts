@@ -124,7 +124,7 @@ describe('the server does not start', () => {
     await file.close()
     expectOneLine(
       await serve(),
-      new RegExp(`^wal .*${name} is invalid at byte \\d+: .*, expected .*`),
+      new RegExp(`^wal .*${name} is damaged at byte \\d+ .*, expected .*`),
     )
   })
 

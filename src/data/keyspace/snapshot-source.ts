@@ -45,12 +45,11 @@ export async function openSnapshotSource(
   const open = isDirectory ? openMemberRecords : openRecords
   const records = await open(path, { files }).catch((error) => {
     if (!(error instanceof Error) || error.name !== 'CorruptionError') throw error
-    const description = isDirectory
-      ? 'not an etcd data directory'
-      : 'neither an export nor an etcd snapshot'
-    const problem = `${path} is ${description}, or it is damaged: ${error.message}`
-    const advice = isDirectory ? '; `tsctl doctor --from` prints the remedy' : ''
-    throw new SourceError(problem + advice, { cause: error })
+    const message = isDirectory
+      ? `${path} is not an etcd data directory, or it is damaged: ${error.message}; ` +
+        '`tsctl doctor --from` prints the remedy'
+      : `${path} is neither an export nor an etcd snapshot, or it is damaged`
+    throw new SourceError(message, { cause: error })
   })
   const { compactRevision, lastRevision } = records
   const isCompacted = revision !== undefined && revision < compactRevision

@@ -20,3 +20,6 @@ export class SnapshotError extends Error {
     this.file = file
   }
 }
+
+export const invalidRecordMessage = (name: string, offset: number): string =>
+  `${name} is damaged at byte ${offset} (invalid record); use another snapshot`

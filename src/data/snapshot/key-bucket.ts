@@ -7,7 +7,7 @@ import { formatSystemError } from '../../platform/system-error.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { type Database, type Leaf, openDatabase } from '../../storage/bbolt/reader.js'
 import { decodeRevision, metaKey, type RevisionKey } from '../../storage/schema.js'
-import { SnapshotError } from './errors.js'
+import { invalidRecordMessage, SnapshotError } from './errors.js'
 import { findUserKey, type KeySpan } from './record.js'
 
 /** The revision of a store that has never been written to. */
@@ -75,8 +75,7 @@ export function undecodableRecordError(
   leaf: RecordBlock,
   index: number,
 ): SnapshotError {
-  const location = `${database.file} at byte ${leaf.offset(index)}`
-  return new SnapshotError(`cannot read ${location}: the record is malformed`, {
+  return new SnapshotError(invalidRecordMessage(database.file, leaf.offset(index)), {
     file: database.file,
   })
 }

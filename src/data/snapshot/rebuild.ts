@@ -6,7 +6,7 @@ import type { Leaf } from '../../storage/bbolt/leaf.js'
 import { type Database, openDatabase } from '../../storage/bbolt/reader.js'
 import { type BucketStream, createDatabase, type Item } from '../../storage/bbolt/writer.js'
 import * as schema from '../../storage/schema.js'
-import { SnapshotError } from './errors.js'
+import { invalidRecordMessage, SnapshotError } from './errors.js'
 
 interface RebuildOptions {
   members: readonly schema.MemberRecord[]
@@ -98,8 +98,7 @@ class DatabaseCopier {
     const last = leaf.count - 1
     const revision = schema.decodeRevision(leaf.bytes, leaf.keyStart(last), leaf.valueStart(last))
     if (revision !== undefined) return revision.main
-    const location = `${this.#database.file} at byte ${leaf.offset(last)}`
-    throw new SnapshotError(`cannot restore ${location}: the record's key is not a revision`)
+    throw new SnapshotError(invalidRecordMessage(this.#database.file, leaf.offset(last)))
   }
 
   /**

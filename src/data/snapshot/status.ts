@@ -8,7 +8,7 @@ import type { Leaf } from '../../storage/bbolt/reader.js'
 import { crc32c } from '../../storage/crc32c.js'
 import { decodeRevision, metaKey } from '../../storage/schema.js'
 import { diagnoseFile } from './diagnose-file.js'
-import { SnapshotError } from './errors.js'
+import { invalidRecordMessage, SnapshotError } from './errors.js'
 import { KeyTable } from './key-table.js'
 import { createLeafCounter, type Progress } from './progress.js'
 import { findUserKey } from './record.js'
@@ -107,10 +107,7 @@ class StatusCollector {
       const revision = decodeRevision(bytes, keyStart, valueStart)
       const key = findUserKey(bytes, valueStart, valueStart + leaf.valueSize(index))
       if (revision === undefined || key === undefined) {
-        const problem =
-          revision === undefined ? 'key is not a revision' : 'value is not a key-value pair'
-        const record = `the record at byte ${leaf.offset(index)}`
-        throw new SnapshotError(`cannot read ${record}: its ${problem}`)
+        throw new SnapshotError(invalidRecordMessage('the snapshot', leaf.offset(index)))
       }
       this.#revision = revision.main
       this.#isLive.set(bytes, key.start, key.end, revision.tombstone ? 0 : 1)

@@ -114,6 +114,6 @@ test('a record that cannot be decoded is reported with its offset', async () => 
   const broken = { key: encodeRevision(3, 0), value: Buffer.from('0a01', 'hex') }
   const files = inMemoryFiles(await snapshotOf(database([record(2, 'a', '1'), broken])))
   await expect(snapshotRange('s', { key: Buffer.from('a') }, { files })).rejects.toThrow(
-    /^cannot read s at byte \d+: the record is malformed$/,
+    /^s is damaged at byte \d+ \(invalid record\); use another snapshot$/,
   )
 })

@@ -96,8 +96,8 @@ test('a corrupt page fails the integrity check, with one line for each finding',
   bytes.writeUInt8(99, 3 * 4096)
   await expect(snapshotStatus('s', { files: inMemoryFiles(bytes) })).rejects.toThrow(
     'snapshot file integrity check failed. 2 errors found.\n' +
-      'database s is invalid at byte 8192: found page 99, expected page 2\n' +
-      'database s is invalid at byte 12288: found page 99, expected page 3',
+      'database s is damaged at byte 8192 (found page 99, expected page 2)\n' +
+      'database s is damaged at byte 12288 (found page 99, expected page 3)',
   )
 })
 

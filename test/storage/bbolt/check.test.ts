@@ -49,99 +49,99 @@ const cases: DamageCase[] = [
   {
     what: 'a page with another id',
     damage: (bytes) => void writePageId(bytes, 77, pageOffset(3)),
-    finding: 'at byte 3072: found page 77, expected page 3',
+    finding: 'at byte 3072 (found page 77, expected page 3',
   },
   {
     what: 'a page with two flags',
     damage: (bytes) => void bytes.writeUInt16LE(3, pageOffset(3) + 8),
-    finding: 'at byte 3080: found page flags 3, expected page flags 1, 2, 4 or 16',
+    finding: 'at byte 3080 (found page flags 3, expected page flags 1, 2, 4 or 16',
   },
   {
     what: 'a freelist page in a tree',
     damage: (bytes) => void bytes.writeUInt16LE(pageFlag.freelist, pageOffset(3) + 8),
-    finding: 'at byte 3080: found page flags 16, expected a branch or a leaf',
+    finding: 'at byte 3080 (found page flags 16, expected a branch or a leaf',
   },
   {
     what: 'an overflow that leaves the file',
     damage: (bytes) => void bytes.writeUInt32LE(7, pageOffset(3) + 12),
-    finding: 'at byte 3084: found 7 overflow pages, expected at most 6 overflow pages',
+    finding: 'at byte 3084 (found 7 overflow pages, expected at most 6 overflow pages',
   },
   {
     what: 'an overflow over a page that is in use',
     damage: (bytes) => void bytes.writeUInt32LE(1, pageOffset(3) + 12),
-    finding: 'at byte 4096: found a second reference to it, expected one reference to page 4',
+    finding: 'at byte 4096 (found a second reference to it, expected one reference to page 4',
   },
   {
     what: 'more elements than a page holds',
     damage: (bytes) => void bytes.writeUInt16LE(64, pageOffset(3) + 10),
-    finding: 'at byte 3082: found 64 elements, expected elements within 1024 bytes',
+    finding: 'at byte 3082 (found 64 elements, expected elements within 1024 bytes',
   },
   {
     what: 'a child outside the file',
     damage: (bytes) => void writePageId(bytes, 10, childOffset(1) + 8),
-    finding: 'at byte 8232: found page 10, expected a page from 2 to 9',
+    finding: 'at byte 8232 (found page 10, expected a page from 2 to 9',
   },
   {
     what: 'a child ID above the safe integer range',
     damage: (bytes) => void bytes.writeBigUInt64LE(2n ** 64n - 1n, childOffset(1) + 8),
-    finding: 'at byte 8232: found page 18446744073709552000, expected a page from 2 to 9',
+    finding: 'at byte 8232 (found page 18446744073709552000, expected a page from 2 to 9',
   },
   {
     what: 'a child that is a meta page',
     damage: (bytes) => void writePageId(bytes, 1, childOffset(1) + 8),
-    finding: 'at byte 8232: found page 1, expected a page from 2 to 9',
+    finding: 'at byte 8232 (found page 1, expected a page from 2 to 9',
   },
   {
     what: 'a branch that is its own child',
     damage: (bytes) => void writePageId(bytes, 8, childOffset(1) + 8),
-    finding: 'at byte 8192: found a second reference to it, expected one reference to page 8',
+    finding: 'at byte 8192 (found a second reference to it, expected one reference to page 8',
   },
   {
     what: 'a page with two parents',
     damage: (bytes) => void writePageId(bytes, 2, childOffset(1) + 8),
-    finding: 'at byte 2048: found a second reference to it, expected one reference to page 2',
+    finding: 'at byte 2048 (found a second reference to it, expected one reference to page 2',
   },
   {
     what: 'a key that is not above the one before',
     damage: (bytes) => void bytes.write('00000010', keyOffset(bytes, 3, 1)),
-    finding: `: found a lower or equal key, expected a key greater than the previous one`,
+    finding: ` (found a lower or equal key, expected a key greater than the previous one`,
   },
   {
     what: 'a branch key that is not above the one before',
     damage: (bytes) => void bytes.write('00000000', childKeyOffset(bytes, 1)),
-    finding: ': found a lower or equal key, expected a key greater than the previous one',
+    finding: ' (found a lower or equal key, expected a key greater than the previous one',
   },
   {
     what: 'a key below the lower bound in its parent',
     damage: (bytes) => void bytes.write('00000009', keyOffset(bytes, 3, 0)),
-    finding: ': found a lower key, expected a key at or above that of the parent page',
+    finding: ' (found a lower key, expected a key at or above that of the parent page',
   },
   {
     what: "a key that belongs under the parent's next",
     damage: (bytes) => void bytes.write('00000020', keyOffset(bytes, 3, 4)),
-    finding: ': found a higher or equal key, expected a key below the next key of the parent page',
+    finding: ' (found a higher or equal key, expected a key below the next key of the parent page',
   },
   {
     what: 'a branch key that is only near the first key of its child',
     damage: (bytes) => void bytes.write('00000009', childKeyOffset(bytes, 1)),
-    finding: ': found a different key, expected the key that the parent page has for it',
+    finding: ' (found a different key, expected the key that the parent page has for it',
     isReadable: true,
   },
   {
     what: 'a branch with one child',
     damage: (bytes) => void bytes.writeUInt16LE(1, branchOffset + 10),
-    finding: 'at byte 8202: found 1 child, expected at least 2 children',
+    finding: 'at byte 8202 (found 1 child, expected at least 2 children',
     isReadable: true,
   },
   {
     what: 'a branch with no child',
     damage: (bytes) => void bytes.writeUInt16LE(0, branchOffset + 10),
-    finding: 'at byte 8202: found 0, expected 1 to 63 elements',
+    finding: 'at byte 8202 (found 0, expected 1 to 63 elements',
   },
   {
     what: 'an empty leaf under a branch',
     damage: (bytes) => void bytes.writeUInt16LE(0, pageOffset(3) + 10),
-    finding: 'at byte 3082: found none, expected at least one element',
+    finding: 'at byte 3082 (found none, expected at least one element',
   },
   {
     what: 'an item that leaves its page',
@@ -161,12 +161,12 @@ const cases: DamageCase[] = [
   {
     what: 'a bucket inside a bucket',
     damage: (bytes) => void bytes.writeUInt32LE(1, itemOffset(3, 1)),
-    finding: 'at byte 3104: found leaf flags 1, expected leaf flags 0',
+    finding: 'at byte 3104 (found leaf flags 1, expected leaf flags 0',
   },
   {
     what: 'a root item that is not a bucket',
     damage: (bytes) => void bytes.writeUInt32LE(0, itemOffset(9, 0)),
-    finding: 'at byte 9232: found leaf flags 0, expected leaf flags 1',
+    finding: 'at byte 9232 (found leaf flags 0, expected leaf flags 1',
   },
   {
     what: 'an inline bucket that is flagged as a branch',
@@ -176,12 +176,12 @@ const cases: DamageCase[] = [
   {
     what: 'a bucket too short for its header',
     damage: (bytes) => void bytes.writeUInt32LE(15, itemOffset(9, 1) + 12),
-    finding: ': found 15, expected a bucket of at least 16 bytes',
+    finding: ' (found 15, expected a bucket of at least 16 bytes',
   },
   {
     what: 'a bucket root outside the file',
     damage: (bytes) => void writePageId(bytes, 99, bytes.indexOf('key', pageOffset(9)) + 3),
-    finding: ': found page 99, expected a page from 2 to 9',
+    finding: ' (found page 99, expected a page from 2 to 9',
   },
 ]
 
@@ -223,7 +223,7 @@ test('the reader returns the leaves before a defect and then throws', async () =
   const first: string[] = []
   for (const _ of [2, 3]) first.push(String((await leaves.next()).value?.key(0)))
   expect(first).toEqual(['00000000', '00000010'])
-  await expect(leaves.next()).rejects.toThrow('at byte 4096: found page 70, expected page 4')
+  await expect(leaves.next()).rejects.toThrow('at byte 4096 (found page 70, expected page 4')
   await database.close()
 })
 
@@ -231,22 +231,22 @@ const metaCases: [what: string, change: Partial<Meta>, finding: string][] = [
   [
     'a root outside the file',
     { root: 10 },
-    'at byte 32: found page 10, expected a root page from 2 to 9',
+    'at byte 32 (found page 10, expected a root page from 2 to 9',
   ],
   [
     'a root that is a meta page',
     { root: 1 },
-    'at byte 32: found page 1, expected a root page from 2 to 9',
+    'at byte 32 (found page 1, expected a root page from 2 to 9',
   ],
   [
     'fewer pages than the minimum',
     { highWaterMark: 2 },
-    'at byte 56: found 2, expected at least 3 pages',
+    'at byte 56 (found 2, expected at least 3 pages',
   ],
   [
     'more pages than the file has',
     { highWaterMark: 11 },
-    'at byte 56: found 11 pages of 1024 bytes, expected no more than the 10240 bytes of the file',
+    'at byte 56 (found 11 pages of 1024 bytes, expected no more than the 10240 bytes of the file',
   ],
 ]
 
@@ -267,7 +267,7 @@ test('tolerates one corrupt meta page, whichever it is, but not two', async () =
     await writeFile(tempDir.file('db'), bytes)
     const read = readContents(tempDir.file('db')).then(({ key }) => key?.length)
     if (damaged.length === 1) expect(await read).toBe(30)
-    else await expect(read).rejects.toThrow('at byte 20: found 85, expected version 2')
+    else await expect(read).rejects.toThrow('at byte 20 (found 85, expected version 2')
   }
 })
 

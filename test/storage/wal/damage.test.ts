@@ -51,7 +51,7 @@ async function outcomeOf(content: Buffer): Promise<Outcome> {
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error
     expect(error.file).toBe(firstFile)
-    expect(error.message).toContain(`wal ${firstFile} is invalid at byte ${error.offset}: `)
+    expect(error.message).toContain(`wal ${firstFile} is damaged at byte ${error.offset} (`)
     return { kind: 'corrupt', offset: error.offset, entries: 0 }
   }
 }

@@ -210,7 +210,7 @@ function findMissingPredecessor(
 ): LostChanges | undefined {
   const previous = starts.get(name)?.header.previous
   if (previous === undefined || files.has(previous.file)) return undefined
-  const cause = `${previous.file}, the file before ${name}, ${missingFileText(location)}`
+  const cause = `${previous.file} ${missingFileText(location)}`
   // The missing segment's last revision is left out, because its history is not known.
   return { state: 'missing', cause, lastRevision: 0, isOpenEnded: true }
 }
@@ -247,7 +247,7 @@ function findLostSnapshots(
 ): Map<string, LostSnapshot> {
   const oldestStored = [...files.keys()].find((name) => fileKindOf(name) === 'db')
   const lost = new Map<string, LostSnapshot>()
-  for (const { name, header } of segments) {
+  for (const { header } of segments) {
     const { snapshot } = header
     // Pruning removes snapshots oldest first, and never the last one.
     if (snapshot === undefined || snapshot.file < (oldestStored ?? '')) continue
@@ -260,7 +260,7 @@ function findLostSnapshots(
     const cause =
       size === snapshot.size
         ? snapshotDamage.get(snapshot.file)?.[0]
-        : `${snapshot.file}, which ${name} refers to, ${sizeText}`
+        : `${snapshot.file} ${sizeText}`
     if (cause !== undefined) lost.set(snapshot.file, { state, cause, snapshot })
   }
   return lost

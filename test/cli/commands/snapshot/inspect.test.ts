@@ -87,11 +87,11 @@ test('status prints its result and then fails for a file with a damaged value', 
 })
 
 const knownErrors = [
-  /^database s is invalid at byte \d+: .*, expected .*$/,
+  /^database s is damaged at byte \d+ .*, expected .*$/,
   /^snapshot file (integrity check|verification) failed\. \d+ (errors|problems) found\.$/,
   /^expected sha256 \[[\d ]+\], got \[[\d ]+\]$/,
   /^snapshot missing hash but --skip-hash-check=false$/,
-  /^cannot (read|restore) (the record at byte \d+|s at byte \d+): .*$/,
+  /^(s|the snapshot) is damaged at byte \d+ \(invalid record\); use another snapshot$/,
   /^etcdserver: mvcc: required revision has been compacted$/,
 ]
 

@@ -196,7 +196,7 @@ test('a missing file is reported and leaves a gap', async () => {
   const [, , middle = ''] = (await store.list()).map(({ name }) => name)
   await store.remove(middle)
   const { problems } = await readChain(store)
-  expect(problems).toEqual([expect.stringContaining(`${middle}, the file before`)])
+  expect(problems).toEqual([expect.stringContaining(`${middle} is missing`)])
   expect(await contentAt(store, 3)).toEqual(['2 a=2', '3 a=3'])
   expect(await contentAt(store, 4)).toBeUndefined()
 })
@@ -241,9 +241,7 @@ test('reports the objects that a lifecycle rule has deleted', async () => {
     { ...machine, openBucket: async () => bucket.newClient() },
     { path: 's3://fake/prod' },
   )
-  await expect(reading).rejects.toThrow(
-    new RegExp(`${snapshot.file}, which .* refers to, is missing`),
-  )
+  await expect(reading).rejects.toThrow(new RegExp(`${snapshot.file} is missing`))
 })
 
 test('a changed byte is reported as corruption instead of being read as data', async () => {
@@ -258,7 +256,7 @@ test('a changed byte is reported as corruption instead of being read as data', a
   const handle = await files.open(`/backup/${name}`, 'write')
   await handle.write([Buffer.from('5')], size - 1)
   await handle.close()
-  await expect(contentAt(store, 4)).rejects.toThrow(`backup /backup/${name} is invalid at`)
+  await expect(contentAt(store, 4)).rejects.toThrow(`backup /backup/${name} is damaged at`)
 })
 
 test('reports a truncated file and a file in a newer format', async () => {

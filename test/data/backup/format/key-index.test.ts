@@ -220,7 +220,7 @@ test('a corrupt value is detected when it is read, and a corrupt index by verify
   const index = indexFileName(finished[0]?.name ?? '')
   await damage(index, 40)
   expect(await problems()).toEqual([
-    expect.stringContaining(`/backup/${index} is invalid at byte 0: `),
+    expect.stringContaining(`/backup/${index} is damaged at byte 0 (`),
   ])
 
   const moment = momentAt(chain, { history: 'h', revision: lastSegment(chain)?.header.after ?? 0 })
@@ -242,5 +242,5 @@ test('a corrupt value is detected when it is read, and a corrupt index by verify
   const content = await files.readFile(`/backup/${file}`)
   await damage(file, content.indexOf(changed?.value ?? '') + 50)
   expect(await listKeys(false)).not.toHaveLength(0)
-  await expect(listKeys(true)).rejects.toThrow(`backup /backup/${file} is invalid at `)
+  await expect(listKeys(true)).rejects.toThrow(`backup /backup/${file} is damaged at `)
 })
