@@ -26,7 +26,7 @@ import {
   type OutputState,
 } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
-import { createOutputWriter, OutputClosed } from './framework/output-writer.js'
+import { createOutputWriter, OutputClosed, OutputError } from './framework/output-writer.js'
 import { ParseError, parseCommandLine, parseServerArgs } from './framework/parse.js'
 import { type ProgramName, programName } from './framework/program.js'
 import {
@@ -88,6 +88,8 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
       return ExitCode.success
     }
     await flush().catch(() => undefined)
+    if (error instanceof OutputError && output.outcome !== undefined)
+      warn(`${output.outcome}, but the result could not be printed\n`)
     const isInteractive = io.stderr.isTTY === true && program.name === 'tsctl'
     const text = await formatError(error, argv, program, { ...output, isInteractive })
     if (isInteractive) writeToStderr(await colorizeError(escapeForTerminal(text), io, output))

@@ -19,6 +19,7 @@ import {
   hasColumns,
   isRowFormat,
   type Output,
+  type Result,
 } from '../output/result.js'
 import type { CommandContext, HostDeps } from './command.js'
 import { resolveConnectOptions } from './connect-options.js'
@@ -82,6 +83,14 @@ export interface OutputState {
   color?: GlobalOptions['color']
   /** Lines that explain why the command failed and what to do about it. */
   explanation?: string
+  /** What the command has changed, to be reported if its result cannot be printed. */
+  outcome?: string | undefined
+}
+
+const writeOutcomes: Partial<Record<Result['kind'], string>> = {
+  put: 'the key was written',
+  del: 'the deletion succeeded',
+  txn: 'the transaction was executed',
 }
 
 /** The context of one command run, with the steps that end the run. */
@@ -287,7 +296,10 @@ export function createCommandRun(
       const end = clock.now() + globals().commandTimeoutMs
       return () => ({ deadlineMs: Math.max(0, end - clock.now()) })
     },
-    print: async (result) => writeOutput((await format()).print(result)),
+    async print(result) {
+      output.outcome = writeOutcomes[result.kind]
+      await writeOutput((await format()).print(result))
+    },
     async printLines(result) {
       const { writeOut } = globals()
       const hasLines = writeOut === 'simple' || isRowFormat(writeOut)

@@ -11,6 +11,9 @@ export class OutputClosed extends Error {
   override readonly name = 'OutputClosed'
 }
 
+/** Standard output cannot be written, for example because its disk is full. */
+export class OutputError extends CommandError {}
+
 export interface OutputWriter {
   /**
    * Writes data and resolves when the stream can accept more. The stream may still reference `data`
@@ -54,7 +57,7 @@ export function createOutputWriter(stream: OutputStream): OutputWriter {
     if (failure === undefined) return
     if (failure.code === 'EPIPE') throw new OutputClosed('standard output is closed')
     const message = `write to standard output: ${systemErrorText(failure) ?? failure.message}`
-    throw new CommandError(message, { exitCode: ExitCode.ioFailure, cause: failure })
+    throw new OutputError(message, { exitCode: ExitCode.ioFailure, cause: failure })
   }
 
   /**

@@ -89,7 +89,7 @@ describe('with a healthy server', () => {
     const result = await runWithFastPath(['put', 'once', 'v'], { env, stdout })
     closeSync(full)
     expect(result).toMatchObject({ code: 6, usedFullCli: true })
-    expect(result.stderr).toContain('no space left')
+    expect(result.stderr).toMatch(/^the key was written, .*\nError: .*no space left/)
     const stored = await runWithFastPath(['get', 'once', '-w', 'json'], { env })
     expect(JSON.parse(stored.stdout).kvs[0].version).toBe(1)
   })
