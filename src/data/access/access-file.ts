@@ -60,14 +60,15 @@ export const accessFileFields = {
 export async function parseAccessFile(
   content: Buffer,
   name: string,
-  onMistake?: (message: string) => void,
+  onMistake?: (message: string, fallback?: string) => void,
 ): Promise<AccessFile> {
   const fileText = decodeTextFile(content, name)
   return parseFileText(fileText, { file: name, formats: 'YAML or JSON' }, async (text) => {
-    const mistakes = findTextMistakes(text, { isCrLineEnd: false })
+    const mistakes: { line: number; message: string; fallback?: string | undefined }[] =
+      findTextMistakes(text, { isCrLineEnd: false })
     const document = await parseDocument(text, {
       format: formatOfFileName(name),
-      onMistake: (mistake) => mistakes.push(mistake),
+      onMistake: ({ line, message }, fallback) => mistakes.push({ line, message, fallback }),
     })
     const { enabled, roles, users } = readFields(document, 'the file', accessFileFields.file)
     if (!enabled && !roles && !users)
@@ -81,7 +82,8 @@ export async function parseAccessFile(
       roles: roles && readRoles(roles),
       users: users && new Map(readNamed(users, 'users').map((user) => [user.name, readUser(user)])),
     }
-    for (const { line, message } of mistakes) onMistake?.(`${name}, line ${line}: ${message}`)
+    for (const { line, message, fallback } of mistakes)
+      onMistake?.(`${name}, line ${line}: ${message}`, fallback)
     return file
   })
 }

@@ -49,8 +49,11 @@ export class WrittenProblem extends Error {
   }
 }
 
-/** Receives text that is valid, but almost certainly does not mean what its author intended. */
-export type MistakeListener = (mistake: WrittenProblem) => void
+/**
+ * Receives text that is valid, but almost certainly does not mean what its author intended.
+ * `fallback` says how the text is read if the listener only warns.
+ */
+export type MistakeListener = (mistake: WrittenProblem, fallback?: string) => void
 
 /** A JSON syntax error. The text may still be valid in another format, such as YAML. */
 export class SyntaxProblem extends WrittenProblem {}

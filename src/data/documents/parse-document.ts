@@ -74,8 +74,7 @@ export async function parseDocument(
   const jsonResult = format === 'json' || looksLikeJson(text) ? tryParseJson(text) : undefined
   if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
   if (jsonResult !== undefined && format !== 'yaml') {
-    const advice = 'correct the file, because reading it as YAML instead can give other values'
-    onMistake(new WrittenProblem(jsonResult.line, `${jsonResult.message}; ${advice}`))
+    onMistake(jsonResult, 'reading it as yaml instead, which can change values')
   }
   try {
     return await parseYamlText(text, onMistake)

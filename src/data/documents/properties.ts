@@ -34,11 +34,11 @@ export function parseProperties(text: string, onMistake?: MistakeListener): Impo
 
 function findMistake({ rawLines, escapedKey, escapedValue }: PropertyNode): string | undefined {
   if (/^\s*\[[^=]*\]\s*([#;].*)?$/.test(rawLines[0] ?? ''))
-    return 'a .properties file has no [sections], so the line is read as a key'
+    return 'a .properties file cannot have [sections]; the line counts as a key'
   const advice = 'write \\\\ for a backslash'
   const escapes = `${escapedKey} ${escapedValue}`.match(/\\./gsu) ?? []
   if (escapes.some((sequence) => /\\(?![tnrfu])[\p{L}\p{N}]/u.test(sequence)))
-    return `a backslash that is not part of an escape sequence is dropped; ${advice}`
+    return `a backslash is not part of a valid escape sequence; ${advice}`
   if (/^[A-Za-z]:\\[tnrf]/.test(escapedValue))
     return `the backslash in the Windows path starts an escape; ${advice}`
   return undefined

@@ -261,7 +261,7 @@ class ExportIndexer {
   }
 }
 
-const editingHint = 'to edit keys by hand, export them with `export --nested`'
+const editingHint = 'for a file that you can edit, use `export --nested`'
 const afterEndMessage = (what: string): string =>
   `unexpected ${what} after "end", which marks the end of the export; ${editingHint}`
 
@@ -301,7 +301,7 @@ export function parseJsonLine(
   if (/\}\r\{/.test(text)) throw lineError(name, line, carriageReturnMessage)
   if (text.trim() === '{')
     throw lineError(name, line, 'the JSON is indented; write one object per line, as `jq -c` does')
-  throw lineError(name, line, 'it is not a JSON object')
+  throw lineError(name, line, 'the line is not a JSON object')
 }
 
 export const carriageReturnMessage = 'the lines end with CR alone; convert them to LF or CRLF'

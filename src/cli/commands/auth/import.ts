@@ -27,10 +27,10 @@ export interface AuthImportOptions {
 }
 
 export async function importAccess(ctx: CommandContext, options: AuthImportOptions): Promise<void> {
-  const onMistake = (message: string): void => {
+  const onMistake = (message: string, fallback = 'continuing anyway'): void => {
     // A misread name would make --prune delete the intended user or role.
     if (options.prune) throw new CommandError(message, { exitCode: ExitCode.failure })
-    ctx.warn(`Warning: ${message}\n`)
+    ctx.warn(`Warning: ${message} (${fallback})\n`)
   }
   const file =
     options.file === '-'

@@ -36,7 +36,7 @@ export async function requirePrunableInput(
       `its keys already start with ${displayText(prefix)}, ` +
       'so --to-prefix would add that prefix twice'
     throw new UsageError(
-      `${name}: ${problem}; import a file written by \`tsctl export\` instead`,
+      `${name}: ${problem}; remove it from the keys, or import a file written by \`tsctl export\``,
       ExitCode.failure,
     )
   }
@@ -77,12 +77,10 @@ export async function requirePrunablePrefix(plan: PrunePlan): Promise<void> {
   for (const { cause, findKeyAtRisk } of suspicions) {
     const key = await findKeyAtRisk()
     if (key === undefined) continue
-    const problem =
-      `--prune would delete ${displayText(key)}, and none of the keys to import exists yet, ` +
-      'so the prefix may be wrong'
+    const problem = `nothing written: --prune would delete ${displayText(key)}`
     const advice = 'if the prefix is right, import once without --prune'
     throw new UsageError(
-      `${plan.input.source.name}: ${problem}; ${cause}; ${advice}`,
+      `${problem}, and the prefix looks wrong: ${cause}; ${advice}`,
       ExitCode.failure,
     )
   }

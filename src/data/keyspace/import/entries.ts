@@ -116,8 +116,8 @@ async function parseOtherFormat(
     // The error of another format would only confuse the author.
     throw error instanceof WrittenProblem ? problem : error
   }
-  const advice = `correct the file, because the fallback to --format ${format} can misread values`
-  options.onMistake?.(new WrittenProblem(problem.line, `${problem.message}; ${advice}`))
+  const fallback = `reading it as ${format} instead, which can change values`
+  options.onMistake?.(problem, fallback)
   for (const mistake of mistakes) options.onMistake?.(mistake)
   return parsed
 }

@@ -63,7 +63,7 @@ export interface ImportInput {
 interface Findings {
   warn(message: string): void
   /** Reports input that is valid, but almost certainly does not mean what its author intended. */
-  reportMistake(message: string): void
+  reportMistake(message: string, fallback?: string): void
 }
 
 const noPrefix = Buffer.alloc(0)
@@ -75,11 +75,11 @@ const noPrefix = Buffer.alloc(0)
 export async function openInput(deps: InputDeps, options: InputOptions): Promise<ImportInput> {
   const warnings: string[] = []
   const warn = (message: string): void => void warnings.push(`Warning: ${message}`)
-  const reportMistake = (message: string): void => {
+  const reportMistake = (message: string, fallback = 'continuing anyway'): void => {
     // A misread name would make --prune delete the intended key. A plain import only warns,
     // because released versions accept such files.
     if (options.isWholeState) throw new InputError(message)
-    warn(message)
+    warn(`${message} (${fallback})`)
   }
   const input = await openAnyInput(deps, options, { warn, reportMistake })
   const notices = [...(input.source.notices ?? []), ...warnings]
@@ -189,7 +189,8 @@ async function parseInMemory(
     separator: `${separator}`,
     format,
     lists,
-    onMistake: ({ line, message }) => findings.reportMistake(locate(line, message)),
+    onMistake: ({ line, message }, fallback) =>
+      findings.reportMistake(locate(line, message), fallback),
   })
   const prefix = toPrefix ?? (origin === 'settings' ? settingsPrefix : undefined) ?? noPrefix
   const directory = destinationDirectory(prefix, separator)
@@ -215,7 +216,9 @@ async function parseInMemory(
     // `get -w json` omits an empty value, so it looks the same as one that --keys-only left out.
     // This is only a warning, because such a file may be correct and has no other spelling.
     if (entries.length > 0 && entries.every(({ value }) => value.length === 0))
-      findings.warn(`${file}: all values are empty; was it written with --keys-only?`)
+      findings.warn(
+        `${file}: all values are empty, as after \`get --keys-only\` (continuing anyway)`,
+      )
   }
   if (origin === 'consul') warnOfUnusedOptions(`${file} is a Consul export`, { lists }, findings)
   const relocated = entries.map((entry) => ({ ...entry, key: keyBelow(directory, entry.key) }))

@@ -96,8 +96,7 @@ function describeDecomposedNames(files: readonly string[]): string[] {
   if (first === undefined) return []
   const problem = `${formatSubject(first, files.length)} named in decomposed Unicode (NFD)`
   const effect =
-    'keys are written in composed form (NFC), ' +
-    'and --prune deletes existing keys with the NFD spelling'
+    'keys are written in composed form (NFC); --prune would delete their NFD duplicates'
   return [`Warning: ${problem}; ${effect}`]
 }
 

@@ -60,7 +60,7 @@ test.each([
 test('warns about output of get -w json that may lack its values', async () => {
   const input = '{"header":{},"kvs":[{"key":"YQ=="}]}'
   const { code, stderr } = await tsctl(['import', '-', '--to-prefix', '/copy', '--dry-run'], input)
-  expect([code, stderr]).toEqual([0, expect.stringContaining('written with --keys-only?')])
+  expect([code, stderr]).toEqual([0, expect.stringContaining('as after `get --keys-only`')])
 })
 
 test.each(['\n', '\r\n'])('reads a YAML export with the line end %j', async (lineEnd) => {

@@ -90,8 +90,8 @@ describe('the format', () => {
     ],
     ['a.json', exported, ['--format=env'], 'a=1', 'is an export, so --format does not apply'],
     ['a.json', `{${header},${kvs}}`, ['--lists=index'], 'a=1', '--lists does not apply'],
-    ['a.yaml', 'A=1', [], 'A=1', 'the fallback to --format env'],
-    ['a.jsonl', '{"a":1}', [], 'a=1', 'the fallback to --format json can'],
+    ['a.yaml', 'A=1', [], 'A=1', 'reading it as env instead'],
+    ['a.jsonl', '{"a":1}', [], 'a=1', 'reading it as json instead'],
     [
       'a.yaml',
       'a: 1\ns: []',
@@ -125,18 +125,18 @@ describe('the format', () => {
 
 test.each([
   ['a.json', '{"v": "C:\\apps"}', 'invalid escape sequence'],
-  ['a.json', 'v: 1', 'the fallback to --format yaml'],
-  ['a.json', 'v=1', 'the fallback to --format env'],
+  ['a.json', 'v: 1', 'invalid JSON'],
+  ['a.json', 'v=1', 'invalid JSON'],
   ['a', '{"v": [1\n2]}', 'line 2: invalid JSON'],
   ['a', 'db.url=jdbc\\:h2', 'read this value differently'],
   ['a', `{${header},${kvs},"more":true}`, 'truncated by --limit'],
-  ['a.yaml', 'A=1', 'the fallback to --format env'],
-  ['a.jsonl', '{"a":1}', 'the fallback to --format json'],
+  ['a.yaml', 'A=1', 'expected an object'],
+  ['a.jsonl', '{"a":1}', 'expected JSON Lines'],
   ['a.yaml', 'db:\n  port:5433', 'line 2: a space is missing'],
   ['a.env', 'PW = #x7', '# starts a comment'],
-  ['a.properties', 're=^\\d+\\.txt$', 'a backslash that is not part of an escape'],
+  ['a.properties', 're=^\\d+\\.txt$', 'a backslash is not part of a valid escape'],
   ['a.properties', 'dir=C:\\new', 'Windows path'],
-  ['a.properties', '[db]', 'no [sections]'],
+  ['a.properties', '[db]', 'cannot have [sections]'],
   ['a.properties', '# a\n\ufeffb=1', 'line 2: the line starts with a byte-order mark'],
   ['a.env', '# a\n\ufeffb=1', 'line 2: the line starts with a byte-order mark'],
   ['a.yaml', '# c\rb: 2\nc: 1\n', 'line 1: a CR without LF'],
@@ -356,7 +356,7 @@ test.each([
   ['a.yaml', 'users:\nroles: #a', 'line 2: the value is empty, because #'],
   ['a.yaml', 'users:\nroles:\n  \u00a0a:', 'line 3: a name starts with a no-break'],
   ['a.yaml', 'users:\nroles:\n  a:\n  - readwrite:\n      prefix: >\n', 'line 5: no text follows'],
-  ['a.json', '{"users": {}, "roles": {a: []}}', 'reading it as YAML'],
+  ['a.json', '{"users": {}, "roles": {a: []}}', 'invalid JSON'],
 ])('auth import treats %s with %j as a likely mistake', async (name, content, cause) => {
   const args = ['auth', 'import', await write(name, content), '--dry-run']
   expect(await tsctl(...args, '--prune')).toMatch(RegExp(`^1 \\| Error: .*${cause}`))

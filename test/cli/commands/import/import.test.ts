@@ -159,7 +159,7 @@ describe('import fails and changes nothing, given', () => {
     ['a duplicate name', '{"a":1,"a":2}', 'unique'],
     ['an empty name', '{"a":{"":1}}', 'empty field name'],
     ['a list', '[1,2]', 'expected an object'],
-    ['a line that was cut', `${a}{"key":"app/b","va`, 'line 2: it is not a JSON object'],
+    ['a line that was cut', `${a}{"key":"app/b","va`, 'line 2: the line is not a JSON object'],
     [
       'two lines with the same key',
       `${a}${b}{"key":"app/a","value":"2"}`,
