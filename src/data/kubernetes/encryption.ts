@@ -86,8 +86,8 @@ export function decryptValue(
   const problem = `it is encrypted by ${provider} with the key ${keyName}`
   if (encryptionKeys.length === 0) {
     throw new RangeError(
-      `${problem}; pass the API server's EncryptionConfiguration file that has this key ` +
-        'as --encryption-provider-config',
+      `${problem}; ` +
+        '--encryption-provider-config must name an EncryptionConfiguration file that has this key',
     )
   }
   if (!isNameKnown) throw new RangeError(`${problem}, which is not in the configuration`)

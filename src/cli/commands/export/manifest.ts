@@ -84,7 +84,7 @@ async function exportObjects(
     const since = input.areLastStates ? 'select only recent deletions with --since, or ' : ''
     const revision = input.earlier ? `revision ${input.earlier.revision}` : 'an earlier revision'
     const advice = `to export the others, ${since}leave out --deleted and set --from to ${revision}`
-    throw exportError(`nothing exported, because some objects cannot be read; ${advice}`)
+    throw exportError(`nothing exported: with --deleted, every object must be readable; ${advice}`)
   }
   const isNamedByKey = candidates.length === 1 && candidates[0]?.key.equals(directory.prefix)
   const selection = selectObjects(

@@ -64,8 +64,7 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   const { key } = entries.find(({ name }) => name.startsWith(wholeKey.name)) ?? first
   throw cannotExport(
     key,
-    'the prefix occurs twice in this key, which `import` would reject as a mistake; ' +
-      'export without --nested',
+    'the key repeats the prefix, so the file could not be imported; export without --nested',
   )
 }
 

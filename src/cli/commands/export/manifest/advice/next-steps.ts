@@ -32,7 +32,7 @@ export interface RestorePlan {
 
 export function describeNextSteps(plan: RestorePlan): string[] {
   if (plan.objects.length === 0) return []
-  const steps = [
+  return [
     ...(plan.isPresentState ? [] : describeCommands(plan)),
     ...describeApplyDefects(plan),
     ...describeLastApplied(plan),
@@ -40,13 +40,7 @@ export function describeNextSteps(plan: RestorePlan): string[] {
     ...describeOwners(plan),
     ...describeManagers(plan),
   ]
-  return steps.length > 0 && plan.exports.hasSuggestedDeleted() ? [searchNote, ...steps] : steps
 }
-
-/** Explains why a suggested command names a later revision than the one that is exported. */
-const searchNote =
-  'the commands below name a later revision, but export the same objects: ' +
-  '--deleted finds the last deletion up to that revision'
 
 const withPresence = ({ objects, comparisons }: RestorePlan, presence: Presence): Candidate[] =>
   objects.filter((object) => (comparisons?.get(object)?.presence ?? 'missing') === presence)
@@ -122,9 +116,9 @@ function describeLastApplied(plan: RestorePlan): string[] {
   const count = written.filter(({ hasLastApplied }) => hasLastApplied).length
   if (count === 0) return []
   return [
-    `${countObjects(count)} managed with plain \`kubectl apply\`: ` +
-      `when you restore with --server-side, also pass \`--field-manager ${restoreManager}\`, ` +
-      'or the next plain apply will remove fields that other tools have set',
+    `${countObjects(count)} managed with client-side \`kubectl apply\`: ` +
+      `a server-side restore needs \`--field-manager ${restoreManager}\`, ` +
+      'or your next apply will remove fields that other tools have set',
   ]
 }
 
@@ -194,7 +188,7 @@ function describeManagers(plan: RestorePlan): string[] {
         `so the next server-side apply by ${managers.join(', ')} can fail with a conflict`,
     restored.some((object) => object.hasLastApplied && isCreatedOrReplaced(object)) &&
       'after kubectl replace or create, ' +
-        'the next plain `kubectl apply` would remove fields that other tools have set',
+        'the next client-side `kubectl apply` would remove fields that other tools have set',
   ].filter(Boolean)
   if (risks.length === 0) return []
   const shell = localShell() === 'windows' ? 'Invoke-Expression' : 'sh'

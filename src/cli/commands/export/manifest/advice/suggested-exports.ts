@@ -17,8 +17,6 @@ export interface SuggestedExports {
   single(key: Buffer): string
   /** Returns the export of a deleted definition with its objects. */
   deletedDefinition(name: string, key: Buffer): string
-  /** Returns whether a command that was returned so far has --deleted. */
-  hasSuggestedDeleted(): boolean
 }
 
 export async function suggestExports(
@@ -30,9 +28,7 @@ export async function suggestExports(
   const sourceRevision = await source.revision()
   const flag = (name: string, value: string | undefined) => (value ? [name, value] : [])
   const isLocal = from?.kind === 'path' && parseS3Location(from.path) === undefined
-  let hasSuggestedDeleted = false
   function format(args: readonly string[], revision = sourceRevision): string {
-    hasSuggestedDeleted ||= args.includes('--deleted')
     const isWholeFile = from?.kind === 'path' && !source.hasChangeTimes && !formatMoment(from)
     const moment = isWholeFile && revision === sourceRevision ? undefined : revision
     return formatSuggestedCommand(
@@ -64,7 +60,6 @@ export async function suggestExports(
       const root = bytesToArg(key).replace(/\/apiextensions\.k8s\.io\/.*/, '')
       return format([...(root === '/registry' ? [] : [root]), '--crd', name, '--deleted'])
     },
-    hasSuggestedDeleted: () => hasSuggestedDeleted,
   }
 }
 

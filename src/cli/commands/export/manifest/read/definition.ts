@@ -82,8 +82,7 @@ export async function findDefinitionKeys(
   for (const entry of unknown) if (state === source || entry.isDeleted) found.add(entry)
   if (survivors.length > 0) {
     ctx.warn(
-      `${countObjects(survivors.length)} encrypted and not exported: such objects still exist, ` +
-        'and tsctl cannot read whether a custom resource owns them\n',
+      `${countObjects(survivors.length)} encrypted and not exported, but still in the cluster\n`,
     )
   }
   return { keys: entries.filter((entry) => found.has(entry)).map(({ key }) => key), isRequested }

@@ -169,7 +169,7 @@ async function describeEarlierDeletion(
   if (lastComplete === undefined) return search.hasFailed ? search.warnings : []
   return [
     `${container.label} was also deleted earlier, ${formatDeletionStart(lastComplete)}; ` +
-      'to export its objects from before that deletion, ' +
+      'to export the state before that, ' +
       `leave out --deleted and set --from to revision ${lastComplete.revision}`,
   ]
 }

@@ -105,7 +105,9 @@ test('protects the annotation of client-side apply from apply and from replace',
   const args = ['/registry/configmaps/l/app', '--from', `${await currentRevision()}`]
   await remove('configmaps/l/app')
   const { stderr } = await exportManifest(...args)
-  expect(stderr).toMatch(/1 object is managed with plain `kubectl apply`.*--field-manager restore/)
+  expect(stderr).toMatch(
+    /1 object is managed with client-side `kubectl apply`.*--field-manager restore/,
+  )
   expect(commandsOf(stderr)).toEqual([`${args.join(' ')} | ${apply}`])
   await put('configmaps/l/app', 'v1 ConfigMap')
   expect(commandsOf((await exportManifest(...args)).stderr).at(-1)).toMatch(/-managers .*\| sh$/)

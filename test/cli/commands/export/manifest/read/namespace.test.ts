@@ -251,7 +251,7 @@ describe('--deleted', () => {
     expect(stderr.split('\n')[0]).toBe(
       `the deletion of the namespace d began at revision ${complete + 1}; exporting revision ${complete}`,
     )
-    expect(stderr).toMatch(/finds the last deletion up to that revision.*--deleted --from \d/s)
+    expect(stderr).toMatch(/to restore:.*--deleted --from \d/s)
   })
 
   test('is suggested for a moment during the deletion, where it still works', async () => {
