@@ -80,10 +80,12 @@ function startFollowing(location: string, env: Env) {
 
 /** The summary of `backup verify` is a sentence for people, and has been reworded. */
 const withCurrentWording = (recorded: string): string =>
-  recorded.replace(
-    /, (\d+) made again from the changes/,
-    ' checked, $1 compared with a replay of the change log',
-  )
+  recorded
+    .replace(', 0 made again from the changes', ' checked')
+    .replace(
+      /, (\d+) made again from the changes/,
+      ' checked, $1 compared with a replay of the change log',
+    )
 
 const withBackup = releases.filter(({ folder }) => existsSync(path.join(folder, 'backup.json')))
 

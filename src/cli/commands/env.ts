@@ -62,7 +62,7 @@ function appendNames(text: string, previous: string | undefined): string {
 function parseNames(text: string): string[] {
   const names = text.split(',').map((name) => name.trim())
   if (!names.every((name) => /^\w+$/.test(name))) {
-    throw new UsageError('--only takes names of variables, not keys: --only DB_HOST,DB_PORT')
+    throw new UsageError('--only needs variable names, such as --only DB_HOST,DB_PORT')
   }
   return names.map((name) => name.toUpperCase())
 }

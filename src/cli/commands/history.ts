@@ -168,7 +168,7 @@ export const historyCommand = defineCommand({
       if (!ctx.stderr.isTTY) return
       const key = displayText(name)
       if (isPeriodEmpty && !isEmpty)
-        ctx.warn(`${key} has no changes after revision ${afterRevision}\n`)
+        ctx.warn(`${key} has no changes since revision ${afterRevision + 1}\n`)
       if (isPrefix) return
       if (isEmpty) ctx.warn(`the key ${key} has no history in ${source.name}\n`)
       const keysBelow = await describeKeysBelow(source, directory)

@@ -49,7 +49,7 @@ export class DatabaseRemedies {
     )
     const keys = await this.#currentKeys
     if (keys === 'denied') {
-      const keysHint = 'to find out, run `doctor` as the etcd user root, who may read all keys'
+      const keysHint = 'to find out, run `doctor` as the etcd user root'
       return { ...observation, facts: { ...observation.facts, keysHint } }
     }
     this.#leaseCount ??= countLeases(this.#deps)

@@ -77,7 +77,10 @@ async function describeUnsearchedRevisions(
   }
   if (target !== undefined) {
     const revision = await source.revision()
-    sentences.push(`${name} ends at revision ${revision}, so keys created later are not searched`)
+    sentences.push(
+      `${name} ends at revision ${revision}; ` +
+        'keys that were created after that and then deleted cannot be found',
+    )
   }
   return sentences
 }
@@ -97,7 +100,7 @@ function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirecto
       : `${keys.count} deleted keys begin with ${prefix} but not with ${below}, and are`
   // A prefix that ends with the separator selects every key that begins with it.
   const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
-  const advice = `to match every key that begins with the prefix, add ${flag}`
+  const advice = `to include such keys, make the prefix's last character the separator: ${flag}`
   return [`${subject} left out: ${keys.format(displayText)}; ${advice}`]
 }
 

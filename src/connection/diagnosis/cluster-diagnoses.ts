@@ -20,8 +20,7 @@ const reduceLeases =
   'stop the client that creates the leases, ' +
   'and revoke them (`lease list` has their IDs) or wait until they expire'
 const unexplained = 'its current keys ({usage}), leases and old revisions do not explain its size'
-const tryAnyway =
-  'the database may hold space that was never released, so try to compact and defragment'
+const tryAnyway = 'try to compact and defragment'
 
 export const clusterDiagnoses = {
   ...atStep('login', {

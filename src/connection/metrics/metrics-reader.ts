@@ -145,7 +145,7 @@ export class MetricsReader {
     const needed = 'problem' in first ? first.neededScheme : undefined
     const result = needed ? await this.#request(`${needed}://${endpoint}`, signal) : first
     if (!('problem' in result)) return result
-    return { problem: `${result.problem} (tried ${needed ?? assumed}://${endpoint})` }
+    return { problem: `${result.problem}; tried ${needed ?? assumed}://${endpoint}` }
   }
 
   async #request(endpoint: string, signal: AbortSignal | undefined): Promise<Scrape> {

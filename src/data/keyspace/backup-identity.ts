@@ -71,7 +71,7 @@ export function selectBackup(
   }
   const restricted = toChain(restrictToHistory(chain.inventory, history.id))
   const histories = restricted.histories.map((one) => ({ ...one, number: history.number }))
-  const choice = `reading only the backup @h${history.number} (${describeOrigin(history)})`
+  const choice = `reading only history @h${history.number} (${describeOrigin(history)})`
   return { chain: { ...restricted, histories }, warnings: [`in ${path}, ${mixture}; ${choice}`] }
 }
 
@@ -86,11 +86,11 @@ function describeOrigin(history: History): string {
 
 function describeUnlinkedHistories({ inventory }: Chain, path: string): string[] {
   return findUnlinkedHistories(inventory).map(({ earlier, later }) => {
-    const [first, second] = [earlier, later].map(
-      ({ name, header }) => `${name} (cluster ${header.clusterId})`,
+    const files = `the files up to ${earlier.name} (cluster ${earlier.header.clusterId})`
+    return (
+      `in ${path}, ${files} are from another backup, or the file after them is lost; ` +
+      `the later history (cluster ${later.header.clusterId}) does not need them`
     )
-    const reason = `no readable file shows that ${second} continues ${first}`
-    return `${path} is damaged, or has the files of two backups: ${reason}`
   })
 }
 
@@ -101,8 +101,10 @@ export function describeEarlierCluster(
 ): string[] {
   const [then, now] = [history, histories.at(-1)].map(clusterIdOf)
   if (then === now) return []
-  const subject = `the requested time is in part @h${history.number} of the backup ${path}`
-  return [`${subject}, which belongs to cluster ${then}; its newest part belongs to cluster ${now}`]
+  const subject = `the requested time is in history @h${history.number} of the backup ${path}`
+  return [
+    `${subject}, which belongs to cluster ${then}; the newest history belongs to cluster ${now}`,
+  ]
 }
 
 export interface ClusterCheckDeps extends EvidenceDeps {
@@ -138,7 +140,7 @@ export async function matchCluster(
     if (evidence.kind === 'none') {
       return {
         kind: 'unknown',
-        reason: 'the cluster IDs match, but they are not unique, and there is no key to compare',
+        reason: 'there is no key to compare',
       }
     }
     const difference = `the cluster and the backup differ at revision ${evidence.revision}`
@@ -200,8 +202,7 @@ export async function checkBackupOwner(
       return { warnings, mismatch: `the context's cluster is not backed up in ${path}; ${advice}` }
     }
     const advice =
-      "correct the context's --backup or, to use this backup anyway, " +
-      'name its folder or URL in the command'
+      'correct it with `context set --backup`, or use it anyway by passing its full location'
     const refusal = `${path} is not the backup of the context's cluster; ${advice}`
     return { warnings, mismatch: refusal, refusal }
   } catch (error) {
@@ -231,7 +232,7 @@ async function explainMismatch(
   }
   const explanation =
     origin.kind === 'none'
-      ? `it is unknown whether this cluster was restored from it (${origin.cause})`
+      ? `check that it is the right backup: tsctl cannot tell, because ${origin.cause}`
       : 'that is expected if this cluster was restored from it; otherwise, ' +
         'check that it is the right backup'
   return { isOtherCluster: false, explanation }

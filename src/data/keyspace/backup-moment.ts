@@ -182,8 +182,8 @@ function requireHistory({ histories, problems }: Chain, spec: MomentSpec): Histo
   if (histories.length > 0) {
     const names = histories.map((one) => `@h${one.number}`).join(', ')
     throw new SourceError(
-      `${path} has no part @h${number}; ` +
-        `the parts of this backup (each cluster restore begins a new one) are ${names}`,
+      `${path} has no history @h${number}; ` +
+        `the histories of this backup (each cluster restore begins a new one) are ${names}`,
     )
   }
   const [problem] = problems
@@ -210,7 +210,7 @@ function requireMoment(chain: Chain, ref: RevisionRef & { time?: number }): Mome
   const moment = momentAt(chain, { history: history.id, revision, time })
   if (moment !== undefined) return moment
   const others = otherHistoriesWith(chain, ref).map(
-    (name) => `an older part of the backup, such as from before a restore, has it: ${name}`,
+    (name) => `an earlier history of the backup (such as before a cluster restore) has it: ${name}`,
   )
   throw new SourceError([explainMissingRevision(chain, ref), ...others].join('; '))
 }
@@ -309,8 +309,7 @@ export function describeEarlierHistory(
   const revisionSuffix = last === earlier.ranges.at(-1) ? '' : `:${last.to}`
   const end = `up to revision ${last.to}, ${formatLocalTime(last.toTime)}`
   const name = `${path}@h${earlier.number}${revisionSuffix}`
-  const subject = 'older data from before a cluster restore or a loss of backup files'
-  return [`the backup also has ${subject}, ${end}; to read it, use ${name}`]
+  return [`the backup also has an earlier history, ${end}; to read it, use ${name}`]
 }
 
 /** Returns sentences that name the changes before `revision` that a key's history leaves out. */

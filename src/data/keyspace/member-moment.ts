@@ -30,10 +30,7 @@ export async function checkMemberMoment(
       : `${spec.path}@${exact}`
   const advice = `restore all members from ${source}`
   if (spec.time === undefined || !isRelativeTime(spec.time)) {
-    return [
-      'this command may select a different revision when you repeat it for the next ' +
-        `member; ${advice}`,
-    ]
+    return [`every member needs the same revision: ${advice}`]
   }
   const problem =
     `${spec.time} is relative to the current time, ` +

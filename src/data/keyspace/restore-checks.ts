@@ -42,10 +42,7 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
     return { notices, fallback: `${loss}; that snapshot cannot be used, because ${lost.cause}` }
   }
   if (lost !== undefined)
-    notices.push(
-      `the snapshot ${lost.snapshot.file} is lost, ` +
-        'but its users and roles were identical to those that are restored',
-    )
+    notices.push(`the snapshot ${lost.snapshot.file} is unusable, which does not affect the result`)
   const next = snapshots.find(({ file }) => file > (lost?.snapshot ?? snapshot).file)
   if (next !== undefined && (await mayMissAuthentication(selection, next))) {
     const interval = [next.authDisabledAt ?? snapshot.time, next.time].map(formatLocalTime)

@@ -53,9 +53,9 @@ async function compareUnnamedSnapshots(
     .filter((file) => time === undefined || creationTimeOf(file) <= time)
   for (const file of files.toReversed()) {
     const snapshot = `the snapshot ${file}`
-    const cause = "the backup's record of it is missing or damaged"
+    const cause = 'its .changes file is missing or damaged'
     const found = chain.inventory.files.has(file) ? await readIfIntact(store, file) : undefined
-    if (found === undefined) return `${possibleLoss}: ${snapshot} is lost, and ${cause}`
+    if (found === undefined) return `${possibleLoss}: ${snapshot} is lost`
     const { revision, auth } = found
     if ((isEnd || revision <= moment.revision) && !isSameAuth(auth, moment.snapshot.auth)) {
       const loss = describeAuthLoss(moment.snapshot.auth, { snapshot, auth })

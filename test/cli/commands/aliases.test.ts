@@ -43,7 +43,7 @@ test.each([
   ['ls /app/a', '/app/a is a key and has no keys under it'],
   ['ls /none', 'no keys'],
   ['history /app --no-pager', 'use /app/ instead of /app\n'],
-  ['history /app/a --since 5 --no-pager', '/app/a has no changes after revision 4'],
+  ['history /app/a --since 5 --no-pager', '/app/a has no changes since revision 5'],
 ])('on a terminal, `%s` says: %s', async (line, hint) => {
   expect(await tsctl(line, { terminal: { columns: 80 } })).toContain(hint)
 })

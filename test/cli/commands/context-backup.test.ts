@@ -53,8 +53,15 @@ describe('sources and moments', () => {
     expect(await getMode('20m', later)).toBe('old\n')
     const saved = await cli(`snapshot save ${cluster.dir}/then.db --from 20m`, later)
     expect(saved.stdout).toContain('Revision 2\n')
-    const files = { ...systemFiles, exists: async (name: string) => name === '20m' }
-    expect((await cli('ls --from 20m', { ...later, files })).stderr).toContain('open 20m')
+    const locate = (name: string) => (name === '20m' ? `${cluster.dir}/then.db` : name)
+    const files: typeof systemFiles = {
+      ...systemFiles,
+      exists: (name) => systemFiles.exists(locate(name)),
+      stat: (name) => systemFiles.stat(locate(name)),
+      open: (name, mode) => systemFiles.open(locate(name), mode),
+    }
+    // On the real clock, 20 minutes ago is before the backup began.
+    expect(await getMode('20m', { files })).toBe('old\n')
   })
 
   test('history --since takes a time from the backup', async () => {

@@ -279,7 +279,7 @@ test.each([
   ['[/a/]', '`tsctl context set p --protect=` lifts the protection of /a/'],
   [
     '[/b/, /a/, "/c d/"]',
-    "`tsctl context set p --protect=/b/ '--protect=/c d/'` lifts the protection of /a/; the prefixes in that command stay protected",
+    "`tsctl context set p --protect=/b/ '--protect=/c d/'` lifts the protection of /a/ and keeps the others",
   ],
   ['[/a/, "/b,c/"]', 'remove /a/ from the context in the configuration file'],
 ])('a refused deletion under one of %s suggests lifting only that one', async (list, hint) => {

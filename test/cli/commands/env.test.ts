@@ -113,7 +113,7 @@ test('--only ignores all other keys, even those that cannot be variables', async
   expect(await tsctl('env', 'only', '--only=PATH', 'true')).toMatch(
     /^1 .*controls which code programs run/,
   )
-  expect(await tsctl('env', 'only', '--only=', 'true')).toMatch(/^128 .*names of variables/)
+  expect(await tsctl('env', 'only', '--only=', 'true')).toMatch(/^128 .*variable names/)
 })
 
 test('env warns if a name loses a whole path segment', async () => {

@@ -11,6 +11,7 @@ import { CommandError, defineCommand } from '../../framework/command.js'
 import { parseLongDurationMs } from '../../framework/flag-values.js'
 import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
+import { formatDuration } from '../../ui/model/format.js'
 import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
 import { formatRangesTable, printRanges } from './ranges.js'
 
@@ -122,8 +123,9 @@ function formatStatusLines(row: StatusRow, { isTerminal }: { isTerminal: boolean
   const { histories, storedFiles } = row.chain
   const lagSuffix = lagRevisions === 0 ? '' : `; the cluster was ${lagRevisions} revisions ahead`
   const asOf = isTerminal ? 'as of ' : ''
+  const lag = isTerminal ? formatDuration(Math.round(lagSeconds ?? 0)) : `${lagSeconds} s`
   const coverageText = reachedSample
-    ? `${asOf}${formatLocalTime(reachedSample.time)}, ${lagSeconds} s ago${lagSuffix}`
+    ? `${asOf}${formatLocalTime(reachedSample.time)}, ${lag} ago${lagSuffix}`
     : 'never (the backup agent has not reached the cluster yet)'
   const lastSnapshot = snapshots.at(-1)
   const lastSnapshotSuffix = lastSnapshot
@@ -132,7 +134,7 @@ function formatStatusLines(row: StatusRow, { isTerminal }: { isTerminal: boolean
   const sinceSuffix = snapshots[0] ? ` since ${formatLocalTime(snapshots[0].time)}` : ''
   const verifiedText = verification
     ? `${formatLocalTime(verification.time)}, at revision ${verification.revision}`
-    : 'never; run `backup verify --live`'
+    : 'never; run `backup verify --live` to compare it with the cluster'
   return [
     `cluster      ${cluster}${sinceSuffix}`,
     `${isTerminal ? 'up to date' : 'reaches   '}   ${coverageText}`,

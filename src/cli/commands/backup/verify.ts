@@ -49,14 +49,12 @@ export const verifyCommand = defineCommand({
     )
     for (const problem of problems) await writeText(`${problem}\n`)
     for (const { file, wasNamed } of findUnnamedSnapshots(chain.inventory)) {
-      const causes =
-        'no .changes file of the backup lists this snapshot; ' +
-        'either `backup follow` has not recorded it, or a .changes file is missing'
+      const causes = 'the .changes file that belongs to it is missing or not written yet'
       if (!wasNamed) ctx.warn(`${file} is not used for restores: ${causes}\n`)
     }
     const snapshots = formatCount(snapshotCount, 'snapshot')
-    const compared = `${comparedCount} compared with a replay of the change log`
-    const summary = `${snapshots} checked, ${compared}`
+    const compared = `, ${comparedCount} compared with a replay of the change log`
+    const summary = `${snapshots} checked${comparedCount === 0 ? '' : compared}`
     const problemCount = formatCount(problems.length, 'problem')
     const isIntactOnTerminal = problems.length === 0 && ctx.isTerminal
     await writeText(
@@ -128,7 +126,7 @@ async function compareWithLiveCluster(
       exitCode: ExitCode.failure,
     })
   }
-  await writeText(`the cluster has the same hash at revision ${revision}\n`)
+  await writeText(`the backup matches the cluster: same hash at revision ${revision}\n`)
   // A monitor may be allowed only to read the backup, and the comparison holds without a record.
   await writeVerification(store, comparison.verification).catch((error) => {
     ctx.warn(

@@ -145,7 +145,8 @@ const needsRates = (periods: readonly MemberPeriod[], now: number): boolean =>
   })
 
 const metricsRemedy =
-  "pass the members' --listen-metrics-urls to --metrics-endpoints (k3s and RKE2: 127.0.0.1:2381)"
+  "--metrics-endpoints must match the members' --listen-metrics-urls " +
+  '(k3s and RKE2: 127.0.0.1:2381)'
 
 interface SummaryOptions {
   readonly now: number
@@ -216,7 +217,8 @@ function describeStep(
   }
   const descriptions = periods.map((period) => {
     const { name, sample, problem, measuredMs } = period
-    if (sample === undefined) return `${name}: no metrics${step === 'disk' ? ` (${problem})` : ''}`
+    if (sample === undefined)
+      return `${name}: not checked, no metrics${step === 'disk' ? ` (${problem})` : ''}`
     const { counts, roundTrips, watchers, slowWatchers } = sample.metrics
     const roundTripsToAll = [...roundTrips.values()].reduce(addHistograms, [])
     const uptime = formatRoughDuration(uptimeMs(sample, options.now))

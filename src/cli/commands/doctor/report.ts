@@ -68,7 +68,7 @@ export async function reportFindings(
     isMeasured &&
     unmeasured.some(({ step, lacksMetrics }) => step === 'disk' && lacksMetrics)
   ) {
-    const remedy = 'give the metrics URLs with --metrics-endpoints'
+    const remedy = "--metrics-endpoints must match the members' --listen-metrics-urls"
     const message = `a disk was not measured, because its member's metrics are missing`
     throw new CommandError(`${message}; ${remedy}`, { exitCode: ExitCode.failure })
   }

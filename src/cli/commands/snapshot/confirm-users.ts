@@ -18,7 +18,7 @@ export async function confirmOtherUsers(
   for (const warning of warnings) ctx.warn(`${warning}\n`)
   if (yes) return
   if (!ctx.isInteractive) {
-    const problem = 'the users and roles may differ from those at the requested time'
+    const problem = 'the users and roles may be out of date'
     throw new CommandError(`nothing written: ${problem}; use --yes to accept them`, {
       exitCode: ExitCode.conditionNotMet,
     })

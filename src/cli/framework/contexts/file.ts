@@ -317,6 +317,6 @@ function describeUnprotecting(
   }
   const flags = (others.length === 0 ? [''] : others).map((other) => `--protect=${other}`)
   const command = formatSuggestedCommand(['context', 'set', context, ...flags])
-  const rest = others.length === 0 ? '' : '; the prefixes in that command stay protected'
+  const rest = others.length === 0 ? '' : ' and keeps the others'
   return `\`${command}\` lifts the protection of ${names}${rest}`
 }

@@ -40,7 +40,7 @@ export async function planPrune(
       return { files, reasons: [...reasons, reason] }
     }
     const problem = damage ?? `${file} or the changes after it cannot be read`
-    reasons.push(`keeping the files before ${file}, because ${problem}`)
+    reasons.push(`keeping older files, because ${problem}`)
   }
   return { files: [], reasons: [...reasons, explainNoExpiredSnapshot(chain, retention)] }
 }
@@ -50,10 +50,7 @@ function explainNoExpiredSnapshot({ histories }: Chain, { keepForMs, now }: Rete
   const looksOld = histories
     .flatMap(({ coverages }) => coverages)
     .some(({ snapshot }) => snapshot.time < now - keepForMs)
-  return looksOld
-    ? `${reason}; a snapshot can count as younger than its date, ` +
-        'because clock jumps and backup outages of over a day are not counted'
-    : reason
+  return looksOld ? `${reason}, not counting clock jumps and backup outages of over a day` : reason
 }
 
 /**

@@ -92,7 +92,7 @@ test(
     expect(stdout).toMatch(
       /^\d+ snapshots checked, [1-9]\d* compared with a replay of the change log, 0 problems\n/,
     )
-    expect(stdout).toContain('the cluster has the same hash at revision 3\n')
+    expect(stdout).toContain('the backup matches the cluster: same hash at revision 3\n')
     expect(code).toBe(0)
     expect((await cli('backup', 'status', folder)).stdout).toMatch(/^compared .* revision 3$/m)
   },

@@ -135,13 +135,13 @@ test.each([
   [
     'B@8',
     '',
-    'the newest is 3; an older part of the backup, such as from before a restore, has it: B@h1:8\n',
+    'the newest is 3; an earlier history of the backup (such as before a cluster restore) has it: B@h1:8\n',
   ],
   ['B@h1:5', '', 'being backed up; the nearest restorable states are @h1:4 and @h1:7\n'],
   [
     'B@h3',
     '',
-    'B has no part @h3; the parts of this backup (each cluster restore begins a new one) are @h1, @h2\n',
+    'B has no history @h3; the histories of this backup (each cluster restore begins a new one) are @h1, @h2\n',
   ],
   ['B@14:01', 'a\nb\n', ''],
 ])('ls --from %s', async (source, keys, message) => {
@@ -158,7 +158,9 @@ test('history names the gaps and the earlier history', async () => {
   expect((await cli('history a --from B@h1')).stderr).toContain(
     'B has a gap: the changes of revisions 5 to 7 are missing (compacted before being backed up)',
   )
-  expect((await cli('history a --from B')).stderr).toMatch(/older data .*; to read it, use B@h1\n/)
+  expect((await cli('history a --from B')).stderr).toMatch(
+    /an earlier history, .*; to read it, use B@h1\n/,
+  )
 })
 
 test('a restore says what it restored, and bumps from the highest revision of any history', async () => {
@@ -166,9 +168,7 @@ test('a restore says what it restored, and bumps from the highest revision of an
     'snapshot restore B@2 --data-dir D/new --bump-revision 100 --mark-compacted',
   )
   expect(stderr).toContain(
-    'restored revision 2 of B@h2, 2026-12-23 14:06:00: 1 key; ' +
-      'the backup also has older data from before a cluster restore or a loss of backup files, ' +
-      'up to revision 8, 2026-12-23 14:04:00; to read it, use B@h1\n',
+    'restored revision 2 of B@h2, 2026-12-23 14:06:00: 1 key; the backup also has an earlier history, up to revision 8, 2026-12-23 14:04:00; to read it, use B@h1\n',
   )
   expect((await cli('export --from D/new')).stdout).toContain('"revision":108')
 })
@@ -214,7 +214,7 @@ test('prune keeps the snapshot before a damaged one, and history numbers stay', 
   await flipAfter(await fileNumber(5), valueTag)
   expect(await cli('backup prune B --keep-for 3m')).toMatchObject({
     stdout: expect.stringMatching(/^00000001.db .*\n00000002.changes .*\n2 files removed/),
-    stderr: expect.stringMatching(/^keeping the files before 00000005.db, because .* is damaged/),
+    stderr: expect.stringMatching(/^keeping older files, because 00000005.db is damaged/),
   })
   await cli('backup prune B --keep-for 1m')
   expect((await cli('backup status B --ranges -w csv')).stdout).toMatch(

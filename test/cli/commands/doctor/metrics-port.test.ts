@@ -60,7 +60,7 @@ test('a metrics address without a scheme may be plaintext although gRPC uses TLS
 })
 
 test('a failure names the scheme that was assumed', async () => {
-  expect(await output(doctor, ports.grpcOnly)).toContain(`(tried https://${ports.grpcOnly})`)
+  expect(await output(doctor, ports.grpcOnly)).toContain(`; tried https://${ports.grpcOnly})`)
 })
 
 test('a scheme that is given is kept', async () => {

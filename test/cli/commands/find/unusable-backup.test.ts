@@ -147,7 +147,7 @@ describe.each([
 test.each([
   ['unchanged keys', ['in-snapshot'], 'expected if this cluster was restored from it'],
   ['rewritten keys', ['in-snapshot', 'new'], 'expected if this cluster was restored from it'],
-  ['no keys', [], 'it is unknown whether this cluster was restored from it (the cluster has no'],
+  ['no keys', [], 'tsctl cannot tell, because the cluster has no'],
 ])('a restored cluster with %s gets its keys, with a warning', async (_, values, warning) => {
   await using restored = await startBackedUpCluster()
   for (const value of values) await restored.put('/app/old', value)
@@ -212,9 +212,7 @@ test('the snapshot commands say what to use in place of a context that they cann
   })
   const files = { ...systemFiles, exists: async (file: string) => file === 'prod' }
   const { stderr } = await cli(`snapshot save ${cluster.dir}/new.db --from prod@1s`, { files })
-  expect(stderr).toMatch(
-    /prod is both a context and a local path; the path takes precedence, .* B@1s/,
-  )
+  expect(stderr).toMatch(/prod is both a context and a local path; the path was used, .* B@1s/)
 })
 
 test('a reader says so if the cluster has no key left to compare', async () => {

@@ -310,7 +310,7 @@ describe('two backups in one folder', () => {
       expect(await cli(line), line).toMatchObject(refusal)
     }
     expect((await restore('D/b')).stderr).toMatch(/D\/b@h1 \(cluster a, .* D\/b@h2 \(cluster b, /)
-    expect((await restore('D/b@h1')).stderr).toContain('reading only the backup @h1')
+    expect((await restore('D/b@h1')).stderr).toContain('reading only history @h1')
     expect(await valueIn('D/new')).toBe('a4')
     expect(await valueIn('D/b@h2:4')).toBe('b4')
   })
@@ -332,7 +332,7 @@ describe('two backups in one folder', () => {
   test('that could also be one backup with a lost file get a warning', async () => {
     await writeBackup('b')
     await copyInto('b', (await writeBackup('other', { ...longer, historyNumber: 2 })).slice(4))
-    const stderr = expect.stringContaining('is damaged, or has the files of two backups')
+    const stderr = expect.stringContaining('are from another backup, or the file after them')
     expect(await restore('D/b')).toMatchObject({ code: 0, stderr })
   })
 
@@ -342,7 +342,7 @@ describe('two backups in one folder', () => {
     expect((await cli('export --from D/b@h2:4')).stderr).toBe('')
     expect(await cli('get key --print-value-only --from D/b@14:01')).toMatchObject({
       stdout: 'a3\n',
-      stderr: expect.stringContaining('to cluster a; its newest part belongs to cluster b'),
+      stderr: expect.stringContaining('to cluster a; the newest history belongs to cluster b'),
     })
   })
 })

@@ -29,7 +29,7 @@ test.each([
   const command = `context set p ${kept.replace(/\S+/g, '--protect=$&')}`
   expect(code).toBe(7)
   expect(stderr).toContain(
-    `\`tsctl ${command}\` lifts the protection of ${lifted}; the prefixes in that command`,
+    `\`tsctl ${command}\` lifts the protection of ${lifted} and keeps the others`,
   )
   await tsctl(command)
   expect((await runDeletion()).code).toBe(0)

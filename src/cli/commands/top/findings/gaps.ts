@@ -59,7 +59,9 @@ function memberFindings(member: MemberPeriod, members: readonly MemberPeriod[]):
     measuredMs === 0 ? '' : `; its rates cover ${Math.max(1, Math.round(measuredMs / 1000))} s`
   if (problem !== undefined) {
     const hasNone = members.every(({ sample, counts }) => !sample && !counts)
-    const remedy = hasNone ? "pass the members' metrics URLs with --metrics-endpoints" : undefined
+    const remedy = hasNone
+      ? "make --metrics-endpoints match the members' --listen-metrics-urls"
+      : undefined
     const message = `the metrics of member ${name} are missing: ${problem}${coverage}`
     return [missingFinding('noMetrics', message, remedy)]
   }
