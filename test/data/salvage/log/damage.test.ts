@@ -67,3 +67,10 @@ test('keys of the v2 API are reported as lost', async () => {
   )
   expect((await member.salvage()).losses).toEqual({ ...noLosses, v2Keys: true })
 })
+
+test('the log of a restored cluster begins at index 1, but does not replace the database', async () => {
+  const member = await createMember(puts(4))
+  await writeFile(`${member.dir}/member/snap/0000000000000001-0000000000000001.snap`, '')
+  await rm(member.db)
+  expect((await member.salvage()).losses).toEqual(lostAfter(1))
+})
