@@ -26,17 +26,19 @@ export async function walkDamagedTree(
   rootId: number,
   visitor: TreeVisitor,
 ): Promise<void> {
-  async function visit(id: number, bounds: PageBounds, depth: number): Promise<void> {
-    if (await visitor.takeLeaf(id, bounds)) return
+  async function visitBranch(id: number, bounds: PageBounds, depth: number): Promise<void> {
     const children = depth < depthMax ? await readChildren(scan, id) : []
     if (!isWithinBounds(children, bounds)) return visitor.onLostPage(bounds)
     for (const [index, child] of children.entries()) {
-      const end = children[index + 1]?.key ?? bounds.end
-      await visit(child.id, { first: child.key, end }, depth + 1)
+      const childBounds = { first: child.key, end: children[index + 1]?.key ?? bounds.end }
+      const isLeaf = visitor.takeLeaf(child.id, childBounds)
+      // An `await` for every leaf would take longer than checking it.
+      if (isLeaf !== true && !(await isLeaf)) await visitBranch(child.id, childBounds, depth + 1)
     }
   }
 
-  await visit(rootId, { first: undefined, end: undefined }, 0)
+  const unbounded = { first: undefined, end: undefined }
+  if (!(await visitor.takeLeaf(rootId, unbounded))) await visitBranch(rootId, unbounded, 0)
 }
 
 /** Returns the children of a branch, or none if the page is not an intact branch. */
