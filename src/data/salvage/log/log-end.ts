@@ -50,7 +50,7 @@ export async function findLogEnd(
     survey.lacksFreeSpace &&
       `the last WAL file is cut or full, so entries after ${loggedIndex} may be missing`,
     endIndex < log.lastIndex &&
-      `WAL entries ${endIndex + 1} to ${log.lastIndex} were not applied, ` +
+      `the WAL entries after ${endIndex} were not applied, ` +
         'because this member does not know whether its cluster committed them',
   ]
   const notices = [
