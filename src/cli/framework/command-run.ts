@@ -249,12 +249,14 @@ export function createCommandRun(
   const sharedConnection = once(() => openConnection({}))
 
   const otherConnections = new Map<string, Promise<Connection>>()
+  const otherClusters = new Map<string, OtherCluster>()
   const otherClusterOptions = new Map<string, Promise<ConnectOptions>>()
   function connectToOther(
     cluster: OtherCluster,
     overrides?: Partial<ConnectOptions>,
   ): Promise<Connection> {
     const cacheKey = JSON.stringify(cluster)
+    otherClusters.set(cacheKey, cluster)
     const getOptions = (): Promise<ConnectOptions> => {
       const options = otherClusterOptions.get(cacheKey) ?? resolveOtherOptions(cluster)
       otherClusterOptions.set(cacheKey, options)
@@ -284,6 +286,7 @@ export function createCommandRun(
     connect: (overrides) =>
       overrides === undefined ? sharedConnection() : openConnection(overrides),
     connectTo: connectToOther,
+    otherClusters: () => [...otherClusters.values()],
     async endpoints() {
       const { discoverySrv, endpoints } = globals()
       return discoverySrv === '' ? endpoints : (await defaultConnectOptions()).endpoints

@@ -60,6 +60,8 @@ export interface CommandContext extends HostDeps {
    * `overrides`, opens a separate connection.
    */
   connectTo(cluster: OtherCluster, overrides?: Partial<ConnectOptions>): Promise<Connection>
+  /** The clusters for which `connectTo` has been called. */
+  otherClusters(): readonly OtherCluster[]
   /** Returns the endpoints from --endpoints, or those that --discovery-srv finds. */
   endpoints(): Promise<readonly string[]>
   /**

@@ -59,6 +59,17 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
   const endpoints = await ctx.endpoints().catch(() => [])
   const facts = { where: endpoints.join(', '), user: userNameOf(ctx.globals) }
   const errorSymptoms = diagnoseError(error, facts).map((symptom) => withLoginCause(symptom, ctx))
+  // The remedy discards history, and the error does not say which of the clusters is full.
+  if (
+    ctx.otherClusters().length > 0 &&
+    errorSymptoms.some(({ symptom }) => symptom === 'noSpace')
+  ) {
+    const commands = [...ctx.otherClusters(), undefined].map((cluster) =>
+      formatSuggestedCommand(['doctor'], ctx, cluster),
+    )
+    const problem = 'the cluster that this command writes to is full'
+    return `${problem}; for the remedy, run doctor on it: ${commands.join(', or ')}\n`
+  }
   // If the only symptom is that the server had not responded by the deadline, it may just have
   // needed more time. Probe the members to find out.
   const mayBeSlow = ({ symptom }: Observation): boolean =>
