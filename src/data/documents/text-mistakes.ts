@@ -28,7 +28,7 @@ export function findTextMistakes(
   if (!isCrLineEnd)
     reportFirst(
       hasTextHiddenByComment,
-      'a CR without LF does not end a comment, so the text after it is ignored; use LF or CRLF',
+      'a comment has a CR without LF, which hides the text after it; end lines with LF or CRLF',
     )
   return mistakes
 }

@@ -82,9 +82,7 @@ function checkLog(
   }
   // etcd 3.7 and later do not read .snap files.
   if (unusableSnapFile !== undefined && Number(database?.storageVersion?.split('.')[1] ?? 0) < 7) {
-    const seen =
-      `${unusableSnapFile} is missing or damaged, ` +
-      'and the WAL does not reach back to an intact one'
+    const seen = `${unusableSnapFile} is missing or damaged, and no older one is usable`
     return failure('log', 'damagedSnapFile', seen)
   }
   const tornSuffix = wal.isTorn

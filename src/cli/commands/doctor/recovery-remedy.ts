@@ -66,6 +66,6 @@ export async function chooseRemedy(
         `restore its backup: ${restore}`,
     )
   }
-  alternatives.push(`save the member's data, and restore that snapshot: ${salvage}`)
+  alternatives.push(`save the member's data to a file, and restore that file: ${salvage}`)
   return alternatives.join('\notherwise, ')
 }

@@ -117,7 +117,7 @@ function describeLastApplied(plan: RestorePlan): string[] {
   if (count === 0) return []
   return [
     `${countObjects(count)} managed with client-side \`kubectl apply\`: ` +
-      `a server-side restore needs \`--field-manager ${restoreManager}\`, ` +
+      `keep \`--field-manager ${restoreManager}\` in the restore command, ` +
       'or your next apply will remove fields that other tools have set',
   ]
 }
