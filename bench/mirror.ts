@@ -6,11 +6,11 @@ import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { prefixRange } from '../src/connection/key-range.js'
 import { connected } from '../test/connection/connecting.js'
+import { startDelayingProxy } from '../test/support/delaying-proxy.js'
 import { budgets } from './budgets.js'
 import { compareSamples, median, type Print } from './comparison.js'
 import type { BenchContext } from './core-benchmarks.js'
 import { loadDataset } from './dataset.js'
-import { startDelayingProxy } from './delaying-proxy.js'
 import {
   clientEnv,
   etcdctl,

@@ -129,7 +129,7 @@ export async function fetchHeader({ call }: Mirror, { connection, watchRange }: 
 
 /** Returns the number of keys at a revision, or undefined if that revision is compacted or 0. */
 export async function countKeysAt(
-  { call }: Mirror,
+  { call }: Pick<Mirror, 'call'>,
   { connection, ranges }: Side,
   revision: number,
 ): Promise<number | undefined> {
@@ -154,7 +154,7 @@ const maxModifiedKeys = 100
  * compacted. If no key was put and the number of keys is the same, then none was deleted either.
  */
 export async function isUnchanged(
-  mirror: Mirror,
+  mirror: Pick<Mirror, 'call'>,
   side: Side,
   { from, to }: { from: number; to: number },
 ): Promise<boolean | undefined> {

@@ -115,8 +115,15 @@ export function isMirroredKey({ source, destination, warn }: Mirror, key: Buffer
 
 /** Returns whether keys with a lease are left out, and warns if they are. */
 export function skipsLeasedKey({ settings, warn }: Mirror): boolean {
-  if (settings.leases === 'skip') warn('source keys that have a lease are skipped; see --leases')
+  if (settings.leases === 'skip')
+    warn('source keys that have a lease are skipped, because the mirror uses --leases skip')
   return settings.leases === 'skip'
+}
+
+/** Unlike in `make-mirror`, the prefix /svc does not match /svc-a, which is easy to overlook. */
+export function warnOfEmptySource({ source, warn }: Mirror): void {
+  const prefix = quoteGoString(source.prefix)
+  warn(`the source has no keys to mirror under ${prefix}; a prefix matches whole path segments`)
 }
 
 /** An operation was refused because of the state of the mirror or of its clusters. */

@@ -2,7 +2,7 @@
 // so applications may then write to the copy.
 import { pause } from '../../connection/retry.js'
 import { findDifference, isUnchanged } from './comparison.js'
-import { type Mirror, MirrorError, type PositionDeps } from './mirror.js'
+import { type Mirror, MirrorError, type PositionDeps, Side } from './mirror.js'
 import { type Position, withoutAgent } from './position.js'
 import { readPosition, type StoredPosition, updatePosition } from './position-store.js'
 import { requireRecordedSource, sampleSource } from './source-checks.js'
@@ -41,11 +41,26 @@ export async function promoteMirror(
   throw contentionError()
 }
 
-/** Promotes the copy as it is, without the source. Returns the position before the promotion. */
-export async function forcePromotion(deps: PositionDeps): Promise<Position> {
+/**
+ * Promotes the copy as it is, without the source. Returns the position before the promotion, and
+ * whether the copy is unchanged since that was written, unless a compaction hides it.
+ */
+export async function forcePromotion(
+  deps: PositionDeps,
+): Promise<{ position: Position; isIntact: boolean | undefined }> {
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
     const stored = await readExistingPosition(deps)
-    if (await updatePosition(deps, stored, promoted)) return stored.position
+    const commit = await updatePosition(deps, stored, promoted)
+    if (commit === undefined) continue
+    const { position } = stored
+    const { destinationPrefix: prefix, separator } = position
+    const copy = new Side(deps.destination.connection, {
+      prefix,
+      separator,
+      positionKey: deps.positionKey,
+    })
+    const span = { from: stored.modRevision, to: commit.modRevision - 1 }
+    return { position, isIntact: await isUnchanged(deps, copy, span) }
   }
   throw contentionError()
 }

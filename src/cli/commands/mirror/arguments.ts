@@ -78,7 +78,8 @@ export function parseMirrorOptions(
   const isDirectory = (prefix: string): boolean => prefix === '' || prefix.endsWith(flags.separator)
   if (isDirectory(to.toString()) && !isDirectory(sourcePrefix)) {
     const advice = `use the source prefix ${sourcePrefix}${separator}`
-    throw new UsageError(`the key ${sourcePrefix} would have no name in the destination; ${advice}`)
+    const problem = `${sourcePrefix} is also a key, which has no place under "${to}"`
+    throw new UsageError(`${problem}; ${advice}`)
   }
   return {
     ...parseDestinationOptions(flags, to.toString()),

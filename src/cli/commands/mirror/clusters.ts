@@ -100,6 +100,7 @@ export function formatMirrorCommand(
 
 export const noMirrorError = ({ name, positionKey }: MirrorTarget): Error =>
   new CommandError(
-    `${name} has no such mirror: the key ${quoteGoString(positionKey)} does not exist`,
+    `${name} has no such mirror: the key ${quoteGoString(positionKey)} does not exist; ` +
+      '`mirror status` without a prefix lists the mirrors',
     { exitCode: ExitCode.failure },
   )

@@ -5,6 +5,7 @@ import { hostname } from 'node:os'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { runMirrorAgent } from '../../../data/mirror/agent/mirror-agent.js'
 import { type MirrorSettings, ResetRequiredError } from '../../../data/mirror/mirror.js'
+import { requireNoOverlap } from '../../../data/mirror/overlap.js'
 import type { Position } from '../../../data/mirror/position.js'
 import type { Log } from '../../../platform/log.js'
 import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
@@ -57,6 +58,7 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
   const { clock, random } = ctx
   const target = await connectToTarget(ctx, options)
   const { mirror, source } = await openMirror(ctx, target, options)
+  await requireNoOverlap(mirror)
   const { connection } = target.destination
   // A context that forbids deletions would otherwise end the agent only at the first of them.
   for (const range of mirror.destination.ranges) {

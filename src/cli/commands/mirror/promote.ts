@@ -4,7 +4,7 @@ import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { messageOf } from '../../../data/backup/agent/agent-errors.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import { fetchHeader } from '../../../data/mirror/comparison.js'
-import { type Mirror, MirrorError } from '../../../data/mirror/mirror.js'
+import { type Mirror, MirrorError, warnOfEmptySource } from '../../../data/mirror/mirror.js'
 import type { Position } from '../../../data/mirror/position.js'
 import { readPosition } from '../../../data/mirror/position-store.js'
 import { forcePromotion, promoteMirror } from '../../../data/mirror/promote.js'
@@ -62,12 +62,14 @@ export const promoteCommand = defineCommand({
       requireCompleteCopy(position)
       return ctx.write(`The mirror has already ended, at source revision ${revision}.\n`)
     }
+    if (position.leases === 'drop') ctx.warn('keys that had a lease never expire in the copy\n')
     if (options.force) return promoteWithoutSource(ctx, target)
     const mirror = await reachSource(ctx, target, position)
     const result = await promoteMirror(mirror, options.timeoutMs).catch((error) => {
       if (!(error instanceof MirrorError)) throw explainDenial(error, mirror)
       throw new MirrorError(`nothing was promoted: ${error.message}`)
     })
+    if (result.keyCount === 0) warnOfEmptySource(mirror)
     const keys = formatCount(result.keyCount, 'key is', 'keys are')
     await ctx.write(
       `${keys} identical at source revision ${result.revision}. The mirror has ended.\n`,
@@ -96,7 +98,7 @@ async function reachSource(
 }
 
 async function promoteWithoutSource(ctx: CommandContext, target: MirrorTarget): Promise<void> {
-  const position = await forcePromotion(target)
+  const { position, isIntact } = await forcePromotion(target)
   const { revision, reachedMs, reason, leases } = position
   ctx.warn('the copy was not compared with the source\n')
   if (leases === 'skip') ctx.warn('keys that have a lease were not copied\n')
@@ -106,7 +108,11 @@ async function promoteWithoutSource(ctx: CommandContext, target: MirrorTarget): 
     ctx.warn(`changes after ${formatLocalTime(reachedMs)} (${lag} ago) may be missing\n`)
   }
   requireCompleteCopy(position)
-  await ctx.write(`The copy is at source revision ${revision}. The mirror has ended.\n`)
+  if (isIntact === false)
+    ctx.warn('another client has changed the copy since the agent last wrote\n')
+  if (isIntact === undefined)
+    ctx.warn('the copy could not be checked for writes of other clients\n')
+  await ctx.write(`Changes were copied up to source revision ${revision}. The mirror has ended.\n`)
 }
 
 function requireCompleteCopy({ partial, revision }: Position): void {

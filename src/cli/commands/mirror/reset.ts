@@ -2,6 +2,7 @@
 // confirmation and the undo of `copy --prune`, so that an agent can follow again.
 
 import { MirrorError } from '../../../data/mirror/mirror.js'
+import { requireNoOverlap } from '../../../data/mirror/overlap.js'
 import { readPosition } from '../../../data/mirror/position-store.js'
 import { planReset } from '../../../data/mirror/reset.js'
 import { defineCommand } from '../../framework/command.js'
@@ -38,11 +39,15 @@ export const resetCommand = defineCommand({
     }
     const settings = { ...options, leases: options.leases ?? recorded?.leases ?? 'skip' }
     const { mirror } = await openMirror(ctx, target, settings)
+    await requireNoOverlap(mirror)
     const reset = await planReset(mirror, previous).catch((error) => {
       throw explainDenial(error, mirror)
     })
     if (recorded?.state === 'promoted' && !options.dryRun && !options.yes) {
-      await confirmAction(ctx, { action: 'overwrite a promoted copy', targetName: target.name })
+      await confirmAction(ctx, {
+        action: 'discard what was written to the destination since `mirror promote`',
+        targetName: target.name,
+      })
     }
     const plan: Plan = {
       targetName: target.name,

@@ -45,6 +45,12 @@ export const mirrorStatusCommand = defineCommand({
       // The widths of the columns depend on all rows.
       if (row === rows[0]) out.text(formatSimple(rows))
     })
+    for (const { state, destinationPrefix } of options.maxLagMs === undefined ? [] : rows) {
+      if (state === 'promoted')
+        ctx.warn(
+          `the mirror ${formatPrefix(destinationPrefix)} has ended, so --max-lag does not apply\n`,
+        )
+    }
     const problems = rows.flatMap((row) => {
       const problem = findProblem(row, options.maxLagMs)
       return problem ? [`the mirror ${formatPrefix(row.destinationPrefix)} ${problem}`] : []
@@ -81,7 +87,7 @@ function findProblem(
   if (lagMs === undefined) return 'has not finished its first copy'
   if (-lagMs > maxLagMs) return 'has a time in the future: a clock is wrong'
   if (lagMs <= maxLagMs) return undefined
-  const advice = 'check that `mirror follow` is running and can reach both clusters'
+  const advice = 'check that `mirror follow` is running, and read its log'
   return `is ${formatLag(lagMs)} behind, more than --max-lag: ${advice}`
 }
 

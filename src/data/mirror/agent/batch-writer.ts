@@ -81,7 +81,7 @@ export class BatchWriter {
       const key = this.#destination.quoteKey(first.suffix)
       throw new ResetRequiredError(
         `the key ${key} with its value of ${first.value?.length ?? 0} bytes exceeds ` +
-          '--max-request-bytes of the destination or of tsctl',
+          '--max-request-bytes; raise it on the destination and, above 2 MiB, for tsctl too',
       )
     }
     this.#shrinkBelow(part)

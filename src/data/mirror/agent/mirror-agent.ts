@@ -1,10 +1,14 @@
 // This module is the agent behind `mirror follow`. It waits until no other agent owns the mirror,
 // and then runs sessions until it is stopped or the mirror ends. Ownership only keeps two agents
 // from interrupting each other: the safety of the copy does not depend on it, or on any clock.
+
+import { ContextError } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
 import { pause } from '../../../connection/retry.js'
+import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { messageOf } from '../../backup/agent/agent-errors.js'
+import { fetchHeader, isCopyEmpty } from '../comparison.js'
 import {
   hasErrorCode,
   InterruptedError,
@@ -25,6 +29,8 @@ const minRetryMs = 100
 const maxRetryMs = 5000
 /** Even a denied permission can be transient, because etcd 3.4 reports an old token in that way. */
 const maxRejections = 5
+/** The longest timeout that the agent chooses itself. It allows for a link of 30 kB/s. */
+const maxTimeoutMs = 160_000
 /** An unreachable destination delays the exit of an agent by this time. */
 const releaseTimeoutMs = 2000
 
@@ -49,7 +55,8 @@ export async function runMirrorAgent(deps: SessionDeps): Promise<void> {
 }
 
 class MirrorAgent {
-  readonly #deps: SessionDeps
+  #deps: SessionDeps
+  #hasSeenPosition = false
   #retryMs = minRetryMs
   #rejectionCount = 0
   #reachedMs: number | undefined
@@ -76,7 +83,7 @@ class MirrorAgent {
         await this.#backOff(error)
       }
     }
-    this.#deps.log.info('the mirror was promoted, so no more changes are copied')
+    this.#deps.log.info('`mirror promote` has ended the mirror, so no more changes are copied')
   }
 
   /** Returns the position once no other agent is working on it. */
@@ -85,7 +92,8 @@ class MirrorAgent {
     const { clock } = mirror
     for (;;) {
       const stored = await readPosition(mirror)
-      if (stored === undefined) return undefined
+      if (stored === undefined) return this.#requireFirstStart()
+      this.#hasSeenPosition = true
       const { state, reason, agent, agentId, writeId } = stored.position
       onPosition(stored.position)
       requireSameSettings(stored.position, mirror.settings)
@@ -102,10 +110,29 @@ class MirrorAgent {
     }
   }
 
+  /** A position can be deleted after a promotion that this agent has not seen. */
+  async #requireFirstStart(): Promise<undefined> {
+    const { mirror } = this.#deps
+    if (!this.#hasSeenPosition) return
+    if (await isCopyEmpty(mirror, (await fetchHeader(mirror, mirror.destination)).revision)) return
+    const key = quoteGoString(mirror.positionKey)
+    throw new MirrorError(`the mirror has ended: its key ${key} was removed from the destination`)
+  }
+
+  /** On a slow link, a call can take longer than its timeout at every attempt. */
+  #extendTimeout(): void {
+    const { mirror, log } = this.#deps
+    const deadlineMs = 2 * (mirror.call.deadlineMs ?? maxTimeoutMs)
+    if (deadlineMs > maxTimeoutMs) return
+    this.#deps = { ...this.#deps, mirror: { ...mirror, call: { ...mirror.call, deadlineMs } } }
+    log.info('a request timed out; doubling --command-timeout', { seconds: deadlineMs / 1000 })
+  }
+
   async #runSession(stored: StoredPosition | undefined): Promise<void> {
     let isOwner = false
     const onPosition = (position: Position): void => {
       isOwner = true
+      this.#hasSeenPosition = true
       this.#deps.onPosition(position)
       if (position.reachedMs === this.#reachedMs) return
       this.#reachedMs = position.reachedMs
@@ -129,6 +156,7 @@ class MirrorAgent {
     if (isFatal || mirror.call.signal?.aborted) throw error
     if (!isRetryable(error) && ++this.#rejectionCount >= maxRejections) throw error
     log.warn('mirror interrupted; retrying', { error: messageOf(error) })
+    if (error instanceof ContextError && error.code === 'deadlineExceeded') this.#extendTimeout()
     await pause(mirror, this.#retryMs, mirror.call)
     this.#retryMs = Math.min(2 * this.#retryMs, maxRetryMs)
   }

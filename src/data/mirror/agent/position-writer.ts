@@ -104,7 +104,7 @@ export class PositionWriter {
 }
 
 export const positionChangedError = (): Error =>
-  new InterruptedError('the position of the mirror has changed in the destination')
+  new InterruptedError('another mirror command or a restore has changed the destination')
 
 const isTooLarge = (error: unknown): boolean =>
   hasErrorCode(error, 'tooManyOps', 'requestTooLarge') ||

@@ -6,11 +6,12 @@ import type { Log } from '../../../platform/log.js'
 import {
   type ComparedRevisions,
   compareKeys,
+  countKeysAt,
   fetchHeader,
   findDifference,
   isCopyEmpty,
 } from '../comparison.js'
-import { type KeyChange, type Mirror, ResetRequiredError } from '../mirror.js'
+import { type KeyChange, type Mirror, ResetRequiredError, warnOfEmptySource } from '../mirror.js'
 import { initialPosition, type Position } from '../position.js'
 import { type StoredPosition, updatePosition } from '../position-store.js'
 import { createPosition, requireRecordedSource, sampleSource } from '../source-checks.js'
@@ -69,6 +70,7 @@ async function follow(
   if (!isEqual) log.info('copying the keys that differ', { revision })
   await batchWriter.writeInParts(isEqual ? [] : readDifferences(mirror, revisions), revision)
 
+  if ((await countKeysAt(mirror, mirror.source, revision)) === 0) warnOfEmptySource(mirror)
   const feed = new SourceFeed(scope, monitor, revision)
   await feed.open()
   await monitor.sample()

@@ -87,8 +87,8 @@ test('promote waits for the agent, and ends it permanently', async () => {
   )
   await source.put('/app/late')
   expect(await agent.code).toBe(0)
-  expect(await mirror('follow /app')).toMatch(/^0 .*was promoted/)
-  expect(await mirror('reset /app')).toMatch(/^7 .*overwrite a promoted copy/)
+  expect(await mirror('follow /app')).toMatch(/^0 .*has ended the mirror/)
+  expect(await mirror('reset /app')).toMatch(/^7 .*since `mirror promote`/)
   expect(await destination.read('/app')).toEqual({ '/app/a': '1' })
 })
 
@@ -98,7 +98,9 @@ test('promote refuses a copy that differs, and --force needs no source', async (
   await destination.put('/app/a')
   expect(await mirror('promote /app')).toMatch(/^7 .*"\/app\/a" differs/)
   await source.server.stop()
-  expect(await mirror('promote /app --force')).toMatch(/^0 .*may be missing.*has ended/s)
+  expect(await mirror('promote /app --force')).toMatch(
+    /^0 .*may be missing.*another client.*has ended/s,
+  )
 })
 
 test('promote --force reports an incomplete copy, also when it is repeated', async () => {
@@ -107,4 +109,28 @@ test('promote --force reports an incomplete copy, also when it is repeated', asy
   await mirror('follow /app')
   expect(await mirror('promote /app --force')).toMatch(/^7 .*the copy is incomplete/s)
   expect(await mirror('promote /app --force')).toMatch(/^7 .*the copy is incomplete/s)
+})
+
+test('an agent does not start again if the position is deleted after a promotion', async () => {
+  const { source, destination, follow } = await startMirroredServers()
+  await source.put('/app/a')
+  const agent = await follow('/app')
+  await destination.deletePrefix('/.tsctl/')
+  await source.put('/app/a')
+  expect([await agent.code, await destination.read('')]).toEqual([7, { '/app/a': '1' }])
+})
+
+test('a prefix without keys is reported, and an overlapping mirror is refused', async () => {
+  const { source, follow, mirror } = await startMirroredServers()
+  await source.put('/svc-a')
+  expect((await follow('/svc')).stderr()).toContain('has no keys to mirror')
+  expect(await mirror('follow /other /svc/sub')).toMatch(/^7 .*overlaps/)
+})
+
+test('the advice for a full destination does not change the source', async () => {
+  const { source, destination, mirror } = await startMirroredServers({ quotaBackendBytes: 1 })
+  await source.put('/app/a')
+  const output = await mirror('reset /app')
+  expect(output).toContain(`tsctl --endpoints ${destination.url} doctor`)
+  expect(output).not.toMatch(/compaction|disarm/)
 })

@@ -1,5 +1,7 @@
 // Tests the mirror agent on real connections. test/simulation/mirror/ covers its races and faults.
 import { expect, test } from 'vitest'
+import { liveRun } from '../../../cli/framework/live-run.js'
+import { startDelayingProxy } from '../../../support/delaying-proxy.js'
 import { startMirroredServers } from '../mirrored-servers.js'
 
 test.each([false, true])('a restart copies deletions (compacted: %s)', async (isCompacted) => {
@@ -79,4 +81,15 @@ test('positions are neither copied nor overwritten', async () => {
   expect(agent.stderr()).toContain('would overwrite the position')
   expect(Object.keys(await destination.read(''))).toEqual(['/.tsctl/mirror/b', 'key', 'position'])
   expect(await mirror('promote  --position-key position')).toMatch(/^0 .*1 key is identical/s)
+})
+
+test('an agent doubles its timeout until a slow request succeeds', async () => {
+  const { source, destination } = await startMirroredServers()
+  await source.put('/app/a')
+  await using link = await startDelayingProxy(destination.server.port, 60)
+  const flags = ['--endpoints', source.url, '--to', `http://127.0.0.1:${link.port}`]
+  const agent = liveRun(['mirror', 'follow', '/app', ...flags, '--command-timeout=50ms'])
+  await destination.waitForKey('/app/a')
+  agent.interrupt()
+  expect([await agent.code, agent.stderr()]).toEqual([0, expect.stringContaining('doubling')])
 })

@@ -1,0 +1,35 @@
+// This module keeps two mirrors from writing to the same keys of a destination.
+import { isTransientFailure } from '../../connection/failure-rules.js'
+import { rangesOverlap } from '../../connection/guard.js'
+import { prefixRange } from '../../connection/key-range.js'
+import { hasErrorCode, type Mirror, MirrorError, positionDirectory, Side } from './mirror.js'
+import { type Position, PositionFormatError, parsePosition } from './position.js'
+
+/** Throws if another active mirror writes to the same keys, which would stop both of them. */
+export async function requireNoOverlap({ destination, positionKey, call }: Mirror): Promise<void> {
+  const { connection, ranges } = destination
+  const response = await connection.kv
+    .range(prefixRange(positionDirectory), call)
+    .catch((error) => {
+      // The agent then still detects the other mirror, by its writes.
+      if (!hasErrorCode(error, 'permissionDenied') && !isTransientFailure(error)) throw error
+    })
+  for (const kv of response?.kvs.filter(({ key }) => !key.equals(positionKey)) ?? []) {
+    const { destinationPrefix: prefix, separator, state } = tryParsePosition(kv) ?? {}
+    if (prefix === undefined || separator === undefined || state === 'promoted') continue
+    const others = new Side(connection, { prefix, separator }).ranges
+    if (ranges.some((range) => others.some((other) => rangesOverlap(range, other)))) {
+      throw new MirrorError(`nothing written: the prefix overlaps that of the mirror "${prefix}"`)
+    }
+  }
+}
+
+/** An unreadable position of another mirror must not keep this one from starting. */
+function tryParsePosition(kv: { key: Buffer; value: Buffer }): Position | undefined {
+  try {
+    return parsePosition(kv)
+  } catch (error) {
+    if (error instanceof PositionFormatError) return undefined
+    throw error
+  }
+}
