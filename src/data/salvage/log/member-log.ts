@@ -33,7 +33,7 @@ export class MemberLog {
   /** The longest ranges in which no entry is missing. */
   readonly #runs: IndexRange[] = []
   /** Consecutive reads often need the same chunk. */
-  #cache: { chunk: LogChunk; requests: readonly LoggedRequest[] } | undefined
+  #cache: { chunk: LogChunk; entries: readonly Buffer[] } | undefined
 
   constructor(chunks: readonly LogChunk[], files: Files) {
     this.#chunks = chunks
@@ -80,8 +80,16 @@ export class MemberLog {
     for (const chunk of this.#chunks) {
       const last = Math.min(through, chunk.lastIndex)
       if (last <= after || chunk.firstIndex > through) continue
-      if (this.#cache?.chunk !== chunk) this.#cache = { chunk, requests: await this.#read(chunk) }
-      yield this.#cache.requests.filter(({ index }) => index > after && index <= last)
+      if (this.#cache?.chunk !== chunk) this.#cache = { chunk, entries: await this.#read(chunk) }
+      const first = Math.max(after + 1, chunk.firstIndex)
+      const entries = this.#cache.entries.slice(
+        first - chunk.firstIndex,
+        last - chunk.firstIndex + 1,
+      )
+      yield entries.flatMap((data, offset) => {
+        const request = decodeRequest(Entry.decode(data))
+        return request === undefined ? [] : [{ request, index: first + offset }]
+      })
     }
   }
 
@@ -91,21 +99,19 @@ export class MemberLog {
     return undefined
   }
 
-  async #read({ file, start, end }: LogChunk): Promise<LoggedRequest[]> {
+  /** Returns the encoded entries of a chunk. A repair needs only a few of them decoded. */
+  async #read({ file, start, end }: LogChunk): Promise<Buffer[]> {
     await using handle = await this.#files.open(file, 'read')
     const bytes = Buffer.allocUnsafeSlow(end - start)
     await handle.read(bytes, start)
-    const requests: LoggedRequest[] = []
+    const entries: Buffer[] = []
     for (let offset = 0; offset < bytes.length; ) {
       const { recordBytes = 0, padBytes = 0 } = readFrameHeader(bytes, offset) ?? {}
       offset += frameHeaderBytes
       const record = decodeRecord(bytes, offset, offset + recordBytes)
       offset += recordBytes + padBytes
-      if (record?.type !== RecordType.entry) continue
-      const entry = Entry.decode(record.data)
-      const request = decodeRequest(entry)
-      if (request !== undefined) requests.push({ request, index: entry.Index })
+      if (record?.type === RecordType.entry) entries.push(record.data)
     }
-    return requests
+    return entries
   }
 }
