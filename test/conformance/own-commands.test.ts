@@ -36,11 +36,15 @@ const commands: readonly [line: string, output: string][] = [
   ['backup status FOLDER', ''],
   ['backup verify FOLDER', '0 problems'],
   ['backup prune FOLDER --keep-for 1d', '0 files'],
+  ['mirror status --to URL', 'following'],
+  ['mirror reset app standby --to URL --yes', 'The copy is at'],
+  ['mirror promote app standby --to URL', '1 key is identical'],
 ]
 
 /** The commands that the table above omits, with the reason. */
 const omitted: Readonly<Record<string, string>> = {
   'backup follow': 'it runs before the table',
+  'mirror follow': 'it runs before the table',
   'auth import': 'test/cli/commands/auth/import.test.ts runs it on etcd',
   ui: 'it has its own test below',
   browse: 'it needs a terminal, and makes the same calls as ui',
@@ -74,7 +78,9 @@ describeWithEtcd('on etcd', () => {
   })
   const tsctl = (line: string) =>
     run(
-      line.split(' ').map((arg) => arg.replace('FOLDER', folder)),
+      line
+        .split(' ')
+        .map((arg) => arg.replace('FOLDER', folder).replace(/^URL$/, `http://${etcd.endpoint}`)),
       { connection: 'real', env: env(), stdin: '{"a":"1"}' },
     )
 
@@ -88,6 +94,13 @@ describeWithEtcd('on etcd', () => {
     await agent.waitForOutput(/snapshot/)
     agent.interrupt()
     expect(await agent.code, agent.stderr()).toBe(0)
+    const mirror = liveRun(
+      ['mirror', 'follow', 'app', 'standby', '--to', `http://${etcd.endpoint}`],
+      env(),
+    )
+    await mirror.waitForOutput(/following the source/)
+    mirror.interrupt()
+    expect(await mirror.code, mirror.stderr()).toBe(0)
   })
   afterAll(async () => {
     await etcd[Symbol.asyncDispose]()

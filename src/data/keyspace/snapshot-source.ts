@@ -47,7 +47,7 @@ export async function openSnapshotSource(
     if (!(error instanceof Error) || error.name !== 'CorruptionError') throw error
     const message = isDirectory
       ? `${path} is not an etcd data directory, or it is damaged: ${error.message}; ` +
-        '`tsctl doctor --from` prints the remedy'
+        '`doctor --from` prints the remedy'
       : `${path} is neither an export nor an etcd snapshot, or it is damaged`
     throw new SourceError(message, { cause: error })
   })

@@ -28,7 +28,7 @@ export function makeRestorable(recovery: Recovery): Recovery {
     users.sort((a, b) => Buffer.compare(a.name, b.name))
     notices.push(
       'the user root was lost, and was added without a valid password; ' +
-        'after the restore, set one with `tsctl user passwd root --data-dir DIR`',
+        'after the restore, set one with `user passwd root --data-dir DIR`',
     )
   }
   const ttlSeconds = missingLeaseTtlSeconds

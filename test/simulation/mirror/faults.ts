@@ -76,9 +76,7 @@ export const transientFaults: Faults = {
   restoreDestination({ destination, random, checks, expectedStops }) {
     destination.restore(Math.max(1, destination.revision - random(20)), { bump: random(2) * 30 })
     // Keys without a position look like a promoted copy whose position was deleted.
-    const { state } = destination
-    if (!checks.positionIn(state) && checks.copiedValues(state).size > 0)
-      expectedStops.add(/was removed/)
+    if (!checks.positionIn(destination.state)) expectedStops.add(/was removed/)
   },
   largeRevision: (world) => writeToSource(world, 120),
   neighborWrite({ destination, settings: { destinationPrefix: prefix } }) {

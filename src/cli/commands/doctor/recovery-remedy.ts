@@ -38,8 +38,7 @@ export async function chooseRemedy(
   const alternatives: string[] = []
   if (members.length === 0) {
     alternatives.push(
-      'if the cluster has other members with a quorum, ' +
-        'replace this one with `tsctl member replace`',
+      'if the cluster has other members with a quorum, ' + 'replace this one with `member replace`',
     )
   } else if (voterCount === 2 && !member?.isLearner) {
     alternatives.push(

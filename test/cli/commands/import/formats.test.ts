@@ -139,8 +139,8 @@ test.each([
   ['a.properties', '[db]', 'cannot have [sections]'],
   ['a.properties', '# a\n\ufeffb=1', 'line 2: the line starts with a byte-order mark'],
   ['a.env', '# a\n\ufeffb=1', 'line 2: the line starts with a byte-order mark'],
-  ['a.yaml', '# c\rb: 2\nc: 1\n', 'line 1: a CR without LF'],
-  ['a.env', '# c\rb=2\nc=1\n', 'line 1: a CR without LF'],
+  ['a.yaml', '# c\rb: 2\nc: 1\n', 'line 1: a comment has a CR without LF'],
+  ['a.env', '# c\rb=2\nc=1\n', 'line 1: a comment has a CR without LF'],
 ])(
   'the likely mistake in %s, %j, is an error for --prune and diff',
   async (name, content, cause) => {
