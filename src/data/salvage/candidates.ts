@@ -20,7 +20,9 @@ export async function listCandidates(evidence: Evidence): Promise<Candidate[]> {
   if (found.length === 0) return [{ commit: assumeCommit(evidence), tree: lostTree }]
   await compareLastCommits(found, evidence)
   const hasGaps = ({ tree }: Candidate): number => Math.sign(tree.gaps.length)
-  return found.map((it) => checkStart(it, found, evidence)).sort((a, b) => hasGaps(a) - hasGaps(b))
+  return found
+    .map((it) => checkEnd(checkStart(it, found, evidence), found, evidence))
+    .sort((a, b) => hasGaps(a) - hasGaps(b))
 }
 
 /**
@@ -46,6 +48,36 @@ function checkStart(
   return isConfirmed
     ? candidate
     : { commit, tree: { ...tree, gaps: [...lostTree.gaps, ...tree.gaps] } }
+}
+
+/**
+ * Such an old page can also lack the end of the compacted records, which no later record then
+ * shows. A tree that ends before its compaction has a gap there, unless another commit confirms its
+ * end.
+ */
+function checkEnd(
+  candidate: Candidate,
+  all: readonly Candidate[],
+  { allLeaves }: Evidence,
+): Candidate {
+  const { commit, tree } = candidate
+  const { compactRevision } = commit
+  const root = locateBucket(commit, 'key')
+  const last = tree.leaves.at(-1)
+  const position = tree.leaves.length
+  if (typeof root !== 'number' || last === undefined || last.lastMain >= compactRevision)
+    return candidate
+  if (tree.gaps.at(-1)?.position === position) return candidate
+  const later = allLeaves.filter(({ lastMain }) => lastMain > last.lastMain)
+  const isLastInFile = later.every(({ lastMain }) => lastMain <= compactRevision)
+  const isConfirmed = all.some(
+    (other) =>
+      other.commit !== commit &&
+      other.tree.leaves.at(-1)?.lastMain === last.lastMain &&
+      (isLastInFile || locateBucket(other.commit, 'key') !== root),
+  )
+  if (later.length === 0 || isConfirmed) return candidate
+  return { commit, tree: { ...tree, gaps: [...tree.gaps, { position, first: undefined }] } }
 }
 
 /** A commit rewrites whole leaves, so its lost writes can damage records of any age. */

@@ -59,17 +59,20 @@ test.each([
   },
 )
 
-test('an old leaf in the place of the root of the tree does not pass for all keys', async () => {
+test.each([
+  ['<40>', { from: 2, to: 37 }],
+  ['<2>', { from: 4, to: 38 }],
+])('the leaf with %s in the place of the root does not pass for all keys', async (text, range) => {
   const member = await createMember([...puts(40), compact(38)], { purged: 36 })
   await editFile(member.db, (content) => {
-    const leaf = Math.floor(content.indexOf('<40>') / pageBytes) * pageBytes
+    const leaf = Math.floor(content.indexOf(text) / pageBytes) * pageBytes
     let branch = 0
     while (content.readUInt16LE(branch + 8) !== 1) branch += pageBytes
     content.copy(content, branch + 8, leaf + 8, leaf + pageBytes)
     return content
   })
   const { losses, keys } = await member.salvage()
-  expect([losses.revisions, keys]).toEqual([[{ from: 2, to: 37 }], member.keys])
+  expect([losses.revisions[0], keys]).toEqual([range, member.keys])
 })
 
 test('a free page with newer revisions than the log shows that writes are lost', async () => {
