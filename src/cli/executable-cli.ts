@@ -11,7 +11,7 @@ import { DescriptorOutput } from '../platform/descriptor-output.js'
 import { createStdoutStream, isTerminal } from '../platform/own-output-bun.js'
 import { rethrowWithPath } from '../platform/system-error.js'
 import type { Io } from './framework/command-run.js'
-import { isEtcd } from './framework/program.js'
+import { isEtcd } from './framework/process/program.js'
 import { endProcess, isStdinDirectory, main, processArgs, processIo } from './main.js'
 
 declare const Bun: {

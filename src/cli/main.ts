@@ -12,7 +12,14 @@ import { blockingFiles } from '../platform/files.js'
 import { systemRandom } from '../platform/random.js'
 import { formatFileError, originalError } from '../platform/system-error.js'
 import { table } from './commands/table.js'
-import { recoverRawArgs, titleWithoutSecrets } from './framework/argument.js'
+import { recoverRawArgs, titleWithoutSecrets } from './framework/arguments/argument.js'
+import { ParseError, parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
+import {
+  type Program,
+  type ResolvedCommand,
+  resolveCommand,
+  UnknownCommandError,
+} from './framework/arguments/resolve-command.js'
 import {
   argToBytes,
   type CommandContext,
@@ -26,15 +33,12 @@ import {
   type OutputState,
 } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
-import { createOutputWriter, OutputClosed, OutputError } from './framework/output-writer.js'
-import { ParseError, parseCommandLine, parseServerArgs } from './framework/parse.js'
-import { type ProgramName, programName } from './framework/program.js'
+import { type ProgramName, programName } from './framework/process/program.js'
 import {
-  type Program,
-  type ResolvedCommand,
-  resolveCommand,
-  UnknownCommandError,
-} from './framework/resolve-command.js'
+  createOutputWriter,
+  OutputClosed,
+  OutputError,
+} from './framework/terminal/output-writer.js'
 import { escapeForTerminal } from './output/display-text.js'
 
 export type { Io } from './framework/command-run.js'
@@ -126,11 +130,11 @@ async function runCommandLine(
   }
   const isHelp = parsed.values.help === true || resolved.node?.kind !== 'command'
   if ((isHelp || resolved.node.isPaged) && io.stdout.isTTY && name === 'tsctl') {
-    const { startPager } = await import('./framework/pager.js')
+    const { startPager } = await import('./framework/terminal/pager.js')
     if (parsed.values.noPager !== true) startPager(io, output)
   }
   if (isHelp) {
-    const { formatHelp } = await import('./framework/help.js')
+    const { formatHelp } = await import('./framework/manual/help.js')
     return output.writer.write(await formatHelp(resolved, table))
   }
   const { explicitFlags, values, positionalsBeforeSeparator, positionals } = parsed
@@ -174,8 +178,8 @@ async function runCommandLine(
  */
 async function tryExplainError(error: unknown, context: CommandContext): Promise<string> {
   if (!(error instanceof Error) || error instanceof UsageError) return ''
-  const { describeOutcome } = await import('./framework/unknown-outcome.js')
-  const { explainError } = await import('./framework/explain-error.js')
+  const { describeOutcome } = await import('./framework/hints/unknown-outcome.js')
+  const { explainError } = await import('./framework/hints/explain-error.js')
   // A failure here must not hide the original error.
   const explanation = await explainError(error, context).catch(() => '')
   return explanation + describeOutcome(error)
@@ -203,7 +207,11 @@ async function formatError(
   { isDebug, explanation = '', isInteractive }: OutputState & { isInteractive: boolean },
 ): Promise<string> {
   if (error instanceof UnknownCommandError || error instanceof ParseError) {
-    return (await import('./framework/suggestions.js')).formatCommandLineError(error, argv, program)
+    return (await import('./framework/arguments/suggestions.js')).formatCommandLineError(
+      error,
+      argv,
+      program,
+    )
   }
   const message = formatFileError(error) ?? (error instanceof Error ? error.message : String(error))
   const line = message === '' ? '' : `Error: ${message}\n`

@@ -2,11 +2,14 @@
 // output of their examples.
 import { Command, type Option } from 'commander'
 import { table } from '../../src/cli/commands/table.js'
+import {
+  type CommandEntry,
+  helpSections,
+} from '../../src/cli/framework/arguments/resolve-command.js'
 import type { CommandNode } from '../../src/cli/framework/command.js'
-import { envVariableName, globalFlags } from '../../src/cli/framework/global-flags.js'
+import { envVariableName, globalFlags } from '../../src/cli/framework/flags/global-flags.js'
 import type { ManualPage } from '../../src/cli/framework/manual/page.js'
 import { pages } from '../../src/cli/framework/manual/pages.js'
-import { type CommandEntry, helpSections } from '../../src/cli/framework/resolve-command.js'
 import { maskVariableParts, recordTranscripts } from './transcript.js'
 
 const preamble = `# Commands

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { table } from '../../src/cli/commands/table.js'
-import { resolveCommand } from '../../src/cli/framework/resolve-command.js'
+import { resolveCommand } from '../../src/cli/framework/arguments/resolve-command.js'
 import { pages } from './pages.js'
 
 const root = path.join(import.meta.dirname, '../..')

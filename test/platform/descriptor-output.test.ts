@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { createOutputWriter, OutputClosed } from '../../src/cli/framework/output-writer.js'
+import { createOutputWriter, OutputClosed } from '../../src/cli/framework/terminal/output-writer.js'
 import { DescriptorOutput } from '../../src/platform/descriptor-output.js'
 import { programArgv } from '../support/program.js'
 

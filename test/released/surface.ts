@@ -7,7 +7,7 @@ import path from 'node:path'
 import { Command } from 'commander'
 import { table } from '../../src/cli/commands/table.js'
 import type { DefinedCommand, DefinedGroup } from '../../src/cli/framework/command.js'
-import { globalFlags } from '../../src/cli/framework/global-flags.js'
+import { globalFlags } from '../../src/cli/framework/flags/global-flags.js'
 import { checkout } from '../support/program.js'
 
 export interface Surface {

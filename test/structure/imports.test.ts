@@ -67,7 +67,8 @@ const finerRules: readonly FinerRule[] = [
   },
   {
     from: /^cli\/ui\/web\/(?!assets\.ts)/,
-    forbidden: /^(?!cli\/ui\/(web|model)\/|cli\/framework\/shell-quote|cli\/output\/fitting)/,
+    forbidden:
+      /^(?!cli\/ui\/(web|model)\/|cli\/framework\/hints\/shell-quote|cli\/output\/fitting)/,
     reason: 'the web UI runs in a browser',
   },
   {

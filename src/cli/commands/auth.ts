@@ -3,9 +3,9 @@
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import { defineCommand, defineGroup, subcommand, UsageError } from '../framework/command.js'
-import { requireSingleCluster } from '../framework/single-cluster.js'
-import { parseSourceFlag } from '../framework/source-flag.js'
+import { parseSourceFlag } from '../framework/flags/source-flag.js'
 import { canICommand } from './auth/can-i.js'
 import { whoCanCommand } from './auth/who-can.js'
 

@@ -9,7 +9,7 @@ import {
   defineCommand,
   UsageError,
 } from '../framework/command.js'
-import { fromFlagHelp, parseSourceFlag } from '../framework/sources.js'
+import { fromFlagHelp, parseSourceFlag } from '../framework/sources/sources.js'
 import { UndoSummary } from '../ui/model/undo-summary.js'
 import { screenDeps } from '../ui/terminal/screen-deps.js'
 import {

@@ -1,7 +1,7 @@
 // `check perf` and `check datascale` run load tests against a cluster and evaluate the results.
 import { ExitCode } from '../../platform/exit-codes.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
 import { defineGroup, subcommand, UsageError } from '../framework/command.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 import { type DatascaleOptions, runDatascale } from './check/datascale.js'
 import { type PerfOptions, runPerf } from './check/perf.js'
 import type { CheckOptions } from './check/setup.js'

@@ -3,9 +3,9 @@
 import type { Connection } from '../../connection/connect.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { parseDecimalInt64, parseInt64, ValueError } from '../framework/arguments/flag-values.js'
+import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import { parseDecimalInt64, parseInt64, ValueError } from '../framework/flag-values.js'
-import { requireSingleCluster } from '../framework/single-cluster.js'
 
 export interface CompactionOptions {
   revision: bigint

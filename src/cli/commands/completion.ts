@@ -2,11 +2,11 @@
 // the script calls the hidden subcommand `completion offers` with the arguments typed so far, for
 // example `completion offers -- get --context prod '/ap*'`.
 
+import { ParseError } from '../framework/arguments/parse.js'
+import type { CommandEntry } from '../framework/arguments/resolve-command.js'
 import { defineCommand, goQuote } from '../framework/command.js'
-import { shellNames } from '../framework/completion-candidates.js'
-import { bash, fish, powershell, zsh } from '../framework/completion-scripts.js'
-import { ParseError } from '../framework/parse.js'
-import type { CommandEntry } from '../framework/resolve-command.js'
+import { shellNames } from '../framework/completion/completion-candidates.js'
+import { bash, fish, powershell, zsh } from '../framework/completion/completion-scripts.js'
 
 const scripts = { bash, zsh, fish, powershell }
 

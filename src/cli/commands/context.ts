@@ -4,6 +4,7 @@
 import path from 'node:path'
 import { parseS3Location } from '../../data/s3/location.js'
 import { ExitCode } from '../../platform/exit-codes.js'
+import type { ArgsDeclaration } from '../framework/arguments/parse.js'
 import {
   type CommandContext,
   defineGroup,
@@ -14,11 +15,10 @@ import {
 import { type ContextFields, updateContextsFile } from '../framework/contexts/edit.js'
 import { type Contexts, readContexts } from '../framework/contexts/file.js'
 import { locateContextsFile } from '../framework/contexts/location.js'
-import { envVariableName, type Setting, type Settings } from '../framework/global-flags.js'
-import { printRowsWithHeader } from '../framework/header-line.js'
-import type { ArgsDeclaration } from '../framework/parse.js'
-import { formatMaskedValue } from '../framework/settings.js'
-import { formatSuggestedCommand } from '../framework/suggested-command.js'
+import { envVariableName, type Setting, type Settings } from '../framework/flags/global-flags.js'
+import { formatMaskedValue } from '../framework/flags/settings.js'
+import { formatSuggestedCommand } from '../framework/hints/suggested-command.js'
+import { printRowsWithHeader } from '../framework/terminal/header-line.js'
 import type { Column } from '../output/column.js'
 import { fieldsFromEnv, fieldsFromFlags } from './context/fields.js'
 import { kubeadmFolder, readKubeadmFields } from './context/kubeadm.js'

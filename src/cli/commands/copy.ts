@@ -29,7 +29,7 @@ import {
   pinRevision,
   planFormats,
   requireNonEmptySource,
-} from '../framework/execute-plan.js'
+} from '../framework/plans/execute-plan.js'
 import {
   connectToSource,
   fromFlagHelp,
@@ -37,7 +37,7 @@ import {
   parseSourceFlag,
   resolveSourceSpec,
   withSource,
-} from '../framework/sources.js'
+} from '../framework/sources/sources.js'
 import { displayText } from '../output/display-text.js'
 
 export interface CopyOptions extends PlanFlags {

@@ -3,14 +3,14 @@
 // --data-dir, the command defragments the file of a stopped member.
 import { ExitCode } from '../../platform/exit-codes.js'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
-import { CommandError, defineCommand, UsageError } from '../framework/command.js'
 import {
   elapsedNs,
   errorMessage,
   isFatalError,
   listEndpoints,
   withEndpoint,
-} from '../framework/endpoints.js'
+} from '../framework/cluster/endpoints.js'
+import { CommandError, defineCommand, UsageError } from '../framework/command.js'
 import { parseMinFree, shouldDefragmentEndpoint } from './defrag/min-free.js'
 import { declareDataDirFlag, runOfflineDefrag } from './defrag/offline.js'
 
@@ -71,7 +71,7 @@ export const defragCommand = defineCommand({
         await ctx.write(`Finished defragmenting etcd member[${endpoint}]. ${took}\n`)
       } else {
         failureCount++
-        const { explainEndpointError } = await import('../framework/explain-error.js')
+        const { explainEndpointError } = await import('../framework/hints/explain-error.js')
         const reason = errorMessage(failure.error)
         ctx.warn(explainEndpointError(failure.error, ctx))
         ctx.warn(`Failed to defragment etcd member[${endpoint}]. ${took}. (${reason})\n`)

@@ -3,6 +3,7 @@
 
 import type { KeyRange } from '../../connection/key-range.js'
 import { ExitCode } from '../../platform/exit-codes.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
 import {
   type CommandContext,
   CommandError,
@@ -10,8 +11,11 @@ import {
   goQuote,
   UsageError,
 } from '../framework/command.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
-import { checkRangeFlags, declareRangeArgs, keyRangeFromArgs } from '../framework/range-flags.js'
+import {
+  checkRangeFlags,
+  declareRangeArgs,
+  keyRangeFromArgs,
+} from '../framework/flags/range-flags.js'
 
 export type DelFlags = FlagsOf<typeof declareArgs>
 

@@ -21,10 +21,10 @@ import {
   loadValueDecoder,
   managedFieldsFlag,
   parseDecodeOptions,
-} from '../framework/decode-flags.js'
-import { type NamedKeys, type Side, withSide } from '../framework/diff-sides.js'
-import { inputFormatFlag, listsFlag } from '../framework/input-flags.js'
-import { parseSeparator, parseSourceFlag } from '../framework/sources.js'
+} from '../framework/flags/decode-flags.js'
+import { inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
+import { type NamedKeys, type Side, withSide } from '../framework/sources/diff-sides.js'
+import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
 import { changeColumns, createChangeWriter } from '../output/change-rows.js'
 import { displayText } from '../output/display-text.js'
 import type { Decode } from '../output/value.js'

@@ -5,10 +5,10 @@
 
 import { detectMixedClusters } from '../../connection/diagnosis/cluster-view.js'
 import { diagnosisSteps } from '../../connection/diagnosis/diagnosis.js'
+import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import { type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import { parseShortDurationMs } from '../framework/flag-values.js'
-import { metricsEndpointsFlag } from '../framework/metrics-flag.js'
-import { parseSourceFlag, resolveSourceSpec, withSource } from '../framework/sources.js'
+import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
+import { parseSourceFlag, resolveSourceSpec, withSource } from '../framework/sources/sources.js'
 import { checkBackup } from './doctor/backup.js'
 import { checkCluster } from './doctor/cluster.js'
 import { checkEndpoint } from './doctor/endpoint.js'

@@ -3,16 +3,16 @@
 // compaction would free.
 
 import { type EntryUsage, measureDirectory } from '../../data/keyspace/directory-usage.js'
+import { parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
-import { parseWholeNumber } from '../framework/flag-values.js'
-import { printRowsWithHeader } from '../framework/header-line.js'
 import {
   fromFlagHelp,
   parseSeparator,
   parseSourceFlag,
   reportNoKeys,
   withSource,
-} from '../framework/sources.js'
+} from '../framework/sources/sources.js'
+import { printRowsWithHeader } from '../framework/terminal/header-line.js'
 import type { Column } from '../output/column.js'
 import { humanSize } from '../output/numbers.js'
 

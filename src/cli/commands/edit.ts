@@ -4,7 +4,6 @@
 import { isUtf8 } from 'node:buffer'
 import { startChild } from '../../platform/child-process.js'
 import { ExitCode } from '../../platform/exit-codes.js'
-import { describeChildFailure } from '../framework/child-process.js'
 import {
   argToBytes,
   type CommandContext,
@@ -12,8 +11,9 @@ import {
   defineCommand,
   UsageError,
 } from '../framework/command.js'
-import { executePlan } from '../framework/execute-plan.js'
-import { shellQuote } from '../framework/shell-quote.js'
+import { shellQuote } from '../framework/hints/shell-quote.js'
+import { executePlan } from '../framework/plans/execute-plan.js'
+import { describeChildFailure } from '../framework/process/child-process.js'
 import { kubectlEditHint } from '../output/decode.js'
 import { displayText } from '../output/display-text.js'
 import { createDraft, type Draft } from './edit/draft.js'

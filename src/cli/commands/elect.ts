@@ -22,12 +22,12 @@ import {
   defineCommand,
   UsageError,
 } from '../framework/command.js'
-import { catchInterrupts, waitForAbort } from '../framework/interrupts.js'
 import {
   createSessionErrorReporter,
   reportOutages,
   scheduleWaitingNotice,
-} from '../framework/waiting-notice.js'
+} from '../framework/hints/waiting-notice.js'
+import { catchInterrupts, waitForAbort } from '../framework/process/interrupts.js'
 
 export interface ElectOptions {
   name: string

@@ -6,6 +6,14 @@ import { ConnectionError } from '../../connection/errors.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import type { AlarmMember, HashKVResponse, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { parseBool, parseInt64 } from '../framework/arguments/flag-values.js'
+import {
+  elapsedNs,
+  errorMessage,
+  isFatalError,
+  listEndpoints,
+  withEndpoint,
+} from '../framework/cluster/endpoints.js'
 import {
   type CommandContext,
   CommandError,
@@ -14,15 +22,7 @@ import {
   subcommand,
   UsageError,
 } from '../framework/command.js'
-import {
-  elapsedNs,
-  errorMessage,
-  isFatalError,
-  listEndpoints,
-  withEndpoint,
-} from '../framework/endpoints.js'
-import { parseBool, parseInt64 } from '../framework/flag-values.js'
-import { parseEnvVariable } from '../framework/settings.js'
+import { parseEnvVariable } from '../framework/flags/settings.js'
 import type { EndpointHealth, EndpointResponse } from '../output/result.js'
 
 export interface EndpointOptions {

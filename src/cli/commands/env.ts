@@ -5,9 +5,14 @@ import { type EnvVariable, readEnvVariables } from '../../data/keyspace/env-vari
 import { coveredDirectory } from '../../data/keyspace/key-directory.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
-import { runInForeground, throwIfFailed } from '../framework/child-process.js'
 import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
-import { fromFlagHelp, parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
+import { runInForeground, throwIfFailed } from '../framework/process/child-process.js'
+import {
+  fromFlagHelp,
+  parseSeparator,
+  parseSourceFlag,
+  withSource,
+} from '../framework/sources/sources.js'
 
 export const envCommand = defineCommand({
   declareArgs: (command) =>

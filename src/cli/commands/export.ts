@@ -14,11 +14,16 @@ import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-direc
 import { fetchTtls, type LeaseTtls } from '../../data/keyspace/lease-ttls.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { ExitCode } from '../../platform/exit-codes.js'
+import { parseLocalPath, ValueError } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
-import { checkDeletedFlags, type Since, sinceFlag } from '../framework/deleted-flags.js'
-import { parseLocalPath, ValueError } from '../framework/flag-values.js'
-import { fromFlagHelp, parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
-import type { SupportedFormats } from '../framework/supported-formats.js'
+import { checkDeletedFlags, type Since, sinceFlag } from '../framework/flags/deleted-flags.js'
+import type { SupportedFormats } from '../framework/flags/supported-formats.js'
+import {
+  fromFlagHelp,
+  parseSeparator,
+  parseSourceFlag,
+  withSource,
+} from '../framework/sources/sources.js'
 import { displayText, escapeForTerminal } from '../output/display-text.js'
 import { formatJson, type Value } from '../output/value.js'
 

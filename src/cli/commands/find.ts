@@ -13,6 +13,7 @@ import {
 import type { ReadDetail, Source } from '../../data/keyspace/source.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { parseWholeNumber, ValueError } from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
   type CommandContext,
@@ -25,18 +26,17 @@ import {
   loadValueDecoder,
   managedFieldsFlag,
   parseDecodeOptions,
-} from '../framework/decode-flags.js'
-import { checkDeletedFlags, sinceFlag } from '../framework/deleted-flags.js'
-import { parseWholeNumber, ValueError } from '../framework/flag-values.js'
-import { printRowsWithHeader } from '../framework/header-line.js'
-import { parseSizeBytes } from '../framework/size-flag.js'
+} from '../framework/flags/decode-flags.js'
+import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
+import { parseSizeBytes } from '../framework/flags/size-flag.js'
 import {
   fromFlagHelp,
   parseSeparator,
   parseSourceFlag,
   reportNoKeys,
   withSource,
-} from '../framework/sources.js'
+} from '../framework/sources/sources.js'
+import { printRowsWithHeader } from '../framework/terminal/header-line.js'
 import type { Column } from '../output/column.js'
 import type { ValueDecoder } from '../output/decode.js'
 import { humanSize } from '../output/numbers.js'

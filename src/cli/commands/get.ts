@@ -8,6 +8,8 @@ import type { SourceSpec } from '../../data/keyspace/source-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { type DeepPartial, type RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
 import { locateField, rangeTag } from '../../protocol/etcd/wire.js'
+import { parseInt64 } from '../framework/arguments/flag-values.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
 import {
   type CommandContext,
   decodeFlagHelp,
@@ -19,11 +21,9 @@ import {
   encryptionConfigFlag,
   managedFieldsFlag,
   parseDecodeOptions,
-} from '../framework/decode-flags.js'
-import { parseInt64 } from '../framework/flag-values.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
-import { checkRangeFlags, keyRangeFromArgs } from '../framework/range-flags.js'
-import { fromFlagHelp, parseSourceFlag } from '../framework/source-flag.js'
+} from '../framework/flags/decode-flags.js'
+import { checkRangeFlags, keyRangeFromArgs } from '../framework/flags/range-flags.js'
+import { fromFlagHelp, parseSourceFlag } from '../framework/flags/source-flag.js'
 import { beginsWithHeader, isRowFormat } from '../output/result.js'
 
 export type GetFlags = FlagsOf<typeof declareArgs>
@@ -117,8 +117,8 @@ async function describeRange(key: Uint8Array, end: Uint8Array): Promise<string> 
 }
 
 async function reportKeysBelow(ctx: CommandContext, prefix: Buffer, options: GetOptions) {
-  const { openCommandSource } = await import('../framework/sources.js')
-  const { describeKeysBelow } = await import('../framework/keys-below.js')
+  const { openCommandSource } = await import('../framework/sources/sources.js')
+  const { describeKeysBelow } = await import('../framework/hints/keys-below.js')
   const revision = Number(options.request.revision) || undefined
   const spec = options.from ?? { kind: 'cluster', ...(revision !== undefined && { revision }) }
   const source = await openCommandSource(ctx, spec)
@@ -287,7 +287,7 @@ async function* readFromSource(
   spec: SourceSpec,
   options: GetOptions,
 ): AsyncGenerator<Buffer> {
-  const { openCommandSource, printNotices } = await import('../framework/sources.js')
+  const { openCommandSource, printNotices } = await import('../framework/sources/sources.js')
   const source = await openCommandSource(ctx, spec)
   try {
     printNotices(ctx, source.notices)

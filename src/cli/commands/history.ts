@@ -18,10 +18,9 @@ import {
   loadValueDecoder,
   managedFieldsFlag,
   parseDecodeOptions,
-} from '../framework/decode-flags.js'
-import { parsePeriodBound } from '../framework/deleted-flags.js'
-import { printRowsWithHeader } from '../framework/header-line.js'
-import { describeKeysBelow } from '../framework/keys-below.js'
+} from '../framework/flags/decode-flags.js'
+import { parsePeriodBound } from '../framework/flags/deleted-flags.js'
+import { describeKeysBelow } from '../framework/hints/keys-below.js'
 import {
   fromFlagHelp,
   parseSeparator,
@@ -29,7 +28,8 @@ import {
   printNotices,
   reportNoKeys,
   withSource,
-} from '../framework/sources.js'
+} from '../framework/sources/sources.js'
+import { printRowsWithHeader } from '../framework/terminal/header-line.js'
 import { paintDiffLine } from '../output/colors.js'
 import { displayText, previewText } from '../output/display-text.js'
 import { type EventRow, eventColumns } from '../output/key-value-columns.js'

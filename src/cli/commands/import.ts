@@ -13,14 +13,14 @@ import {
   relocateInput,
 } from '../../data/keyspace/import/plan-import.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import { inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
 import {
   declarePlanFlags,
   executePlan,
   type PlanFlags,
   planFormats,
-} from '../framework/execute-plan.js'
-import { inputFormatFlag, listsFlag } from '../framework/input-flags.js'
-import { parseSeparator, printNotices, withSource } from '../framework/sources.js'
+} from '../framework/plans/execute-plan.js'
+import { parseSeparator, printNotices, withSource } from '../framework/sources/sources.js'
 import { displayText } from '../output/display-text.js'
 import { requirePrunableInput, requirePrunablePrefix } from './import/prune-guards.js'
 

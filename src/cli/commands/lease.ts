@@ -3,6 +3,8 @@
 
 import type { Connection } from '../../connection/connect.js'
 import { ExitCode } from '../../platform/exit-codes.js'
+import { parseDecimalInt64, ValueError } from '../framework/arguments/flag-values.js'
+import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
 import {
   type CommandContext,
   CommandError,
@@ -11,8 +13,6 @@ import {
   parseLeaseId,
   UsageError,
 } from '../framework/command.js'
-import { parseDecimalInt64, ValueError } from '../framework/flag-values.js'
-import { durationToSeconds } from '../framework/ttl-argument.js'
 
 interface LeaseOptions {
   /** The lease ID in decimal. */
@@ -159,7 +159,7 @@ async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOpt
   }
   const connection = await ctx.connect()
   const { createSessionErrorReporter, reportOutages } = await import(
-    '../framework/waiting-notice.js'
+    '../framework/hints/waiting-notice.js'
   )
   using _outages = reportOutages(ctx, connection)
   const reportError = createSessionErrorReporter(ctx)

@@ -11,7 +11,8 @@ import {
 import type { Connection } from '../../connection/connect.js'
 import type { Child, ChildExit } from '../../platform/child-process.js'
 import { ExitCode } from '../../platform/exit-codes.js'
-import { describeChildFailure, startWithSignals } from '../framework/child-process.js'
+import { parseSafeInt } from '../framework/arguments/flag-values.js'
+import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
 import {
   argToBytes,
   bytesToArg,
@@ -21,14 +22,17 @@ import {
   goQuote,
   UsageError,
 } from '../framework/command.js'
-import { parseSafeInt } from '../framework/flag-values.js'
-import { catchInterrupts, type InterruptHandler, waitForAbort } from '../framework/interrupts.js'
-import { durationToSeconds } from '../framework/ttl-argument.js'
 import {
   createSessionErrorReporter,
   reportOutages,
   scheduleWaitingNotice,
-} from '../framework/waiting-notice.js'
+} from '../framework/hints/waiting-notice.js'
+import { describeChildFailure, startWithSignals } from '../framework/process/child-process.js'
+import {
+  catchInterrupts,
+  type InterruptHandler,
+  waitForAbort,
+} from '../framework/process/interrupts.js'
 
 export interface LockOptions {
   name: string

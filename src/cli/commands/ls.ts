@@ -4,16 +4,16 @@
 import { type DirectoryEntry, listDirectory } from '../../data/keyspace/list-directory.js'
 import type { Source } from '../../data/keyspace/source.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
-import { parseWholeNumber } from '../framework/flag-values.js'
-import { printRowsWithHeader } from '../framework/header-line.js'
 import {
   fromFlagHelp,
   parseSeparator,
   parseSourceFlag,
   reportNoKeys,
   withSource,
-} from '../framework/sources.js'
+} from '../framework/sources/sources.js'
+import { printRowsWithHeader } from '../framework/terminal/header-line.js'
 import type { Column } from '../output/column.js'
 import { displayText } from '../output/display-text.js'
 

@@ -11,11 +11,11 @@ import { splitIntoTransactions } from '../../data/keyspace/apply.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
+import { parseInt64, parseUint64 } from '../framework/arguments/flag-values.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
+import { resolveCredentials } from '../framework/cluster/connect-options.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import { resolveCredentials } from '../framework/connect-options.js'
-import { parseInt64, parseUint64 } from '../framework/flag-values.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
-import { reportOutages } from '../framework/waiting-notice.js'
+import { reportOutages } from '../framework/hints/waiting-notice.js'
 
 interface MirrorOptions {
   prefix: Buffer

@@ -2,6 +2,8 @@
 // promotes them.
 import { ExitCode } from '../../platform/exit-codes.js'
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
+import type { ArgsDeclaration } from '../framework/arguments/parse.js'
+import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {
   type CommandContext,
   CommandError,
@@ -11,8 +13,6 @@ import {
   subcommand,
   UsageError,
 } from '../framework/command.js'
-import type { ArgsDeclaration } from '../framework/parse.js'
-import { requireSingleCluster } from '../framework/single-cluster.js'
 import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 import type { MembershipChange } from './member/quorum-impact.js'
 

@@ -1,8 +1,8 @@
 // `tsctl move-leader <member>` transfers leadership to another member. Only the leader accepts this
 // request, so the command first finds the leader among the endpoints.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import { withEndpoint } from '../framework/cluster/endpoints.js'
 import { defineCommand, UsageError } from '../framework/command.js'
-import { withEndpoint } from '../framework/endpoints.js'
 import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 
 export const moveLeaderCommand = defineCommand({

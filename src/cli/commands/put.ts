@@ -1,6 +1,8 @@
 // `tsctl put <key> [<value>]` stores one key. If the value is omitted, all of standard input is
 // used as the value, so `cat file | tsctl put k` keeps binary files intact.
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
+import { parseInt64, parseShortDurationMs, ValueError } from '../framework/arguments/flag-values.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
 import {
   argToBytes,
   type CommandContext,
@@ -9,8 +11,6 @@ import {
   parseLeaseId,
   UsageError,
 } from '../framework/command.js'
-import { parseInt64, parseShortDurationMs, ValueError } from '../framework/flag-values.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 import type { PutCondition } from './put/conditional.js'
 
 export type PutFlags = FlagsOf<typeof declareFlags>

@@ -2,10 +2,10 @@
 
 import { fromKeyRange, type KeyRange, openEnd, prefixRange } from '../../connection/key-range.js'
 import { Permission_Type } from '../../protocol/etcd/gen/auth.js'
+import { requireNameArg, requireUtf8 } from '../framework/arguments/text-argument.js'
+import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import { argToBytes, defineGroup, subcommand, UsageError } from '../framework/command.js'
-import { declareRangeArgs, type RangeFlags } from '../framework/range-flags.js'
-import { requireSingleCluster } from '../framework/single-cluster.js'
-import { requireNameArg, requireUtf8 } from '../framework/text-argument.js'
+import { declareRangeArgs, type RangeFlags } from '../framework/flags/range-flags.js'
 
 export interface RoleOptions {
   role: string

@@ -21,14 +21,15 @@ import { type RevisionSpan, restrictToKeys } from '../../data/keyspace/touched-k
 import type { UndoLog } from '../../data/keyspace/undo-log.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import { checkDeletedFlags, sinceFlag } from '../framework/deleted-flags.js'
+import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
 import {
   declarePlanFlags,
   executePlan,
   pinRevision,
   planFormats,
   requireNonEmptySource,
-} from '../framework/execute-plan.js'
+} from '../framework/plans/execute-plan.js'
+import { parseRevisionRanges, type RevisionRange, undoLocation } from '../framework/plans/undo.js'
 import {
   fromFlagHelp,
   openCommandSource,
@@ -36,8 +37,7 @@ import {
   parseSourceFlag,
   printNotices,
   withSource,
-} from '../framework/sources.js'
-import { parseRevisionRanges, type RevisionRange, undoLocation } from '../framework/undo.js'
+} from '../framework/sources/sources.js'
 import { hexId } from '../output/numbers.js'
 
 /** The state of the keys just before a range of revisions (`older`) and at its end (`newer`). */

@@ -7,7 +7,7 @@ import { startCluster, startServer } from '../../sdk/test-server/library.js'
 import type { KeysInput, LoadOptions } from '../../sdk/test-server/running-server.js'
 import type { ServerConfig } from '../../server/config.js'
 import { portTlsSettings } from '../../server/settings.js'
-import { runInForeground, throwIfFailed } from '../framework/child-process.js'
+import { parseSafeInt, ValueError } from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   type CommandLine,
@@ -15,8 +15,8 @@ import {
   type Environment,
   UsageError,
 } from '../framework/command.js'
-import { parseSafeInt, ValueError } from '../framework/flag-values.js'
-import { parseListRule } from '../framework/input-flags.js'
+import { parseListRule } from '../framework/flags/input-flags.js'
+import { runInForeground, throwIfFailed } from '../framework/process/child-process.js'
 import { declareServerFlags, parseServerSettings } from './server/flags.js'
 import { createFlagLookup, type SettingDescription, unsupportedSettings } from './server/setting.js'
 

@@ -17,7 +17,6 @@ import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
 import { effectiveConfigLogFields } from '../../server/effective-config.js'
 import { createSystemPlatform } from '../../server/platform.js'
 import { startServer } from '../../server/server.js'
-import { describeChildFailure } from '../framework/child-process.js'
 import {
   type CommandContext,
   CommandError,
@@ -28,6 +27,7 @@ import {
 } from '../framework/command.js'
 import { type LogConfig, resolveLogConfig } from '../framework/log/log-settings.js'
 import { type OpenLog, openLog } from '../framework/log/open-log.js'
+import { describeChildFailure } from '../framework/process/child-process.js'
 import { runCommand } from './run.js'
 import { declareServerFlags, parseServerSettings } from './server/flags.js'
 import { disableParallelScavenge, maintainHeapHeadroom } from './server/garbage-collection.js'

@@ -3,11 +3,15 @@
 
 import type { WriteGrouping } from '../../data/keyspace/writes/write-counter.js'
 import { type WriteOrder, writeOrders } from '../../data/keyspace/writes/write-tally.js'
+import {
+  parseSafeInt,
+  parseShortDurationMs,
+  ValueError,
+} from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
-import { parsePeriodBound } from '../framework/deleted-flags.js'
-import { parseSafeInt, parseShortDurationMs, ValueError } from '../framework/flag-values.js'
-import { metricsEndpointsFlag } from '../framework/metrics-flag.js'
-import { parseSeparator, parseSourceFlag } from '../framework/sources.js'
+import { parsePeriodBound } from '../framework/flags/deleted-flags.js'
+import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
+import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
 import { describeCluster } from './top/cluster-name.js'
 import { checkReportFormat, printReport } from './top/print.js'
 

@@ -9,14 +9,14 @@
 //   put key1 "created-key1"
 //   put key2 "some extra key"
 import { ExitCode } from '../../platform/exit-codes.js'
+import { readLines } from '../framework/arguments/input-lines.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
 import {
   type CommandContext,
   CommandError,
   defineCommand,
   UsageError,
 } from '../framework/command.js'
-import { readLines } from '../framework/input-lines.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 import { goWhitespaceClass, parseCompare, parseCompareFlag } from './txn/compare.js'
 import { findCompareWarning, hasSecondComparison, parseOperation } from './txn/operation.js'
 

@@ -1,9 +1,10 @@
 // `tsctl ui [key|prefix]` serves a web UI on localhost. The UI browses keys and their history at
 // any known point in time, and shows space usage, member health and permissions. It is read-only
 // unless --write is given.
+
+import { parseSafeInt, ValueError } from '../framework/arguments/flag-values.js'
 import { type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import { parseSafeInt, ValueError } from '../framework/flag-values.js'
-import { fromFlagHelp, parseSourceFlag } from '../framework/sources.js'
+import { fromFlagHelp, parseSourceFlag } from '../framework/sources/sources.js'
 import { openBrowser } from './ui/browser.js'
 import { serveWebUi } from './ui/http.js'
 import {

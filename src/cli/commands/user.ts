@@ -1,9 +1,10 @@
 // `tsctl user` manages users, their passwords and their roles.
+
+import { parseLocalPath } from '../framework/arguments/flag-values.js'
+import type { ArgsDeclaration } from '../framework/arguments/parse.js'
+import { requireNameArg, requireUtf8 } from '../framework/arguments/text-argument.js'
+import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/command.js'
-import { parseLocalPath } from '../framework/flag-values.js'
-import type { ArgsDeclaration } from '../framework/parse.js'
-import { requireSingleCluster } from '../framework/single-cluster.js'
-import { requireNameArg, requireUtf8 } from '../framework/text-argument.js'
 import type { RoleResponse } from '../output/result.js'
 
 export interface UserOptions {

@@ -3,7 +3,7 @@
 // tsctl.
 import { apiVersion, etcdVersion, tsctlVersion } from '../../protocol/etcd/version.js'
 import { defineCommand } from '../framework/command.js'
-import type { ProgramName } from '../framework/program.js'
+import type { ProgramName } from '../framework/process/program.js'
 
 export const versionCommand = defineCommand({
   options: () => undefined,

@@ -7,6 +7,7 @@ import { LinkedAbortController } from '../../connection/linked-abort.js'
 import type { Timer } from '../../platform/clock.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
+import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
   CommandError,
@@ -14,8 +15,7 @@ import {
   goQuote,
   UsageError,
 } from '../framework/command.js'
-import { parseShortDurationMs } from '../framework/flag-values.js'
-import { reportOutages } from '../framework/waiting-notice.js'
+import { reportOutages } from '../framework/hints/waiting-notice.js'
 
 export interface WaitOptions {
   key: string

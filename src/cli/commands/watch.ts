@@ -7,7 +7,7 @@
 import { ExitCode } from '../../platform/exit-codes.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { CommandError, defineCommand, UsageError } from '../framework/command.js'
-import { reportOutages, scheduleWaitingNotice } from '../framework/waiting-notice.js'
+import { reportOutages, scheduleWaitingNotice } from '../framework/hints/waiting-notice.js'
 import {
   declareWatchFlags,
   followWatch,

@@ -10,7 +10,7 @@ import { systemClock } from '../../platform/clock.js'
 import { createStdoutStream } from '../../platform/own-output.js'
 import { hasContextsFile } from '../framework/contexts/location.js'
 import type { FastPathResult } from '../framework/fast-path-result.js'
-import { isEtcd, programName } from '../framework/program.js'
+import { isEtcd, programName } from '../framework/process/program.js'
 import { parseFastCommand } from './commands.js'
 import type { FastPathIo, FastPathOutcome } from './run.js'
 

@@ -21,18 +21,18 @@ import {
   type Output,
   type Result,
 } from '../output/result.js'
+import type { ParsedArgs } from './arguments/parse.js'
+import type { ResolvedCommand } from './arguments/resolve-command.js'
+import { resolveConnectOptions } from './cluster/connect-options.js'
+import type { SrvRecord } from './cluster/discovery.js'
 import type { CommandContext, HostDeps } from './command.js'
-import { resolveConnectOptions } from './connect-options.js'
 import type { ContextGetter } from './contexts/current.js'
-import type { DecodeFlags } from './decode-flags.js'
-import type { SrvRecord } from './discovery.js'
 import { type FastPathResult, withFastPathResult } from './fast-path-result.js'
-import type { GlobalOptions } from './global-flags.js'
-import type { OutputWriter } from './output-writer.js'
-import type { ParsedArgs } from './parse.js'
-import type { ProgramName } from './program.js'
-import type { ResolvedCommand } from './resolve-command.js'
-import { formatDebugSettings, resolveSettings } from './settings.js'
+import type { DecodeFlags } from './flags/decode-flags.js'
+import type { GlobalOptions } from './flags/global-flags.js'
+import { formatDebugSettings, resolveSettings } from './flags/settings.js'
+import type { ProgramName } from './process/program.js'
+import type { OutputWriter } from './terminal/output-writer.js'
 
 /** The parts of the process that a command may use. Tests supply in-memory streams. */
 export interface Io extends HostDeps {
@@ -143,7 +143,7 @@ export function createCommandRun(
   })
   const globals = (): GlobalOptions => resolvedSettings().options
   const loadBucketOpener = once(async () => {
-    const { createBucketOpener } = await import('./buckets.js')
+    const { createBucketOpener } = await import('./sources/buckets.js')
     const flags = { globals: globals(), explicitFlags: parsed.explicitFlags }
     const host = { env, files: io.files, clock, random, warn: warnOrLog }
     return createBucketOpener(host, flags, abortController.signal)
@@ -165,7 +165,7 @@ export function createCommandRun(
   const input = () => (isStdinUsed ? undefined : io.input?.()) ?? stdin()
   const writeToStderr = async (text: string): Promise<void> => warn(text)
   const promptPassword = async (prompt?: string): Promise<string> => {
-    const { promptPassword: readPassword } = await import('./prompt.js')
+    const { promptPassword: readPassword } = await import('./terminal/prompt.js')
     // Only etcdctl's commands prompt on standard output, where the prompt mixes with the data. A
     // pager would show it too late, and consume the password that the user types.
     const write = isTsctlOnly || output.isPaged ? writeToStderr : writer.write
@@ -183,7 +183,7 @@ export function createCommandRun(
   const resolveDefaultOptions = async (): Promise<ConnectOptions> => {
     if (resolvedSettings().context === undefined)
       return resolveConnectOptions(globals(), connectDeps)
-    const { contextConnectOptions } = await import('./other-cluster.js')
+    const { contextConnectOptions } = await import('./cluster/other-cluster.js')
     return contextConnectOptions(resolvedSettings(), { ...connectDeps, env })
   }
   let isPasswordMissing = false
@@ -273,7 +273,7 @@ export function createCommandRun(
     // the password only once.
     const usesGlobalFlags = 'endpoints' in cluster && resolvedSettings().context === undefined
     if (usesGlobalFlags) return { ...(await defaultConnectOptions()), ...cluster }
-    const { otherClusterConnectOptions } = await import('./other-cluster.js')
+    const { otherClusterConnectOptions } = await import('./cluster/other-cluster.js')
     return otherClusterConnectOptions(cluster, settingsInput, connectDeps)
   }
 
@@ -293,7 +293,7 @@ export function createCommandRun(
     },
     openBucket: bucket,
     async hasContext(name) {
-      return (await import('./other-cluster.js')).hasContext(name, env)
+      return (await import('./cluster/other-cluster.js')).hasContext(name, env)
     },
     startCommandTimeout() {
       const end = clock.now() + globals().commandTimeoutMs
@@ -342,7 +342,7 @@ export function createCommandRun(
       return io.isOneOutput ?? false
     },
     async confirm(question) {
-      const { promptYesNo } = await import('./prompt.js')
+      const { promptYesNo } = await import('./terminal/prompt.js')
       return promptYesNo(question, { stdin: stdin(), write: writeToStderr, onInterrupt })
     },
     get input() {
@@ -420,7 +420,7 @@ async function resolveFormatSettings(
   const paint = await loadPaint(color && isTsctl(io))
   const settings = { hex, tableStyle, columns, isTerminal, color, width: terminalWidth(io), paint }
   if (values.decode !== true) return settings
-  const { parseDecodeOptions, loadValueDecoder } = await import('./decode-flags.js')
+  const { parseDecodeOptions, loadValueDecoder } = await import('./flags/decode-flags.js')
   const decoding = await loadValueDecoder(
     { files: io.files, isTerminal },
     parseDecodeOptions(values as DecodeFlags),

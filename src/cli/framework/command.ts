@@ -15,13 +15,13 @@ import type { Paint } from '../output/colors.js'
 import type { Column } from '../output/column.js'
 import type { RangeOptions, Result } from '../output/result.js'
 import type { Batches, SimpleRowWriter } from '../output/row-list.js'
-import { goQuote } from './argument.js'
-import type { GlobalOptions, Settings } from './global-flags.js'
-import type { ArgsDeclaration, ArgsDeclarer } from './parse.js'
-import type { ProgramName } from './program.js'
-import type { SupportedFormats } from './supported-formats.js'
+import { goQuote } from './arguments/argument.js'
+import type { ArgsDeclaration, ArgsDeclarer } from './arguments/parse.js'
+import type { GlobalOptions, Settings } from './flags/global-flags.js'
+import type { SupportedFormats } from './flags/supported-formats.js'
+import type { ProgramName } from './process/program.js'
 
-export { argToBytes, bytesToArg, goQuote } from './argument.js'
+export { argToBytes, bytesToArg, goQuote } from './arguments/argument.js'
 
 /** The operating system facilities that are passed through to commands unchanged. */
 export interface HostDeps {
@@ -316,7 +316,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
         const { formats } = spec
         const format = explicitFormat(line)
         if (formats !== undefined && format !== undefined) {
-          const { requireFormat } = await import('./supported-formats.js')
+          const { requireFormat } = await import('./flags/supported-formats.js')
           requireFormat(format, typeof formats === 'function' ? formats(options) : formats)
         }
         return spec.run(ctx, options)

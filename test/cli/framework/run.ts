@@ -2,7 +2,7 @@
 // given, a command that tries to connect fails.
 import { PassThrough, Readable, Writable } from 'node:stream'
 import type { Io } from '../../../src/cli/framework/command-run.js'
-import type { ProgramName } from '../../../src/cli/framework/program.js'
+import type { ProgramName } from '../../../src/cli/framework/process/program.js'
 import { main } from '../../../src/cli/main.js'
 import {
   type ConnectDeps,

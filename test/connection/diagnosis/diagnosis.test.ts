@@ -4,7 +4,7 @@
 // longer report the problem.
 import { describe, expect, test } from 'vitest'
 import { metricSteps } from '../../../src/cli/commands/doctor/metrics.js'
-import { quoteForLocalShell } from '../../../src/cli/framework/suggested-command.js'
+import { quoteForLocalShell } from '../../../src/cli/framework/hints/suggested-command.js'
 import {
   diagnose,
   diagnosisTable,

@@ -8,19 +8,19 @@
 import type { KeyRange } from '../../../connection/key-range.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import type { ArgsDeclaration } from '../../framework/arguments/parse.js'
 import {
   type CommandContext,
   CommandError,
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
-import type { ArgsDeclaration } from '../../framework/parse.js'
 import {
   checkRangeFlags,
   declareRangeArgs,
   keyRangeFromArgs,
   type RangeFlags,
-} from '../../framework/range-flags.js'
+} from '../../framework/flags/range-flags.js'
 import type { Column } from '../../output/column.js'
 
 export interface PermissionQuery {

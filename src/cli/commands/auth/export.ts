@@ -11,7 +11,11 @@ import { readClusterAccess } from '../../../data/access/cluster-access.js'
 import { SourceError } from '../../../data/keyspace/source.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/source-spec.js'
 import type { CommandContext } from '../../framework/command.js'
-import { connectToSource, printNotices, resolveStoredSpec } from '../../framework/sources.js'
+import {
+  connectToSource,
+  printNotices,
+  resolveStoredSpec,
+} from '../../framework/sources/sources.js'
 import { formatJson } from '../../output/value.js'
 import { formatYaml } from '../../output/yaml.js'
 import { type AccessRow, accessColumns, displayName, formatGrant } from './access-rows.js'

@@ -9,11 +9,11 @@ import { type AccessChange, planAccess } from '../../../data/access/access-plan.
 import { applyAccessChange, readClusterAccess } from '../../../data/access/cluster-access.js'
 import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
-import { findCaller, readCertificateUser } from '../../framework/caller.js'
+import { findCaller, readCertificateUser } from '../../framework/cluster/caller.js'
+import { requireSingleCluster } from '../../framework/cluster/single-cluster.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { confirmAction } from '../../framework/execute-plan.js'
-import { requireSingleCluster } from '../../framework/single-cluster.js'
-import { printNotices } from '../../framework/sources.js'
+import { confirmAction } from '../../framework/plans/execute-plan.js'
+import { printNotices } from '../../framework/sources/sources.js'
 import { checkChangeFormat, displayName, formatChange, printChanges } from './access-rows.js'
 
 export interface AuthImportOptions {

@@ -9,7 +9,7 @@ import { isBackup } from '../../../data/keyspace/backup-source.js'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
-import { contextBackupSpec } from '../../framework/context-backup.js'
+import { contextBackupSpec } from '../../framework/sources/context-backup.js'
 
 /** Returns the only positional argument. `commandName` is used in the error message. */
 export function requireFolderArg(args: readonly string[], commandName: string): string {

@@ -10,8 +10,9 @@ import { openStore } from '../../../data/backup/store/open-store.js'
 import { isOutage } from '../../../data/s3/errors.js'
 import { forSingleWriter } from '../../../data/s3/single-writer.js'
 import type { Log } from '../../../platform/log.js'
+import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import { type CommandContext, defineCommand, UsageError } from '../../framework/command.js'
-import { parseLongDurationMs } from '../../framework/flag-values.js'
+import { logOutages } from '../../framework/hints/waiting-notice.js'
 import {
   declareLogFlags,
   type LogFlags,
@@ -20,7 +21,6 @@ import {
 } from '../../framework/log/agent-log.js'
 import type { LogConfig } from '../../framework/log/log-settings.js'
 import { parseMetricsAddress, serveMetrics } from '../../framework/metrics-server.js'
-import { logOutages } from '../../framework/waiting-notice.js'
 import { requireFolderArg } from './folder.js'
 import { formatMetrics } from './metrics.js'
 

@@ -10,6 +10,7 @@ import {
 } from '../../../data/backup/maintenance/prune.js'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
+import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   CommandError,
@@ -17,7 +18,6 @@ import {
   explicitFormat,
   UsageError,
 } from '../../framework/command.js'
-import { parseLongDurationMs } from '../../framework/flag-values.js'
 import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
 import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'

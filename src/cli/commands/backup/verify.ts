@@ -7,14 +7,14 @@ import { writeVerification } from '../../../data/backup/format/verification-reco
 import { compareWithCluster, verifyBackup } from '../../../data/backup/maintenance/verify.js'
 import type { Store } from '../../../data/backup/store/store.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
+import { errorMessage } from '../../framework/cluster/endpoints.js'
 import {
   type CommandContext,
   CommandError,
   defineCommand,
   explicitFormat,
 } from '../../framework/command.js'
-import { errorMessage } from '../../framework/endpoints.js'
-import { startProgressLine } from '../../framework/progress-line.js'
+import { startProgressLine } from '../../framework/terminal/progress-line.js'
 import type { Column } from '../../output/column.js'
 import { formatCount } from '../../ui/model/format.js'
 import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'

@@ -4,10 +4,10 @@
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { ConnectionError } from '../../../connection/errors.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
+import { tlsSettingsFromFlags } from '../../framework/cluster/connect-options.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { tlsSettingsFromFlags } from '../../framework/connect-options.js'
-import { catchInterrupts } from '../../framework/interrupts.js'
-import { startProgressBar } from '../../framework/progress-line.js'
+import { catchInterrupts } from '../../framework/process/interrupts.js'
+import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { type LoadReport, runLoad } from './load.js'
 import {
   type CheckOptions,

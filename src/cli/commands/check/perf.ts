@@ -1,10 +1,10 @@
 // `check perf` writes at a steady rate for one minute, and passes if the throughput, the slowest
 // request and the standard deviation of the latency are within limits.
 import { ExitCode } from '../../../platform/exit-codes.js'
+import { errorMessage } from '../../framework/cluster/endpoints.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { errorMessage } from '../../framework/endpoints.js'
-import { catchInterrupts } from '../../framework/interrupts.js'
-import { startProgressBar } from '../../framework/progress-line.js'
+import { catchInterrupts } from '../../framework/process/interrupts.js'
+import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { type LoadReport, runLoad } from './load.js'
 import {
   type CheckOptions,

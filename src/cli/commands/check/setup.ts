@@ -5,8 +5,8 @@ import type { Connection } from '../../../connection/connect.js'
 import { prefixRange } from '../../../connection/key-range.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import type { PutResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { withEndpoint } from '../../framework/cluster/endpoints.js'
 import { argToBytes, type CommandContext, goQuote, UsageError } from '../../framework/command.js'
-import { withEndpoint } from '../../framework/endpoints.js'
 
 export interface CheckOptions {
   prefix: string

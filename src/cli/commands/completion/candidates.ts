@@ -8,21 +8,21 @@ import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
 import { type FindSubdirectory, ListingPlanner } from '../../../data/keyspace/listing-planner.js'
 import type { FirstKeys } from '../../../data/keyspace/source.js'
 import type { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { parseGoDurationMs } from '../../framework/arguments/flag-values.js'
+import { parseCommandLine } from '../../framework/arguments/parse.js'
+import type { CommandEntry, ResolvedCommand } from '../../framework/arguments/resolve-command.js'
+import { resolveConnectOptions } from '../../framework/cluster/connect-options.js'
+import { contextConnectOptions } from '../../framework/cluster/other-cluster.js'
 import { argToBytes, type CommandContext, type Environment } from '../../framework/command.js'
 import {
   type Candidate,
   type CandidateLookup,
   findCompletions,
-} from '../../framework/completion-candidates.js'
-import { resolveConnectOptions } from '../../framework/connect-options.js'
+} from '../../framework/completion/completion-candidates.js'
 import { loadCurrentContext } from '../../framework/contexts/current.js'
 import { readContexts } from '../../framework/contexts/file.js'
 import { locateContextsFile } from '../../framework/contexts/location.js'
-import { parseGoDurationMs } from '../../framework/flag-values.js'
-import { contextConnectOptions } from '../../framework/other-cluster.js'
-import { parseCommandLine } from '../../framework/parse.js'
-import type { CommandEntry, ResolvedCommand } from '../../framework/resolve-command.js'
-import { resolveSettings } from '../../framework/settings.js'
+import { resolveSettings } from '../../framework/flags/settings.js'
 
 /** The default lookup timeout, short enough to go unnoticed even with process startup added. */
 const timeoutMsDefault = 80

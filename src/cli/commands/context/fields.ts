@@ -2,12 +2,12 @@
 // fields that `context set` saves.
 
 import path from 'node:path'
+import { parseLocalPath } from '../../framework/arguments/flag-values.js'
 import type { Environment } from '../../framework/command.js'
 import type { ContextFields } from '../../framework/contexts/edit.js'
 import { contextFlags } from '../../framework/contexts/file.js'
-import { parseLocalPath } from '../../framework/flag-values.js'
-import type { GlobalFlag } from '../../framework/global-flags.js'
-import { formatFlagValue, parseEnvVariable } from '../../framework/settings.js'
+import type { GlobalFlag } from '../../framework/flags/global-flags.js'
+import { formatFlagValue, parseEnvVariable } from '../../framework/flags/settings.js'
 
 /** The names of the flags that were set explicitly, and the values of all flags. */
 export interface ExplicitFlags {

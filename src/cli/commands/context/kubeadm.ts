@@ -11,9 +11,9 @@ import path from 'node:path'
 import { parse } from 'yaml'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Files } from '../../../platform/files.js'
+import { parseCsvList, parseLocalPath } from '../../framework/arguments/flag-values.js'
 import { UsageError } from '../../framework/command.js'
 import type { ContextFields } from '../../framework/contexts/edit.js'
-import { parseCsvList, parseLocalPath } from '../../framework/flag-values.js'
 
 /** The directory in which kubeadm stores etcd's certificates by default. */
 export const kubeadmFolder = '/etc/kubernetes/pki/etcd'

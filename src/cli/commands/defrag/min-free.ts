@@ -3,10 +3,10 @@
 
 import { writeBlockersOf } from '../../../connection/diagnosis/cluster-health.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { ValueError } from '../../framework/arguments/flag-values.js'
+import { errorMessage, isFatalError, withEndpoint } from '../../framework/cluster/endpoints.js'
 import type { CommandContext } from '../../framework/command.js'
-import { errorMessage, isFatalError, withEndpoint } from '../../framework/endpoints.js'
-import { ValueError } from '../../framework/flag-values.js'
-import { parseSizeBytes } from '../../framework/size-flag.js'
+import { parseSizeBytes } from '../../framework/flags/size-flag.js'
 import { humanSize } from '../../output/numbers.js'
 
 /** The free space that a database file must have. `text` is the value as the user wrote it. */

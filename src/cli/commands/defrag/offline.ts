@@ -8,10 +8,10 @@ import {
   UnknownUseError,
 } from '../../../data/snapshot/stopped-member.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
+import { parseLocalPath } from '../../framework/arguments/flag-values.js'
+import { type ArgsDeclaration, ParseError } from '../../framework/arguments/parse.js'
 import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
-import { parseLocalPath } from '../../framework/flag-values.js'
-import { type ArgsDeclaration, ParseError } from '../../framework/parse.js'
-import { withSpinner } from '../../framework/progress-line.js'
+import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { humanSize } from '../../output/numbers.js'
 
 export interface OfflineOptions {

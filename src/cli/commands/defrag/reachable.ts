@@ -2,8 +2,8 @@
 
 import { memberLabel } from '../../../connection/diagnosis/cluster-health.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
+import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { surveyMembers } from '../../framework/member-survey.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
 
 /** Returns one endpoint of each member that responds, and names the others on standard error. */

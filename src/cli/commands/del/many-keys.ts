@@ -4,8 +4,8 @@
 import { type KeyRange, openEnd } from '../../../connection/key-range.js'
 import type { DeleteRangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'
-import { openCommandSource, withSource } from '../../framework/sources.js'
-import { createUndoRecorder } from '../../framework/undo.js'
+import { createUndoRecorder } from '../../framework/plans/undo.js'
+import { openCommandSource, withSource } from '../../framework/sources/sources.js'
 import type { Column } from '../../output/column.js'
 import { displayText } from '../../output/display-text.js'
 

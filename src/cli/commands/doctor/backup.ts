@@ -2,7 +2,7 @@
 import type { Symptom } from '../../../connection/diagnosis/diagnosis.js'
 import type { BackupState } from '../../../data/keyspace/backup-health.js'
 import type { CommandContext } from '../../framework/command.js'
-import { readContextBackupHealth } from '../../framework/context-backup.js'
+import { readContextBackupHealth } from '../../framework/sources/context-backup.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 
 const symptoms: Readonly<Record<Exclude<BackupState, 'current'>, Symptom>> = {

@@ -20,9 +20,9 @@ import {
   spacesOf,
 } from '../../../connection/diagnosis/database-space.js'
 import type { DiagnosisStep, Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
-import { userNameOf } from '../../framework/connect-options.js'
-import { DatabaseRemedies } from '../../framework/database-remedies.js'
+import { DatabaseRemedies } from '../../framework/hints/database-remedies.js'
 import type { EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
 import { checkMember, checkOtherMembers, type MemberCheckDeps } from './member.js'

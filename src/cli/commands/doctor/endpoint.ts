@@ -16,8 +16,8 @@ import {
   type Observation,
 } from '../../../connection/diagnosis/diagnosis.js'
 import { inspectEndpoint, type PortInfo } from '../../../connection/diagnosis/http-probe.js'
+import { tlsSettingsFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
-import { tlsSettingsFromFlags, userNameOf } from '../../framework/connect-options.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 
 export interface EndpointReport {

@@ -10,15 +10,15 @@ import {
 } from '../../../connection/diagnosis/diagnosis.js'
 import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
 import { serverMessageOf } from '../../../connection/errors.js'
+import { errorMessage } from '../../framework/cluster/endpoints.js'
 import type { CommandContext } from '../../framework/command.js'
-import { errorMessage } from '../../framework/endpoints.js'
 import {
   hasCode,
   timeoutCodes,
   withCommandFacts,
   withLoginCause,
-} from '../../framework/explain-error.js'
-import { quoteForLocalShell } from '../../framework/suggested-command.js'
+} from '../../framework/hints/explain-error.js'
+import { quoteForLocalShell } from '../../framework/hints/suggested-command.js'
 
 export interface Finding {
   readonly step: DiagnosisStep

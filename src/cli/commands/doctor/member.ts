@@ -15,7 +15,7 @@ import {
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { quotaWarningPercent } from '../../../connection/metrics/assess-metrics.js'
 import type { CommandContext } from '../../framework/command.js'
-import type { DatabaseRemedies } from '../../framework/database-remedies.js'
+import type { DatabaseRemedies } from '../../framework/hints/database-remedies.js'
 import { humanSize } from '../../output/numbers.js'
 import { checkAdvertisedEndpoint, type EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding, unmeasuredFinding } from './finding.js'

@@ -2,7 +2,7 @@
 
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { formatSuggestedCommand } from '../../framework/suggested-command.js'
+import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import type { Column } from '../../output/column.js'
 import { formatCount } from '../../ui/model/format.js'
 import type { Finding } from './finding.js'

@@ -5,9 +5,9 @@
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
+import { tlsSettingsFromFlags } from '../../framework/cluster/connect-options.js'
+import { elapsedNs, errorMessage } from '../../framework/cluster/endpoints.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { tlsSettingsFromFlags } from '../../framework/connect-options.js'
-import { elapsedNs, errorMessage } from '../../framework/endpoints.js'
 import type { EndpointHealth } from '../../output/result.js'
 
 /** The paths to try in order. Older servers do not have /livez. */

@@ -24,7 +24,7 @@ import {
 import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { startProgressLine } from '../../framework/progress-line.js'
+import { startProgressLine } from '../../framework/terminal/progress-line.js'
 import { formatJson, type Value } from '../../output/value.js'
 
 export interface FolderExportOptions {

@@ -9,8 +9,8 @@ import {
   openDeletedKeys,
   reportSearch,
   type Since,
-} from '../../framework/deleted-flags.js'
-import { printRowsWithHeader } from '../../framework/header-line.js'
+} from '../../framework/flags/deleted-flags.js'
+import { printRowsWithHeader } from '../../framework/terminal/header-line.js'
 import type { Column } from '../../output/column.js'
 import { hexId, humanSize } from '../../output/numbers.js'
 import type { Listing } from './listing.js'

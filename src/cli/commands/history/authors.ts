@@ -7,7 +7,7 @@ import { FieldManagerTracker } from '../../../data/kubernetes/field-managers.js'
 import { readAuthors } from '../../../data/snapshot/authors.js'
 import { openMemberRecords } from '../../../data/snapshot/member-records.js'
 import type { CommandContext } from '../../framework/command.js'
-import { type DecodeOptions, loadValueDecoder } from '../../framework/decode-flags.js'
+import { type DecodeOptions, loadValueDecoder } from '../../framework/flags/decode-flags.js'
 import type { Column } from '../../output/column.js'
 import type { EventRow } from '../../output/key-value-columns.js'
 

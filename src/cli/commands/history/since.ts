@@ -3,8 +3,8 @@ import type { KeyRange } from '../../../connection/key-range.js'
 import { resolveSince } from '../../../data/keyspace/deleted/deleted-keys.js'
 import { type Source, SourceError } from '../../../data/keyspace/source.js'
 import type { CommandContext } from '../../framework/command.js'
-import type { Since } from '../../framework/deleted-flags.js'
-import { printNotices } from '../../framework/sources.js'
+import type { Since } from '../../framework/flags/deleted-flags.js'
+import { printNotices } from '../../framework/sources/sources.js'
 
 /** Returns the last revision before `since`, and warns if the history does not reach back to it. */
 export async function findRevisionBefore(

@@ -11,7 +11,7 @@ import { isSkipped, type PlanItem } from '../../../data/keyspace/plan.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { UsageError } from '../../framework/command.js'
-import { requireNonEmptySource } from '../../framework/execute-plan.js'
+import { requireNonEmptySource } from '../../framework/plans/execute-plan.js'
 import { displayText } from '../../output/display-text.js'
 import { errorFieldsMax, isErrorMessage } from './error-message.js'
 

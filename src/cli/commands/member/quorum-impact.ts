@@ -9,8 +9,8 @@ import {
   quorumSize,
 } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import type { CommandContext } from '../../framework/command.js'
-import { surveyMembers } from '../../framework/member-survey.js'
 
 /**
  * The addition of a member, where `add` is its name, or the removal of the member with the decimal

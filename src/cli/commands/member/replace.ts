@@ -9,9 +9,9 @@ import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { surveyMembers } from '../../framework/member-survey.js'
-import { formatSuggestedCommand } from '../../framework/suggested-command.js'
+import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { type NewMember, replacementClientUrls, serverStartArgs } from './start-command.js'
 
 export interface ReplaceOptions {

@@ -4,10 +4,10 @@ import { isUtf8 } from 'node:buffer'
 import { destinationPrefix, startsWith } from '../../../data/keyspace/key-directory.js'
 import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
 import { type MirrorSettings, positionDirectory } from '../../../data/mirror/mirror.js'
+import { ValueError } from '../../framework/arguments/flag-values.js'
+import type { ArgsDeclaration } from '../../framework/arguments/parse.js'
 import { argToBytes, UsageError } from '../../framework/command.js'
-import { ValueError } from '../../framework/flag-values.js'
-import type { ArgsDeclaration } from '../../framework/parse.js'
-import { parseSeparator, parseSourceFlag } from '../../framework/sources.js'
+import { parseSeparator, parseSourceFlag } from '../../framework/sources/sources.js'
 
 interface DestinationFlags {
   to?: SourceSpec | undefined

@@ -16,10 +16,10 @@ import {
 } from '../../../data/mirror/mirror.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
+import { requireSingleCluster } from '../../framework/cluster/single-cluster.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
-import { requireSingleCluster } from '../../framework/single-cluster.js'
-import { resolveSourceSpec } from '../../framework/sources.js'
-import { formatSuggestedCommand } from '../../framework/suggested-command.js'
+import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import { resolveSourceSpec } from '../../framework/sources/sources.js'
 import { type DestinationOptions, defaultPositionKey } from './arguments.js'
 
 /** The cluster that --to names, and the position in it. */

@@ -9,6 +9,7 @@ import { requireNoOverlap } from '../../../data/mirror/overlap.js'
 import type { Position } from '../../../data/mirror/position.js'
 import type { Log } from '../../../platform/log.js'
 import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
+import { logOutages } from '../../framework/hints/waiting-notice.js'
 import { declareLogFlags, resolveAgentLog, runWithLog } from '../../framework/log/agent-log.js'
 import {
   formatGauges,
@@ -16,7 +17,6 @@ import {
   parseMetricsAddress,
   serveMetrics,
 } from '../../framework/metrics-server.js'
-import { logOutages } from '../../framework/waiting-notice.js'
 import {
   declareMirrorArgs,
   type MirrorOptions,

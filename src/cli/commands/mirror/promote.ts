@@ -9,13 +9,13 @@ import type { Position } from '../../../data/mirror/position.js'
 import { readPosition } from '../../../data/mirror/position-store.js'
 import { forcePromotion, promoteMirror } from '../../../data/mirror/promote.js'
 import { exitCodeOfError } from '../../../platform/exit-codes.js'
+import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   CommandError,
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
-import { parseLongDurationMs } from '../../framework/flag-values.js'
 import { formatCount } from '../../ui/model/format.js'
 import { declareMirrorArgs, parseMirrorOptions } from './arguments.js'
 import {

@@ -6,7 +6,12 @@ import { requireNoOverlap } from '../../../data/mirror/overlap.js'
 import { readPosition } from '../../../data/mirror/position-store.js'
 import { planReset } from '../../../data/mirror/reset.js'
 import { defineCommand } from '../../framework/command.js'
-import { confirmAction, executePlan, type Plan, planFormats } from '../../framework/execute-plan.js'
+import {
+  confirmAction,
+  executePlan,
+  type Plan,
+  planFormats,
+} from '../../framework/plans/execute-plan.js'
 import { declareMirrorArgs, parseMirrorLeases, parseMirrorOptions } from './arguments.js'
 import { connectToTarget, explainDenial, formatMirrorCommand, openMirror } from './clusters.js'
 

@@ -2,9 +2,9 @@
 // runs. This lets a service register itself without any code changes.
 
 import { register } from '../../../connection/concurrency/registration.js'
-import { runInForeground, throwIfFailed } from '../../framework/child-process.js'
 import { argToBytes, type CommandContext } from '../../framework/command.js'
-import { reportOutages } from '../../framework/waiting-notice.js'
+import { reportOutages } from '../../framework/hints/waiting-notice.js'
+import { runInForeground, throwIfFailed } from '../../framework/process/child-process.js'
 import { displayText } from '../../output/display-text.js'
 
 export interface PutWhileOptions {

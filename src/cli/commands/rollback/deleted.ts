@@ -10,8 +10,12 @@ import {
 import { LiveLeases } from '../../../data/keyspace/kept-leases.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import type { CommandContext } from '../../framework/command.js'
-import { formatDeletionTime, openDeletedKeys, reportSearch } from '../../framework/deleted-flags.js'
-import { confirmAction, executePlan, type PlanFlags } from '../../framework/execute-plan.js'
+import {
+  formatDeletionTime,
+  openDeletedKeys,
+  reportSearch,
+} from '../../framework/flags/deleted-flags.js'
+import { confirmAction, executePlan, type PlanFlags } from '../../framework/plans/execute-plan.js'
 import { displayText } from '../../output/display-text.js'
 
 /** Restores in `cluster` what `source` has of its deleted keys. The two may be the same. */

@@ -4,9 +4,9 @@
 import { ExitCode } from '../../../platform/exit-codes.js'
 import type { LogLevel } from '../../../platform/log.js'
 import { type ConfigOf, defaultsOf, type Settings } from '../../../server/setting.js'
+import { parseBool, ValueError } from '../../framework/arguments/flag-values.js'
+import type { ArgsDeclaration } from '../../framework/arguments/parse.js'
 import { UsageError } from '../../framework/command.js'
-import { parseBool, ValueError } from '../../framework/flag-values.js'
-import type { ArgsDeclaration } from '../../framework/parse.js'
 import {
   allSettings,
   type FlagLookup,

@@ -12,7 +12,7 @@ import {
   parseSafeInt,
   parseSafeUint,
   ValueError,
-} from '../../framework/flag-values.js'
+} from '../../framework/arguments/flag-values.js'
 import { oneOf, parseLogLevel } from '../../framework/log/log-settings.js'
 import type { FlagLookup, Setting, SettingValues, TokenConfig } from './setting.js'
 

@@ -6,8 +6,8 @@ import {
   queryEndpoint,
 } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import { errorMessage } from '../../framework/cluster/endpoints.js'
 import type { CommandContext } from '../../framework/command.js'
-import { errorMessage } from '../../framework/endpoints.js'
 
 /**
  * Returns the endpoint of the healthy member that has applied the most, and reports the choice.

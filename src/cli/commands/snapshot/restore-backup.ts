@@ -17,7 +17,7 @@ import { KeyReader } from '../../../data/snapshot/key-reader.js'
 import { parseInitialMembers, type RestoreOptions } from '../../../data/snapshot/restore.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { startProgressLine } from '../../framework/progress-line.js'
+import { startProgressLine } from '../../framework/terminal/progress-line.js'
 import { confirmOtherUsers } from './confirm-users.js'
 
 interface PreparedRestore {

@@ -1,7 +1,10 @@
 // This module formats the command that restores a failed member as a new one-member cluster.
 import path from 'node:path'
 import type { MemberRecord } from '../../../storage/schema.js'
-import { type ClusterSettings, formatSuggestedCommand } from '../../framework/suggested-command.js'
+import {
+  type ClusterSettings,
+  formatSuggestedCommand,
+} from '../../framework/hints/suggested-command.js'
 
 interface Restore {
   /** A snapshot or a backup. */

@@ -11,15 +11,15 @@ import {
   restoreSnapshot,
 } from '../../../data/snapshot/restore.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
+import { parseLocalPath, parseUint64 } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   CommandError,
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
-import { parseLocalPath, parseUint64 } from '../../framework/flag-values.js'
-import { withSpinner } from '../../framework/progress-line.js'
-import { formatSuggestedCommand } from '../../framework/suggested-command.js'
+import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { yesFlag } from './confirm-users.js'
 
 export interface RestoreCommandOptions {
@@ -178,7 +178,7 @@ async function rejectContextName(ctx: CommandContext, file: string): Promise<voi
   if (parseS3Location(file) !== undefined || (await ctx.files.exists(file).catch(() => true)))
     return
   if (!(await ctx.hasContext(name))) return
-  const { contextBackupSpec } = await import('../../framework/context-backup.js')
+  const { contextBackupSpec } = await import('../../framework/sources/context-backup.js')
   const backup = await contextBackupSpec(ctx, { kind: 'cluster', context: name })
   const advice = backup
     ? `specify its backup instead: ${backup.path}${moment}`

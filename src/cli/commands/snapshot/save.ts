@@ -14,15 +14,19 @@ import {
 } from '../../../data/snapshot/save.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isFatalError } from '../../framework/cluster/endpoints.js'
 import {
   type CommandContext,
   CommandError,
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
-import { isFatalError } from '../../framework/endpoints.js'
-import { withSpinner } from '../../framework/progress-line.js'
-import { parseSourceFlag, printNotices, resolveStoredSpec } from '../../framework/sources.js'
+import {
+  parseSourceFlag,
+  printNotices,
+  resolveStoredSpec,
+} from '../../framework/sources/sources.js'
+import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { confirmOtherUsers, yesFlag } from './confirm-users.js'
 import { parseObjectLocation, uploadViaTempFile, withUpload } from './upload.js'
 

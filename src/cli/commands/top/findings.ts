@@ -5,12 +5,12 @@ import { assessMetrics, countLateHeartbeats } from '../../../connection/metrics/
 import { defragPrecaution } from '../../../connection/metrics/assess-retention.js'
 import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
 import type { CommandContext } from '../../framework/command.js'
-import { withCommandFacts } from '../../framework/explain-error.js'
+import { withCommandFacts } from '../../framework/hints/explain-error.js'
 import {
   formatSuggestedCommand,
   quoteForLocalShell,
   settingsAsUser,
-} from '../../framework/suggested-command.js'
+} from '../../framework/hints/suggested-command.js'
 import { type TopFinding, warning } from './findings/finding.js'
 import { gapFindings } from './findings/gaps.js'
 import { growthFindings } from './findings/growth.js'

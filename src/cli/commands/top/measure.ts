@@ -2,7 +2,7 @@
 
 import { pause } from '../../../connection/retry.js'
 import type { CommandContext } from '../../framework/command.js'
-import { scheduleWaitingNotice } from '../../framework/waiting-notice.js'
+import { scheduleWaitingNotice } from '../../framework/hints/waiting-notice.js'
 import {
   type Activity,
   ClusterMonitor,

@@ -23,7 +23,7 @@ import {
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../framework/command.js'
-import { lacksRootRole, maintenanceCommands } from '../../framework/maintenance-commands.js'
+import { lacksRootRole, maintenanceCommands } from '../../framework/hints/maintenance-commands.js'
 import { type Alarms, readAlarms } from './alarms.js'
 import { assessSpace } from './findings/space.js'
 import { findReadableRanges } from './readable-ranges.js'

@@ -7,8 +7,8 @@ import {
   type KeyDirectory,
 } from '../../../data/keyspace/key-directory.js'
 import { buildPermittedKeys } from '../../../storage/auth/permission-range.js'
+import { userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
-import { userNameOf } from '../../framework/connect-options.js'
 
 export interface ReadableRanges {
   readonly ranges: readonly KeyRange[]

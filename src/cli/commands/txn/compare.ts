@@ -7,6 +7,8 @@
 // hexadecimal, as everywhere on the command line. Any text after the value is ignored.
 import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Compare, DeepPartial } from '../../../protocol/etcd/gen/rpc.js'
+import { parseDecimalInt64, ValueError } from '../../framework/arguments/flag-values.js'
+import { SyntaxProblem, unquoteGoString } from '../../framework/arguments/input-lines.js'
 import {
   argToBytes,
   CommandError,
@@ -14,8 +16,6 @@ import {
   goQuote,
   parseHex,
 } from '../../framework/command.js'
-import { parseDecimalInt64, ValueError } from '../../framework/flag-values.js'
-import { SyntaxProblem, unquoteGoString } from '../../framework/input-lines.js'
 
 /**
  * Parses one comparison.

@@ -2,6 +2,13 @@
 // validation and exit codes as the `put`, `get` or `del` command, but without global flags.
 import { ExitCode } from '../../../platform/exit-codes.js'
 import type { DeepPartial, RequestOp } from '../../../protocol/etcd/gen/rpc.js'
+import { SyntaxProblem, stripTokens, tokenize } from '../../framework/arguments/input-lines.js'
+import {
+  collectFlags,
+  defaultFlagValues,
+  ParseError,
+  parseCommandLine,
+} from '../../framework/arguments/parse.js'
 import {
   argToBytes,
   type CommandContext,
@@ -9,13 +16,6 @@ import {
   type DefinedCommand,
   UsageError,
 } from '../../framework/command.js'
-import { SyntaxProblem, stripTokens, tokenize } from '../../framework/input-lines.js'
-import {
-  collectFlags,
-  defaultFlagValues,
-  ParseError,
-  parseCommandLine,
-} from '../../framework/parse.js'
 import { type DelFlags, delCommand, parseDelOptions, warnAndDelay } from '../del.js'
 import { type GetFlags, getCommand, parseGetOptions } from '../get.js'
 import {

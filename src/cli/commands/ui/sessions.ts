@@ -10,10 +10,10 @@ import {
   type SourceSpec,
 } from '../../../data/keyspace/source-spec.js'
 import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
+import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
-import type { DecodeFlags } from '../../framework/decode-flags.js'
-import { surveyMembers } from '../../framework/member-survey.js'
-import { openCommandSource, resolveSourceSpec } from '../../framework/sources.js'
+import type { DecodeFlags } from '../../framework/flags/decode-flags.js'
+import { openCommandSource, resolveSourceSpec } from '../../framework/sources/sources.js'
 import type { ValueDecoder } from '../../output/decode.js'
 import { contextForCluster } from '../../ui/model/cluster-context.js'
 import type { HealthPoll } from '../../ui/model/health-monitor.js'
@@ -82,7 +82,10 @@ async function prepareDecoder(
   const keys =
     file === undefined
       ? []
-      : await (await import('../../framework/encryption-config.js')).readEncryptionKeys(files, file)
+      : await (await import('../../framework/sources/encryption-config.js')).readEncryptionKeys(
+          files,
+          file,
+        )
   const managedFields = showManagedFields ? 'shown' : 'hidden'
   return async () =>
     (await import('../../output/decode.js')).createValueDecoder({ keys, managedFields })

@@ -6,7 +6,7 @@
 
 import { setPassword } from '../../../data/snapshot/set-password.js'
 import type { CommandContext } from '../../framework/command.js'
-import { formatSuggestedCommand } from '../../framework/suggested-command.js'
+import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { withStoppedMember } from '../defrag/offline.js'
 
 export interface OfflinePasswordChange {

@@ -6,12 +6,12 @@ import { ExitCode } from '../../../platform/exit-codes.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { quoteGoString, quoteGoStringList } from '../../../protocol/etcd/quote.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 import {
   describeChildFailure,
   signalExitError,
   startWithSignals,
-} from '../../framework/child-process.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+} from '../../framework/process/child-process.js'
 
 /** These signals also end the watch, once the running command has exited. */
 const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGQUIT', 'SIGBREAK']

@@ -6,16 +6,16 @@
 import type { Watch } from '../../../connection/connect.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
-import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
-import { readLines, SyntaxProblem, tokenize } from '../../framework/input-lines.js'
+import { readLines, SyntaxProblem, tokenize } from '../../framework/arguments/input-lines.js'
 import {
   collectFlags,
   defaultFlagValues,
   type Flag,
   ParseError,
   parseCommandLine,
-} from '../../framework/parse.js'
-import { reportOutages } from '../../framework/waiting-notice.js'
+} from '../../framework/arguments/parse.js'
+import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
+import { reportOutages } from '../../framework/hints/waiting-notice.js'
 import {
   declareWatchFlags,
   followWatch,

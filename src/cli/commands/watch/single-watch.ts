@@ -8,6 +8,13 @@ import { prefixRange } from '../../../connection/key-range.js'
 import { isCausedBySlowReader, slowReaderMessage } from '../../../connection/watch/slow-reader.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import {
+  parseInt64,
+  parseShortDurationMs,
+  parseWholeNumber,
+  ValueError,
+} from '../../framework/arguments/flag-values.js'
+import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/parse.js'
+import {
   argToBytes,
   type CommandContext,
   decodeFlagHelp,
@@ -19,14 +26,7 @@ import {
   encryptionConfigFlag,
   managedFieldsFlag,
   parseDecodeOptions,
-} from '../../framework/decode-flags.js'
-import {
-  parseInt64,
-  parseShortDurationMs,
-  parseWholeNumber,
-  ValueError,
-} from '../../framework/flag-values.js'
-import type { ArgsDeclaration, FlagsOf } from '../../framework/parse.js'
+} from '../../framework/flags/decode-flags.js'
 import type { ResumableWatchOptions } from './resumable.js'
 
 export type WatchFlags = FlagsOf<typeof declareWatchFlags>

@@ -9,10 +9,11 @@
 //     ETCDCTL_ENDPOINTS or ETCDCTL_DISCOVERY_SRV     none
 //     invoked as etcdctl                             none
 //     otherwise                                      the one that `context use` selected
+
+import type { ParsedArgs } from '../arguments/parse.js'
 import type { Environment } from '../command.js'
-import type { ClusterContext } from '../global-flags.js'
-import type { ParsedArgs } from '../parse.js'
-import type { ProgramName } from '../program.js'
+import type { ClusterContext } from '../flags/global-flags.js'
+import type { ProgramName } from '../process/program.js'
 import { envSelectsCluster, hasContextsFile, locateContextsFile } from './location.js'
 
 /**

@@ -23,10 +23,10 @@ import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { urlSchemeOf } from '../../../platform/url-scheme.js'
+import { parseBool, ValueError } from '../arguments/flag-values.js'
 import { argToBytes, UsageError } from '../command.js'
-import { parseBool, ValueError } from '../flag-values.js'
-import { type ClusterContext, type GlobalFlag, globalFlags } from '../global-flags.js'
-import { formatSuggestedCommand } from '../suggested-command.js'
+import { type ClusterContext, type GlobalFlag, globalFlags } from '../flags/global-flags.js'
+import { formatSuggestedCommand } from '../hints/suggested-command.js'
 import type { ContextsDocument } from './document.js'
 import type { ContextsLocation } from './location.js'
 

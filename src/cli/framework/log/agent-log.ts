@@ -5,9 +5,9 @@
 import { exitCodeOfError } from '../../../platform/exit-codes.js'
 import type { Log, LogFormat, LogLevel } from '../../../platform/log.js'
 import { formatFileError } from '../../../platform/system-error.js'
+import { parseCsvList } from '../arguments/flag-values.js'
+import type { ArgsDeclaration } from '../arguments/parse.js'
 import { type CommandContext, CommandError, UsageError } from '../command.js'
-import { parseCsvList } from '../flag-values.js'
-import type { ArgsDeclaration } from '../parse.js'
 import { type LogConfig, parseLogFormat, parseLogLevel, resolveLogConfig } from './log-settings.js'
 
 export interface LogFlags {
@@ -79,7 +79,7 @@ export async function runWithLog(
 }
 
 async function findHint(error: unknown, ctx: CommandContext): Promise<string | undefined> {
-  const { explainError } = await import('../explain-error.js')
+  const { explainError } = await import('../hints/explain-error.js')
   // A failure here must not hide the original error.
   return (await explainError(error, ctx).catch(() => '')).trimEnd() || undefined
 }

@@ -5,8 +5,8 @@
 import { ExitCode } from '../../../platform/exit-codes.js'
 import type { LogFormat, LogLevel } from '../../../platform/log.js'
 import type { LogRotation } from '../../../platform/log-file.js'
+import { ValueError } from '../arguments/flag-values.js'
 import { UsageError } from '../command.js'
-import { ValueError } from '../flag-values.js'
 
 /** The values of the log flags. */
 export interface LogSettings {

@@ -4,7 +4,7 @@
 import { prefixRange } from '../../../connection/key-range.js'
 import { compareSources } from '../../../data/keyspace/compare.js'
 import type { Source } from '../../../data/keyspace/source.js'
-import { argToBytes } from '../../framework/argument.js'
+import { argToBytes } from '../../framework/arguments/argument.js'
 import type { ChangeCounts } from './protocol.js'
 import { changeKindOf } from './rows.js'
 

@@ -3,10 +3,10 @@
 // restrictions) apply, and suggested commands refer to it.
 
 import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
+import { clusterEndpoints } from '../../framework/cluster/other-cluster.js'
 import type { CommandContext } from '../../framework/command.js'
 import { readContexts } from '../../framework/contexts/file.js'
 import { locateContextsFile } from '../../framework/contexts/location.js'
-import { clusterEndpoints } from '../../framework/other-cluster.js'
 
 /**
  * Returns a `CommandContext` like `ctx` whose connections and settings refer to the cluster

@@ -4,7 +4,7 @@
 import { openEnd, prefixEnd, prefixRange } from '../../../connection/key-range.js'
 import { listDirectory } from '../../../data/keyspace/list-directory.js'
 import type { Source } from '../../../data/keyspace/source.js'
-import { argToBytes, bytesToArg } from '../../framework/argument.js'
+import { argToBytes, bytesToArg } from '../../framework/arguments/argument.js'
 import { compareKeys } from './listing.js'
 import type { DirectoryEntry, EntryPage, Methods } from './protocol.js'
 import { seekToOffset } from './seek.js'

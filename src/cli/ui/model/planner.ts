@@ -11,13 +11,13 @@ import { applyChanges, findDeniedKey } from '../../../data/keyspace/apply.js'
 import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { isSkipped, type PlannedChange, planSync } from '../../../data/keyspace/plan.js'
 import type { Source } from '../../../data/keyspace/source.js'
-import { argToBytes, bytesToArg } from '../../framework/argument.js'
+import { argToBytes, bytesToArg } from '../../framework/arguments/argument.js'
 import {
   formatRevisionRanges,
   hadLeases,
   keepLeasesArgs,
   type UndoRecorder,
-} from '../../framework/undo.js'
+} from '../../framework/plans/undo.js'
 import { kubectlEditHint, type ValueDecoder } from '../../output/decode.js'
 import { type ChangeSummarizer, createChangeSummarizer } from './change-summary.js'
 import { commandArgs } from './equivalent-command.js'

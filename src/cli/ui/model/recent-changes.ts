@@ -3,7 +3,7 @@
 
 import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/source.js'
-import { argToBytes } from '../../framework/argument.js'
+import { argToBytes } from '../../framework/arguments/argument.js'
 import type { RecentChanges } from './protocol.js'
 import { toRow } from './rows.js'
 

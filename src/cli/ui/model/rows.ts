@@ -6,7 +6,7 @@ import { type KeyRange, openEnd, prefixRange } from '../../../connection/key-ran
 import { compareSources, type Difference, mergeByKey } from '../../../data/keyspace/compare.js'
 import type { ComparableSource, Source } from '../../../data/keyspace/source.js'
 import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import { argToBytes, bytesToArg } from '../../framework/argument.js'
+import { argToBytes, bytesToArg } from '../../framework/arguments/argument.js'
 import { maxPageRows } from './listing.js'
 import { previewValue } from './preview.js'
 import type { Row, RowPage, RowsParams, SearchBatch, StreamMethods } from './protocol.js'

@@ -8,9 +8,9 @@ import {
   parseMoment,
   type SourceSpec,
 } from '../../../data/keyspace/source-spec.js'
-import { argToBytes } from '../../framework/argument.js'
+import { argToBytes } from '../../framework/arguments/argument.js'
 import type { CommandContext } from '../../framework/command.js'
-import { openCommandSource } from '../../framework/sources.js'
+import { openCommandSource } from '../../framework/sources/sources.js'
 import type { LiveFeed } from './live-feed.js'
 import type { Moment } from './protocol.js'
 import { ScreenError } from './screen-error.js'

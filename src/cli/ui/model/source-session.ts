@@ -10,9 +10,9 @@ import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
 import type { Clock } from '../../../platform/clock.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { argToBytes } from '../../framework/argument.js'
+import { argToBytes } from '../../framework/arguments/argument.js'
 import type { CommandContext } from '../../framework/command.js'
-import { formatSuggestedCommand, localShell } from '../../framework/suggested-command.js'
+import { formatSuggestedCommand, localShell } from '../../framework/hints/suggested-command.js'
 import type { ValueDecoder } from '../../output/decode.js'
 import { loadAccessOverview } from './access.js'
 import { createBackupMonitor } from './backup-monitor.js'
@@ -347,7 +347,7 @@ async function* streamWithDiagnosis<T>(
 
 async function throwWithDiagnosis(error: unknown, ctx: CommandContext): Promise<never> {
   if (error instanceof ScreenError) throw error
-  const { explainError } = await import('../../framework/explain-error.js')
+  const { explainError } = await import('../../framework/hints/explain-error.js')
   const diagnosis = (await explainError(error, ctx).catch(() => '')).trim()
   // The message of an `EtcdError` is clear enough when there is no diagnosis.
   const etcdMessage = error instanceof EtcdError ? error.message : ''
@@ -431,7 +431,7 @@ async function loadPlanner(
 ): Promise<Planner> {
   const [{ Planner: PlannerClass }, { createUndoRecorder }] = await Promise.all([
     import('./planner.js'),
-    import('../../framework/undo.js'),
+    import('../../framework/plans/undo.js'),
   ])
   return new PlannerClass({
     decoder: await loadDecoder(),

@@ -4,7 +4,7 @@
 import { type EntryUsage, measureDirectory } from '../../../data/keyspace/directory-usage.js'
 import { childPrefix } from '../../../data/keyspace/key-directory.js'
 import type { Source } from '../../../data/keyspace/source.js'
-import { argToBytes, bytesToArg } from '../../framework/argument.js'
+import { argToBytes, bytesToArg } from '../../framework/arguments/argument.js'
 import type { SpaceUsage, Usage } from './protocol.js'
 
 /** The maximum number of top-level entries. Smaller ones would be too small to see. */

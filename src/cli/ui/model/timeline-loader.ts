@@ -12,7 +12,7 @@ import {
 import type { BackupTimes } from '../../../data/keyspace/backup-times.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { argToBytes } from '../../framework/argument.js'
+import { argToBytes } from '../../framework/arguments/argument.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { LiveFeed } from './live-feed.js'
 import type { BackupLoss, Timeline as TimelineResult } from './protocol.js'

@@ -4,7 +4,7 @@
 import type { Source } from '../../../data/keyspace/source.js'
 import { isSecret } from '../../../data/kubernetes/recognize.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import { bytesToArg } from '../../framework/argument.js'
+import { bytesToArg } from '../../framework/arguments/argument.js'
 import type { ValueDecoder } from '../../output/decode.js'
 import { hexId } from '../../output/numbers.js'
 import {

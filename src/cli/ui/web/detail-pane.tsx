@@ -3,7 +3,7 @@
 // shows the editor or the plan (the preview of the change) instead.
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { shellQuote } from '../../framework/shell-quote.js'
+import { shellQuote } from '../../framework/hints/shell-quote.js'
 import { toDiffLines } from '../model/diff-lines.js'
 import { escapeInvisible, formatCount, formatSize, formatTime, splitKey } from '../model/format.js'
 import type { KeyChange, KeyHistory, ValueDetails } from '../model/protocol.js'

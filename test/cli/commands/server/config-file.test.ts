@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { parseConfigFile } from '../../../../src/cli/commands/server/config-file.js'
 import { parseServerSettings } from '../../../../src/cli/commands/server/flags.js'
-import { parseCsvList } from '../../../../src/cli/framework/flag-values.js'
+import { parseCsvList } from '../../../../src/cli/framework/arguments/flag-values.js'
 import { decodeTextFile } from '../../../../src/data/documents/file-text.js'
 
 // These keys come from etcd's sample configuration, with values in the forms that are used in

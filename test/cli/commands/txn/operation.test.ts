@@ -5,7 +5,7 @@ import { delCommand } from '../../../../src/cli/commands/del.js'
 import { getCommand } from '../../../../src/cli/commands/get.js'
 import { putCommand } from '../../../../src/cli/commands/put.js'
 import { parseOperation } from '../../../../src/cli/commands/txn/operation.js'
-import { collectFlags } from '../../../../src/cli/framework/parse.js'
+import { collectFlags } from '../../../../src/cli/framework/arguments/parse.js'
 import type { Clock } from '../../../../src/platform/clock.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 

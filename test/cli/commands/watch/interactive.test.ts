@@ -2,7 +2,7 @@
 // request or be refused. A flag that is accepted without effect must cause a warning.
 import { expect, test } from 'vitest'
 import { declareWatchFlags } from '../../../../src/cli/commands/watch/single-watch.js'
-import { collectFlags, type Flag } from '../../../../src/cli/framework/parse.js'
+import { collectFlags, type Flag } from '../../../../src/cli/framework/arguments/parse.js'
 import type { WatchCreate } from '../../../../src/connection/connect.js'
 import { run } from '../../framework/run.js'
 

@@ -1,7 +1,7 @@
 // This story salvages the only member after a power loss, without using the backup.
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
-import { shellQuote } from '../../../../src/cli/framework/shell-quote.js'
+import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
 import { readMetas, readTree } from '../../../simulation/salvage/bbolt-image.js'
 import { currentRevision } from '../backup.js'
 import type { ControlPlane } from '../control-plane.js'

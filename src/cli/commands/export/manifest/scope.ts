@@ -7,7 +7,7 @@ import type { EncryptionKeys } from '../../../../data/kubernetes/encryption.js'
 import { wellKnownRoots } from '../../../../data/kubernetes/recognize.js'
 import { ExitCode } from '../../../../platform/exit-codes.js'
 import { CommandError } from '../../../framework/command.js'
-import type { Since } from '../../../framework/deleted-flags.js'
+import type { Since } from '../../../framework/flags/deleted-flags.js'
 
 export interface ManifestExportOptions {
   readonly directory: KeyDirectory

@@ -16,11 +16,11 @@ import { formatRoughDuration } from '../../../../connection/metrics/rough-durati
 import { segmentEnd } from '../../../../data/keyspace/key-directory.js'
 import type { WriteCounts } from '../../../../data/keyspace/writes/write-tally.js'
 import { bytesToArg } from '../../../framework/command.js'
-import { readOnlyPrecondition } from '../../../framework/maintenance-commands.js'
+import { readOnlyPrecondition } from '../../../framework/hints/maintenance-commands.js'
 import {
   type ClusterSettings,
   formatSuggestedCommand,
-} from '../../../framework/suggested-command.js'
+} from '../../../framework/hints/suggested-command.js'
 import { displayText } from '../../../output/display-text.js'
 import { humanSize } from '../../../output/numbers.js'
 import type { Activity } from '../monitor.js'

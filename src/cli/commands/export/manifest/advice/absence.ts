@@ -6,7 +6,7 @@ import {
 import { groupByDeletion } from '../../../../../data/keyspace/deleted/plan-undelete.js'
 import { formatChangeTime } from '../../../../../data/keyspace/time-spec.js'
 import type { CommandContext } from '../../../../framework/command.js'
-import { printNotices } from '../../../../framework/sources.js'
+import { printNotices } from '../../../../framework/sources/sources.js'
 import { displayText } from '../../../../output/display-text.js'
 import { formatDeletionStart, isTerminating, tryFindDeletionStart } from '../read/deletion-start.js'
 import { namespaceContainer } from '../read/namespace.js'

@@ -7,7 +7,7 @@ import {
   applyArgs,
   restoreManager,
 } from '../../../../../data/kubernetes/manifest/field-ownership.js'
-import { localShell, quoteForLocalShell } from '../../../../framework/suggested-command.js'
+import { localShell, quoteForLocalShell } from '../../../../framework/hints/suggested-command.js'
 import type { Candidate } from '../read/candidates.js'
 import type { Comparisons, Difference, Presence } from '../read/present-state.js'
 import type { ManifestExportOptions } from '../scope.js'

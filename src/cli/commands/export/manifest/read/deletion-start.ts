@@ -13,7 +13,7 @@ import { stringAt } from '../../../../../data/kubernetes/json.js'
 import { parseStoredObject, tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
 import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
 import { type CommandContext, CommandError } from '../../../../framework/command.js'
-import { printNotices } from '../../../../framework/sources.js'
+import { printNotices } from '../../../../framework/sources/sources.js'
 import { type ExportScope, exportError } from '../scope.js'
 import { getFirst, requirePermittedKeys } from './permissions.js'
 

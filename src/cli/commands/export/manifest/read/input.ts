@@ -2,7 +2,7 @@
 import { groupByDeletion } from '../../../../../data/keyspace/deleted/plan-undelete.js'
 import type { PastState } from '../../../../../data/keyspace/source.js'
 import type { CommandContext } from '../../../../framework/command.js'
-import { openDeletedKeys } from '../../../../framework/deleted-flags.js'
+import { openDeletedKeys } from '../../../../framework/flags/deleted-flags.js'
 import { formatDeletion } from '../advice/absence.js'
 import type { ExportScope, ManifestExportOptions } from '../scope.js'
 import { deletedVolumeLookup, type VolumeLookup } from './claimed-volumes.js'

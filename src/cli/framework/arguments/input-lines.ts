@@ -1,0 +1,138 @@
+// This module reads lines of commands from standard input (for `watch -i` and `txn`) and splits
+// them into tokens:
+//
+//   line                          tokens
+//   put "a key" 'raw \n' b"c      put │ a key │ raw \n │ b"c
+//
+// Double quotes allow Go's escapes, and single quotes are literal. An unquoted token ends at the
+// next white space and may contain quotes. Tokens are encoded like command-line arguments, so
+// `argToBytes` returns their bytes.
+import { ExitCode } from '../../../platform/exit-codes.js'
+import { argToBytes, bytesToArg, CommandError } from '../command.js'
+
+/** The error for a line that cannot be tokenized. Its message is that of Go's strconv.Unquote. */
+export class SyntaxProblem extends Error {
+  override readonly name = 'SyntaxProblem'
+}
+
+// Matches one token: double-quoted, single-quoted or unquoted. White space means the characters of
+// `\s` in Go. An unmatched quote is dropped, because no alternative matches it.
+const tokenPattern = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*/gu
+
+/**
+ * Splits a line into unquoted tokens.
+ * @throws SyntaxProblem for an escape that is invalid in Go
+ */
+export function tokenize(line: string): string[] {
+  return Array.from(line.matchAll(tokenPattern), ([token]) => {
+    if (token.startsWith('"')) return unquoteGoString(token)
+    return token.startsWith("'") ? token.slice(1, -1) : token
+  })
+}
+
+/** Returns the characters that are not part of any token: white space and unmatched quotes. */
+export const stripTokens = (line: string): string => line.replace(tokenPattern, '')
+
+const simpleEscapes: Readonly<Record<string, string>> = {
+  a: '\x07',
+  b: '\b',
+  f: '\f',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  v: '\v',
+  '\\': '\\',
+  '"': '"',
+}
+
+const hex = '[0-9a-fA-F]'
+const escapePattern = `\\\\(?:([abfnrtv\\\\"])|x(${hex}{2})|([0-7]{3})|u(${hex}{4})|U(${hex}{8}))`
+const literalPartPattern = new RegExp(`${escapePattern}|([^\\\\"\n]+)`, 'uy')
+
+/**
+ * Returns the value of a Go string literal, either `"…"` with escapes or raw between backquotes.
+ */
+export function unquoteGoString(literal: string): string {
+  const quote = literal.charAt(0)
+  const body = literal.slice(1, -1)
+  if (literal.length < 2 || !literal.endsWith(quote)) throw invalidSyntax()
+  if (quote === '`' && !body.includes('`')) return body.replaceAll('\r', '')
+  if (quote !== '"') throw invalidSyntax()
+  const parts: (string | number)[] = []
+  literalPartPattern.lastIndex = 0
+  while (literalPartPattern.lastIndex < body.length) {
+    const match = literalPartPattern.exec(body)
+    if (match === null) throw invalidSyntax()
+    parts.push(decodeLiteralPart(match))
+  }
+  return joinParts(parts)
+}
+
+/**
+ * Decodes one escape or run of plain text. Returns a number for a `\x` or octal escape, which
+ * denotes a single byte that need not be valid UTF-8 on its own.
+ */
+function decodeLiteralPart([, simple, hex, octal, short, long, plain]: RegExpExecArray):
+  | string
+  | number {
+  if (plain !== undefined) return plain
+  if (simple !== undefined) return simpleEscapes[simple] ?? ''
+  if (hex !== undefined) return Number.parseInt(hex, 16)
+  if (octal !== undefined) {
+    const byte = Number.parseInt(octal, 8)
+    if (byte > 0xff) throw invalidSyntax()
+    return byte
+  }
+  const code = Number.parseInt(short ?? long ?? '', 16)
+  if (code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff)) throw invalidSyntax()
+  return String.fromCodePoint(code)
+}
+
+function joinParts(parts: readonly (string | number)[]): string {
+  if (parts.every((part) => typeof part === 'string')) return parts.join('')
+  return bytesToArg(
+    Buffer.concat(
+      parts.map((part) => (typeof part === 'number' ? Buffer.of(part) : argToBytes(part))),
+    ),
+  )
+}
+
+const invalidSyntax = (): SyntaxProblem => new SyntaxProblem('invalid syntax')
+
+/** Windows programs put this mark at the start of a text. It is not part of the first line. */
+const byteOrderMark = Buffer.from('\ufeff')
+
+/** Yields each newline-terminated line as it arrives. Text after the last newline is discarded. */
+export async function* readLines(input: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  let buffered = Buffer.alloc(0)
+  let isFirst = true
+  for await (const chunk of withReadErrors(input)) {
+    buffered = Buffer.concat([buffered, chunk])
+    if (isFirst && buffered.length >= byteOrderMark.length) {
+      isFirst = false
+      if (buffered.subarray(0, byteOrderMark.length).equals(byteOrderMark))
+        buffered = buffered.subarray(byteOrderMark.length)
+      if (/^(\xff\xfe|\xfe\xff)/.test(buffered.toString('latin1', 0, 2))) {
+        throw new CommandError('standard input is UTF-16; save it as UTF-8', {
+          exitCode: ExitCode.invalidInput,
+        })
+      }
+    }
+    for (let end = buffered.indexOf(10); end >= 0; end = buffered.indexOf(10)) {
+      isFirst = false
+      yield bytesToArg(buffered.subarray(0, end))
+      buffered = buffered.subarray(end + 1)
+    }
+  }
+}
+
+async function* withReadErrors(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  try {
+    yield* input
+  } catch (error) {
+    throw new CommandError((error as Error).message, {
+      exitCode: ExitCode.invalidInput,
+      cause: error,
+    })
+  }
+}

@@ -1,0 +1,260 @@
+// This module parses command-line arguments as Go's pflag does. Flags are declared with commander,
+// but its parser cannot follow pflag's rules (`--prefix=false`, `-wjson`, flags and positional
+// arguments in any order, the error texts), so this parser reads commander's declarations instead.
+// The etcd server uses Go's standard flag package, in which `-name` means `--name`;
+// `parseServerArgs` accepts that form too.
+
+import { Command, type Option } from 'commander'
+import { ExitCode } from '../../../platform/exit-codes.js'
+import { goQuote } from './argument.js'
+import { parseBool, ValueError } from './flag-values.js'
+
+/** What the parser needs to know about a flag, whether it is global or declared by a command. */
+export interface Flag {
+  /** The long name without dashes, such as `prev-kv`. */
+  readonly name: string
+  readonly short: string | undefined
+  /** The property name of the parsed value, such as `prevKv`. */
+  readonly key: string
+  readonly isBoolean: boolean
+  /**
+   * Parses one value of the flag. `previous` is the result for its previous occurrence, or
+   * undefined for the first.
+   */
+  parse(text: string, previous: unknown): unknown
+}
+
+export interface ParsedArgs {
+  /** The values of the flags that were set explicitly, by key. */
+  readonly values: Readonly<Record<string, unknown>>
+  /** The long names of the flags that were set explicitly. */
+  readonly explicitFlags: ReadonlySet<string>
+  readonly positionals: readonly string[]
+  /** The number of positional arguments before the first `--`, or undefined if there is no `--`. */
+  readonly positionalsBeforeSeparator: number | undefined
+}
+
+/** A command line that cannot be parsed. `formatCommandLineError` formats it for the user. */
+export class ParseError extends Error {
+  override readonly name = 'ParseError'
+  readonly exitCode: number
+  /** The name or letter of the unknown flag, without dashes, if that is the error. */
+  readonly unknownFlag: string | undefined
+
+  constructor(
+    message: string,
+    {
+      exitCode = ExitCode.failure,
+      ...rest
+    }: { exitCode?: number; unknownFlag?: string | undefined; cause?: unknown } = {},
+  ) {
+    super(message, { cause: rest.cause })
+    this.exitCode = exitCode
+    this.unknownFlag = rest.unknownFlag
+  }
+}
+
+/**
+ * Parses arguments as the etcd server does: a flag has one or two dashes, -h is the only shorthand,
+ * and errors exit with 2.
+ */
+export function parseServerArgs(args: readonly string[], flags: readonly Flag[]): ParsedArgs {
+  try {
+    return parseCommandLine(args, flags, { isServer: true })
+  } catch (error) {
+    if (!(error instanceof ParseError)) throw error
+    throw new ParseError(error.message, { ...error, exitCode: ExitCode.invalidServerFlag })
+  }
+}
+
+/**
+ * Splits `args` into flag values and positional arguments.
+ * @throws ParseError
+ */
+export function parseCommandLine(
+  args: readonly string[],
+  flags: readonly Flag[],
+  { isServer = false }: { isServer?: boolean } = {},
+): ParsedArgs {
+  const values: Record<string, unknown> = {}
+  const explicitFlags = new Set<string>()
+  const positionals: string[] = []
+  const rest = [...args].reverse() // reversed, so that pop() returns the next argument
+
+  const set = (flag: Flag, text: string): void => {
+    try {
+      values[flag.key] = flag.parse(text, values[flag.key])
+    } catch (error) {
+      if (!(error instanceof ValueError)) throw error
+      const flagLabel =
+        flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`
+      const message = `invalid argument ${goQuote(text)} for "${flagLabel}" flag`
+      throw new ParseError(`${message}: ${error.message}`, { cause: error })
+    }
+    explicitFlags.add(flag.name)
+  }
+
+  for (let arg = rest.pop(); arg !== undefined; arg = rest.pop()) {
+    if (arg === '--') {
+      const positionalsBeforeSeparator = positionals.length
+      return {
+        values,
+        explicitFlags,
+        positionals: [...positionals, ...rest.reverse()],
+        positionalsBeforeSeparator,
+      }
+    }
+    if (isServer && /^-[^-]./s.test(arg))
+      parseLongFlag(`-${arg}`, { remainingArgs: rest, flags, setFlag: set })
+    else if (arg.startsWith('--')) parseLongFlag(arg, { remainingArgs: rest, flags, setFlag: set })
+    else if (arg.startsWith('-') && arg.length > 1)
+      parseShortFlags(arg, { remainingArgs: rest, flags, setFlag: set })
+    else positionals.push(arg)
+  }
+  return { values, explicitFlags, positionals, positionalsBeforeSeparator: undefined }
+}
+
+interface ParserState {
+  readonly remainingArgs: string[]
+  readonly flags: readonly Flag[]
+  setFlag(flag: Flag, text: string): void
+}
+
+function parseLongFlag(arg: string, { remainingArgs, flags, setFlag }: ParserState): void {
+  const equalsIndex = arg.indexOf('=')
+  const name = arg.slice(2, equalsIndex < 0 ? undefined : equalsIndex)
+  if (name === '' || name.startsWith('-')) throw new ParseError(`bad flag syntax: ${arg}`)
+  const flag = flags.find((candidate) => candidate.name === name)
+  if (flag === undefined) throw new ParseError(`unknown flag: --${name}`, { unknownFlag: name })
+  const value =
+    equalsIndex >= 0 ? arg.slice(equalsIndex + 1) : flag.isBoolean ? 'true' : remainingArgs.pop()
+  if (value === undefined) throw new ParseError(`flag needs an argument: ${arg}`)
+  setFlag(flag, value)
+}
+
+/**
+ * Parses combined shorthands such as `-hw json`. The first flag that takes a value consumes the
+ * rest of the argument, or else the next one.
+ */
+function parseShortFlags(arg: string, { remainingArgs, flags, setFlag }: ParserState): void {
+  let letters = arg.slice(1)
+  while (letters !== '') {
+    const [letter = ''] = letters
+    const location = `'${letter}' in -${letters}`
+    const flag = flags.find((candidate) => candidate.short === letter)
+    if (flag === undefined) {
+      // If the letters spell a long flag, as in `-prefix`, report the whole word, so that
+      // `--prefix` is suggested.
+      const unknownFlag = flags.some(({ name }) => name === letters) ? letters : letter
+      throw new ParseError(`unknown shorthand flag: ${location}`, { unknownFlag })
+    }
+    const attached = letters.slice(letter.length)
+    const hasEquals = attached.startsWith('=') && attached.length > 1
+    if (flag.isBoolean && !hasEquals) {
+      setFlag(flag, 'true')
+      letters = attached
+      continue
+    }
+    const value = hasEquals ? attached.slice(1) : attached !== '' ? attached : remainingArgs.pop()
+    if (value === undefined) throw new ParseError(`flag needs an argument: ${location}`)
+    setFlag(flag, value)
+    return
+  }
+}
+
+/** A flag that a command declares, as opposed to a global flag. */
+export interface DeclaredFlag extends Flag {
+  /** The value of the flag if it is not set. */
+  readonly defaultValue: unknown
+}
+
+/**
+ * A commander Command, typed so that the flag types are inferred from the calls that declare them.
+ * `Flags` accumulates the flags declared so far and is what `options()` receives.
+ */
+export interface ArgsDeclaration<Flags = unknown> {
+  /** A field that only carries the type `Flags` for `FlagsOf`. It is never set. */
+  readonly flags?: Flags
+  argument(syntax: string): ArgsDeclaration<Flags>
+  option<F extends string>(
+    syntax: F,
+    description: string,
+  ): ArgsDeclaration<Flags & FlagProperty<F, RawValue<F> | undefined>>
+  option<F extends string>(
+    syntax: F,
+    description: string,
+    defaultValue: RawValue<F>,
+  ): ArgsDeclaration<Flags & FlagProperty<F, RawValue<F>>>
+  option<F extends string, Value>(
+    syntax: F,
+    description: string,
+    parseValue: (text: string, previous: Value | undefined) => Value,
+  ): ArgsDeclaration<Flags & FlagProperty<F, Value | undefined>>
+  option<F extends string, Value>(
+    syntax: F,
+    description: string,
+    parseValue: (text: string, previous: Value) => Value,
+    defaultValue: Value,
+  ): ArgsDeclaration<Flags & FlagProperty<F, Value>>
+  /**
+   * Creates an option for `addOption`. Use it when help should show the default differently from
+   * how it is stored, such as `10s` for 10000.
+   */
+  createOption(syntax: string, description: string): Option
+  addOption<Other>(option: Option): ArgsDeclaration<Flags & Other>
+}
+
+/** The type of the flags that the function `Declare` declares, as `options()` receives them. */
+export type FlagsOf<Declare extends (command: ArgsDeclaration) => ArgsDeclaration> = NonNullable<
+  ReturnType<Declare>['flags']
+>
+
+/** Maps a flag's syntax to its property: `-l, --sort-by <string>` becomes `{ sortBy: Value }`. */
+type FlagProperty<Form extends string, Value> = Form extends `${string}--${infer Name}`
+  ? Record<CamelCase<Name extends `${infer Bare} ${string}` ? Bare : Name>, Value>
+  : never
+
+type CamelCase<Name extends string> = Name extends `${infer First}-${infer Rest}`
+  ? `${First}${Capitalize<CamelCase<Rest>>}`
+  : Name
+
+/** The value type of a flag without a parser: string if it takes a value, otherwise boolean. */
+type RawValue<Form extends string> = Form extends `${string}<${string}` ? string : boolean
+
+/** A function that declares the positional arguments and flags on `command` and returns it. */
+export type ArgsDeclarer = <To extends ArgsDeclaration>(command: To) => To
+
+/**
+ * Runs `declareArgs` on a new commander Command and returns the declared flags in the form that
+ * `parseCommandLine` needs.
+ */
+export function collectFlags(
+  declareArgs: (command: ArgsDeclaration) => ArgsDeclaration,
+): readonly DeclaredFlag[] {
+  const command = new Command()
+  declareArgs(command)
+  return command.options.map(toDeclaredFlag)
+}
+
+/** Returns the default value of each flag, by key. */
+export const defaultFlagValues = (flags: readonly DeclaredFlag[]): Record<string, unknown> =>
+  Object.fromEntries(flags.map(({ key, defaultValue }) => [key, defaultValue]))
+
+/** Returns the letter of a flag. Every --yes has -y, without declaring it. */
+export const shorthandOf = ({ short, long }: Option): string | undefined =>
+  long === '--yes' ? 'y' : short?.slice(1)
+
+function toDeclaredFlag(option: Option): DeclaredFlag {
+  const isBoolean = !option.required && !option.optional
+  const attribute = option.attributeName()
+  return {
+    name: option.name(),
+    short: shorthandOf(option),
+    // commander treats `--no-password` as the negation of `--password`. pflag has no negation, so
+    // it is a separate flag with the key `noPassword`.
+    key: option.negate ? `no${attribute.charAt(0).toUpperCase()}${attribute.slice(1)}` : attribute,
+    isBoolean,
+    defaultValue: option.defaultValue,
+    parse: option.parseArg ?? (isBoolean ? parseBool : (text) => text),
+  }
+}

@@ -1,0 +1,66 @@
+// This module queries the state of every member of a cluster.
+
+import type { ConnectOptions } from '../../../connection/connect.js'
+import {
+  detectMixedClusters,
+  type MemberView,
+  queryEndpoints,
+  queryMembers,
+} from '../../../connection/diagnosis/cluster-view.js'
+import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
+import type { Member } from '../../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { type CommandContext, CommandError } from '../command.js'
+
+interface SurveyOptions {
+  timeoutMs: number
+  /** The members to query if the cluster does not return its member list. */
+  fallbackMembers?: readonly Member[] | undefined
+}
+
+/**
+ * Returns the state of every member, in the order of the member list.
+ * @throws CommandError if the endpoints belong to different clusters; the message lists the cluster
+ * of each
+ */
+export async function surveyMembers(
+  ctx: CommandContext,
+  options: SurveyOptions,
+): Promise<readonly MemberView[]> {
+  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: options.timeoutMs }
+  const endpointProbes = queryEndpoints(await ctx.endpoints(), probeDeps)
+  const views = await queryMembers(await listMembers(ctx, options), endpointProbes, probeDeps)
+  const clusterMismatch = detectMixedClusters(await Promise.all(endpointProbes.values()))
+  if (clusterMismatch !== undefined)
+    throw new CommandError(diagnose(clusterMismatch).cause, { exitCode: ExitCode.failure })
+  return views
+}
+
+/** Lists the members with a serializable request, which works without a leader. */
+async function listMembers(
+  ctx: CommandContext,
+  { timeoutMs, fallbackMembers }: SurveyOptions,
+): Promise<readonly Member[]> {
+  const callOptions =
+    fallbackMembers === undefined ? ctx.startCommandTimeout()() : { deadlineMs: timeoutMs }
+  const listAs = async (credentials: Partial<ConnectOptions>): Promise<readonly Member[]> => {
+    const connection = await ctx.connect(credentials)
+    try {
+      return (await connection.cluster.memberList({ linearizable: false }, callOptions)).members
+    } finally {
+      await connection.close()
+    }
+  }
+  try {
+    // List the members anonymously first, and log in only if that is rejected, because logging in
+    // needs a leader.
+    return await listAs({ user: undefined, token: undefined }).catch((error) => {
+      if (error instanceof EtcdError && error.code === 'userEmpty') return listAs({})
+      throw error
+    })
+  } catch (error) {
+    if (fallbackMembers === undefined) throw error
+    return fallbackMembers
+  }
+}

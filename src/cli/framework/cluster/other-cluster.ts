@@ -1,0 +1,147 @@
+// This module builds connection options for contexts (saved cluster configurations) and for a
+// second cluster, as in `--from staging` or `copy --to https://10.0.0.7:2379`. A second cluster
+// that is given as a context uses the credentials of that context. One that is given as a URL uses
+// the command's connection flags and environment variables, and nothing from the current context.
+
+import { spawn } from 'node:child_process'
+import type { ConnectOptions } from '../../../connection/connect.js'
+import type { GuardRules } from '../../../connection/guard.js'
+import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
+import { type CommandContext, CommandError, type Environment } from '../command.js'
+import { hasContextsFile, locateContextsFile } from '../contexts/location.js'
+import type { ClusterContext, Settings } from '../flags/global-flags.js'
+import {
+  resolveOtherClusterSettings,
+  resolveSettings,
+  type SettingsInput,
+} from '../flags/settings.js'
+import { type ConnectOptionsDeps, resolveConnectOptions } from './connect-options.js'
+
+/**
+ * Returns the connection options for a context, including its guard (its read-only and
+ * protected-prefix rules). The password comes from the settings, the password command or a prompt.
+ */
+export async function contextConnectOptions(
+  { options, context, passwordCommand }: Settings,
+  { env, ...deps }: ConnectOptionsDeps & { env: Environment },
+): Promise<ConnectOptions> {
+  const password = async (prompt: string): Promise<string> => {
+    if (passwordCommand === undefined) return deps.password(prompt)
+    return runPasswordCommand(passwordCommand, { context: context?.name ?? '', env })
+  }
+  const baseOptions = await resolveConnectOptions(options, { ...deps, password })
+  const guard = context && guardWithWarning(context, deps.warn)
+  return guard === undefined ? baseOptions : { ...baseOptions, guard }
+}
+
+/**
+ * Returns the context's guard. If the context has unknown fields, the guard also warns before the
+ * first write, because such a field may be a misspelt restriction.
+ */
+function guardWithWarning(
+  { name, guard, unknownFields }: ClusterContext,
+  warn: (text: string) => void,
+): GuardRules | undefined {
+  if (unknownFields.length === 0) return guard
+  let hasWarned = false
+  const onWrite = (): void => {
+    if (hasWarned) return
+    hasWarned = true
+    const problem = `the context ${name} has unknown fields, which have no effect`
+    const hint = 'the fields that restrict writes are "readOnly" and "protect"'
+    warn(`${problem}: ${unknownFields.join(', ')}; ${hint}\n`)
+  }
+  const noRules = { change: '', isReadOnly: false, protected: [], describeUnprotecting: () => '' }
+  return { context: name, ...noRules, ...guard, onWrite }
+}
+
+/** Returns the connection options for a second cluster, given as URLs or as a context name. */
+export async function otherClusterConnectOptions(
+  cluster: OtherCluster,
+  input: SettingsInput,
+  deps: ConnectOptionsDeps,
+): Promise<ConnectOptions> {
+  const { env } = input
+  if ('endpoints' in cluster) {
+    const options = await resolveConnectOptions(resolveSettings(input).options, deps)
+    return { ...options, endpoints: cluster.endpoints }
+  }
+  const { readContexts } = await import('../contexts/file.js')
+  const context = (await readContexts(locateContextsFile(env))).getContext(cluster.context, true)
+  const password = (): Promise<string> => deps.password(`Password for ${context.name}: `)
+  return contextConnectOptions(resolveOtherClusterSettings(input, context), {
+    ...deps,
+    password,
+    env,
+  })
+}
+
+/**
+ * Returns the endpoints of `cluster`, or of the current cluster if it is undefined. For a context
+ * that uses DNS discovery, it returns the discovery domain instead.
+ */
+export async function clusterEndpoints(
+  ctx: Pick<CommandContext, 'endpoints' | 'env'>,
+  cluster: OtherCluster | undefined,
+): Promise<readonly string[]> {
+  if (cluster === undefined) return ctx.endpoints()
+  if ('endpoints' in cluster) return cluster.endpoints
+  const { readContexts } = await import('../contexts/file.js')
+  const { values } = (await readContexts(locateContextsFile(ctx.env))).getContext(
+    cluster.context,
+    true,
+  )
+  const { endpoints, discoverySrv } = values
+  return Array.isArray(endpoints) ? endpoints : [String(discoverySrv)]
+}
+
+/**
+ * Returns whether a context has this name. The code that parses the contexts file is loaded only if
+ * that file exists.
+ */
+export async function hasContext(name: string, env: Environment): Promise<boolean> {
+  if (/[/\\]/.test(name) || !hasContextsFile(env)) return false
+  const { readContexts } = await import('../contexts/file.js')
+  return (await readContexts(locateContextsFile(env))).names.includes(name)
+}
+
+/**
+ * The environment variable that is set while a password command runs. A password command may itself
+ * run tsctl. If that nested tsctl needs a password command too, it detects this variable and fails,
+ * which prevents endless recursion.
+ */
+const passwordCommandVariable = 'TSCTL_ASKS_PASSWORD'
+
+/**
+ * Runs a password command, such as `pass show etcd/prod`, in the shell and returns its first line
+ * of output. Errors never quote the command, because it may be `echo secret`.
+ */
+async function runPasswordCommand(
+  command: string,
+  { context, env }: { context: string; env: Environment },
+): Promise<string> {
+  const failure = (reason: string): CommandError =>
+    new CommandError(`the passwordCommand of the context ${context} ${reason}`, {
+      exitCode: ExitCode.failure,
+    })
+  if (env[passwordCommandVariable] !== undefined)
+    throw failure('runs tsctl with a context, which would run the passwordCommand again, endlessly')
+  const child = spawn(command, {
+    shell: true,
+    env: { ...env, [passwordCommandVariable]: context },
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  const exited = new Promise<number | string>((resolve, reject) => {
+    child.on('error', () => reject(failure('cannot be run')))
+    child.on('close', (code, signal) => resolve(code ?? signal ?? 1))
+  })
+  const chunks: Buffer[] = []
+  child.stdout.on('data', (chunk: Buffer) => chunks.push(chunk))
+  const code = await exited
+  if (code !== 0)
+    throw failure(`failed with ${typeof code === 'number' ? `exit code ${code}` : code}`)
+  const [password = ''] = Buffer.concat(chunks).toString().split(/\r?\n/, 1)
+  if (password === '') throw failure('printed nothing')
+  return password
+}

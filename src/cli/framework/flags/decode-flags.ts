@@ -1,0 +1,68 @@
+// This module implements --decode and the flags that modify it. --encryption-provider-config names
+// the Kubernetes API server's configuration file, which holds the keys for decrypting encrypted
+// values. --show-managed-fields has the same meaning as in kubectl.
+
+import type { Files } from '../../../platform/files.js'
+import type { ValueDecoder } from '../../output/decode.js'
+import { UsageError } from '../command.js'
+
+export interface DecodeFlags {
+  decode?: boolean | undefined
+  encryptionProviderConfig?: string | undefined
+  showManagedFields?: boolean | undefined
+}
+
+export interface DecodeOptions {
+  shouldDecode: boolean
+  /** The path of the API server's EncryptionConfiguration file. */
+  encryptionConfigPath?: string
+  showsManagedFields?: boolean
+}
+
+/** The arguments of `option()` that declare --encryption-provider-config. */
+export const encryptionConfigFlag = [
+  '--encryption-provider-config <file>',
+  "with --decode: the API server's encryption configuration file",
+] as const
+
+/** The arguments of `option()` that declare --show-managed-fields. */
+export const managedFieldsFlag = [
+  '--show-managed-fields',
+  'with --decode: show the managedFields of Kubernetes objects',
+] as const
+
+/** Validates the decode flags and converts them to options. */
+export function parseDecodeOptions({
+  decode = false,
+  encryptionProviderConfig,
+  showManagedFields,
+}: DecodeFlags): DecodeOptions {
+  if (!decode && encryptionProviderConfig !== undefined) {
+    throw new UsageError('--encryption-provider-config needs --decode')
+  }
+  if (!decode && showManagedFields) throw new UsageError('--show-managed-fields needs --decode')
+  return {
+    shouldDecode: decode,
+    ...(encryptionProviderConfig !== undefined && {
+      encryptionConfigPath: encryptionProviderConfig,
+    }),
+    ...(showManagedFields && { showsManagedFields: true }),
+  }
+}
+
+/**
+ * Loads the value decoder, or returns undefined without --decode.
+ * @throws UsageError if the encryption configuration is invalid
+ */
+export async function loadValueDecoder(
+  { files, isTerminal }: { files: Files; isTerminal: boolean },
+  { shouldDecode, encryptionConfigPath, showsManagedFields }: DecodeOptions,
+): Promise<ValueDecoder | undefined> {
+  if (!shouldDecode) return undefined
+  const { createValueDecoder } = await import('../../output/decode.js')
+  const managedFields = showsManagedFields ? 'shown' : isTerminal ? 'hidden' : undefined
+  if (encryptionConfigPath === undefined) return createValueDecoder({ managedFields })
+  const { readEncryptionKeys } = await import('../sources/encryption-config.js')
+  const keys = await readEncryptionKeys(files, encryptionConfigPath)
+  return createValueDecoder({ keys, managedFields })
+}

@@ -1,0 +1,129 @@
+// This module implements --deleted and --since for the commands that have them: it finds the
+// deleted keys and tells the user what was searched.
+import type {
+  DeletedKeys,
+  DeletedKeysQuery,
+  Deletion,
+} from '../../../data/keyspace/deleted/deleted-keys.js'
+import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
+import type { KeySample } from '../../../data/keyspace/key-sample.js'
+import type { Source } from '../../../data/keyspace/source.js'
+import { notAMomentMessage, parseMoment } from '../../../data/keyspace/source-spec.js'
+import { formatChangeTime, formatLocalTime } from '../../../data/keyspace/time-spec.js'
+import { displayText } from '../../output/display-text.js'
+import { bytesToArg } from '../arguments/argument.js'
+import { ValueError } from '../arguments/flag-values.js'
+import { type CommandContext, UsageError } from '../command.js'
+import { quoteForLocalShell } from '../hints/suggested-command.js'
+import { printNotices } from '../sources/sources.js'
+
+export type Since = NonNullable<DeletedKeysQuery['since']>
+
+/** The declaration of --since. */
+export const sinceFlag = [
+  '--since <moment>',
+  'with --deleted: only keys deleted since this revision (1800) or time (2h, 14:05, yesterday)',
+  parsePeriodBound,
+] as const
+
+/** Parses a revision or a time. */
+export function parsePeriodBound(text: string): Since {
+  try {
+    const moment = parseMoment(text.replace(/^@/, ''))
+    if (moment !== undefined && moment.history === undefined) return moment
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error
+  }
+  throw new ValueError(notAMomentMessage(text))
+}
+
+/** Throws UsageError if --since is set without --deleted. */
+export function checkDeletedFlags(flags: { deleted: boolean; since?: Since | undefined }): void {
+  if (flags.since !== undefined && !flags.deleted)
+    throw new UsageError('--since needs --deleted; for other changes, use `history --since`')
+}
+
+/** Calls `findDeletedKeys`, and prints what the search leaves out or cannot know. */
+export async function openDeletedKeys(
+  ctx: CommandContext,
+  source: Source,
+  query: Omit<DeletedKeysQuery, 'now'>,
+): Promise<DeletedKeys> {
+  const { findDeletedKeys } = await import('../../../data/keyspace/deleted/deleted-keys.js')
+  const { findAdjacentDeletedKeys } = await import(
+    '../../../data/keyspace/deleted/adjacent-keys.js'
+  )
+  const fullQuery = { ...query, now: ctx.clock.wall() }
+  const deleted = await findDeletedKeys(source, fullQuery)
+  printNotices(ctx, [
+    ...deleted.warnings,
+    ...(await describeUnsearchedRevisions(source, deleted, query)),
+    ...describeAdjacentKeys(await findAdjacentDeletedKeys(source, fullQuery), query.directory),
+  ])
+  return deleted
+}
+
+async function describeUnsearchedRevisions(
+  source: Source,
+  { isHistoryCut, afterRevision }: DeletedKeys,
+  { target }: Pick<DeletedKeysQuery, 'target'>,
+): Promise<string[]> {
+  const { name } = source
+  if (source.recordedHistory === undefined) {
+    return [`${name} has no history, so only the keys that it contains can be restored`]
+  }
+  const sentences: string[] = []
+  if (isHistoryCut) {
+    const start = `the history of ${name} begins after revision ${afterRevision}`
+    sentences.push(`${start}; to search further back, specify a backup or a snapshot with --from`)
+  }
+  if (target !== undefined) {
+    const revision = await source.revision()
+    sentences.push(
+      `${name} ends at revision ${revision}; ` +
+        'keys that were created after that and then deleted cannot be found',
+    )
+  }
+  return sentences
+}
+
+function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirectory): string[] {
+  const [prefix, below] = [directory.prefix, childPrefix(directory)].map(displayText)
+  if (keys === undefined) {
+    return [
+      `only keys below ${below} are searched: ` +
+        `this user may not read all other keys that begin with ${prefix}`,
+    ]
+  }
+  if (keys.count === 0) return []
+  const subject =
+    keys.count === 1
+      ? `1 deleted key begins with ${prefix} but not with ${below}, and is`
+      : `${keys.count} deleted keys begin with ${prefix} but not with ${below}, and are`
+  // A prefix that ends with the separator selects every key that begins with it.
+  const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
+  const advice = `to include such keys, make the prefix's last character the separator: ${flag}`
+  return [`${subject} left out: ${keys.format(displayText)}; ${advice}`]
+}
+
+/** Says on a terminal how many keys were found, and how far back the search went. */
+export function reportSearch(
+  ctx: CommandContext,
+  { afterRevision, fromTime }: DeletedKeys,
+  { prefix, keyCount }: { prefix: Buffer; keyCount: number },
+): void {
+  if (!ctx.stderr.isTTY) return
+  const keys = `${keyCount === 0 ? 'no' : keyCount} deleted ${keyCount === 1 ? 'key' : 'keys'}`
+  const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
+  const time =
+    fromTime === undefined ? '' : `; the backup has timestamps from ${formatLocalTime(fromTime)}`
+  ctx.warn(`${keys}${location}; searched back to revision ${afterRevision + 1}${time}\n`)
+}
+
+/** Formats the revision of a deletion. In a gap, only a lower bound is known. */
+export const formatDeletionRevision = ({ revision, revisionBefore }: Deletion): string =>
+  revision === undefined ? `>${revisionBefore}` : String(revision)
+
+/** Formats the time of a deletion, or returns '-' if it is not known. */
+export const formatDeletionTime = ({ time }: Deletion): string =>
+  time === undefined ? '-' : formatChangeTime(time)

@@ -1,0 +1,45 @@
+// This module derives a key range from the positional arguments, --prefix and --from-key, as `get`
+// and `del` accept them.
+import { fromKeyRange, type KeyRange, prefixRange } from '../../../connection/key-range.js'
+import type { ArgsDeclaration } from '../arguments/parse.js'
+import { argToBytes, UsageError } from '../command.js'
+
+export interface RangeFlags {
+  readonly prefix: boolean
+  readonly fromKey: boolean
+}
+
+/**
+ * Declares the key and range end arguments, --prefix and --from-key. `end` is the name of the range
+ * end argument in help.
+ */
+export const declareRangeArgs = <Flags>(command: ArgsDeclaration<Flags>, end = '[range_end]') =>
+  command
+    .argument('<key>')
+    .argument(end)
+    .option('--prefix', 'select all keys with the given prefix', false)
+    .option('--from-key', 'select all keys greater than or equal to the given key', false)
+
+/** Throws etcdctl's error if both --prefix and --from-key are set. */
+export function checkRangeFlags({ prefix, fromKey }: RangeFlags): void {
+  if (prefix && fromKey) {
+    throw new UsageError('`--prefix` and `--from-key` cannot be set at the same time, choose one')
+  }
+}
+
+/**
+ * Returns the range that the arguments select. Without `end` or a range flag, it is the single key.
+ */
+export function keyRangeFromArgs(
+  { prefix, fromKey }: RangeFlags,
+  key: string,
+  end: string | undefined,
+): KeyRange {
+  if (end !== undefined && (prefix || fromKey)) {
+    const message = 'too many arguments, only accept one argument when `--prefix` or `--from-key`'
+    throw new UsageError(`${message} is set`)
+  }
+  if (prefix) return prefixRange(argToBytes(key))
+  if (fromKey) return fromKeyRange(argToBytes(key))
+  return { key: argToBytes(key), range_end: argToBytes(end ?? '') }
+}

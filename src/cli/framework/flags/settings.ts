@@ -1,0 +1,219 @@
+// This module resolves the value of each global flag. The value comes from the first of these
+// layers that sets it (a context is a saved cluster configuration):
+//
+//   1. the flag on the command line
+//   2. the context that --context or TSCTL_CONTEXT names
+//   3. the flag's environment variable
+//   4. the context that `context use` selected
+//   5. the default
+//
+// Credentials must stay with the cluster and user that they were given for. When a context is in
+// use, some values are therefore ignored even if no other layer sets the flag. First, if a context
+// is named while ETCDCTL_ENDPOINTS or ETCDCTL_DISCOVERY_SRV is set, the environment describes
+// another cluster, so the variables of the flags in `clusterKeys` are ignored. Second, a layer's
+// user and password are ignored if an earlier layer also names a user. Without a context, each
+// value is resolved independently, as in etcdctl.
+//
+// Unlike in etcdctl, a variable that cannot be parsed is an error, so that a timeout set by a
+// script is never silently dropped. Unknown ETCDCTL_ variables are common (ETCDCTL_API is in every
+// tutorial), so only --debug mentions them.
+import { ExitCode } from '../../../platform/exit-codes.js'
+import { formatGoDuration } from '../../../protocol/etcd/duration.js'
+import { ValueError } from '../arguments/flag-values.js'
+import type { Flag, ParsedArgs } from '../arguments/parse.js'
+import { type Environment, goQuote, UsageError } from '../command.js'
+import { envSelectsCluster } from '../contexts/location.js'
+import {
+  type ClusterContext,
+  envVariableName,
+  type GlobalFlag,
+  type GlobalFlagKey,
+  type GlobalOptions,
+  globalFlags,
+  type Setting,
+  type SettingOrigin,
+  type Settings,
+} from './global-flags.js'
+
+/** One layer of settings. `value` returns undefined if the layer does not set the flag. */
+interface SettingsLayer {
+  readonly origin: SettingOrigin
+  value(flag: GlobalFlag): unknown
+}
+
+/** The flags that are specific to one cluster and must not be applied to another. */
+const clusterKeys: ReadonlySet<GlobalFlagKey> = new Set([
+  ...(['endpoints', 'discoverySrv', 'discoverySrvName', 'insecureDiscovery'] as const),
+  ...(['insecureTransport', 'insecureSkipTlsVerify', 'cacert', 'cert', 'key'] as const),
+  ...(['user', 'password', 'authJwtToken'] as const),
+])
+
+/** The parsed command line and the environment, from which settings are resolved. */
+export interface SettingsInput {
+  readonly parsed: Pick<ParsedArgs, 'explicitFlags' | 'values'>
+  readonly env: Environment
+}
+
+/**
+ * Resolves every global flag from the command line, the environment, `context` and the defaults.
+ */
+export function resolveSettings(
+  { parsed, env }: SettingsInput,
+  context?: ClusterContext,
+): Settings {
+  const isEnvForOtherCluster = context?.isExplicit && envSelectsCluster(env)
+  const flags: SettingsLayer = {
+    origin: 'flag',
+    value({ name, key }) {
+      if (!parsed.explicitFlags.has(name)) return undefined
+      const value = parsed.values[key]
+      // A suggested command has `--user NAME`, which must keep the password of `NAME:PASSWORD`.
+      const isUserOfEnv =
+        key === 'user' &&
+        !isEnvForOtherCluster &&
+        !(parsed.values.password || env.ETCDCTL_PASSWORD) &&
+        /^([^:]+):/.exec(env.ETCDCTL_USER ?? '')?.[1] === value
+      return isUserOfEnv ? env.ETCDCTL_USER : value
+    },
+  }
+  const variables: SettingsLayer = {
+    origin: 'variable',
+    value: (flag) => parseEnvVariable(flag, env),
+  }
+  if (context === undefined) return mergeLayers([flags, variables])
+  const contextValues = contextLayer(context)
+  if (!context.isExplicit) return mergeWithContext([flags, variables, contextValues], context)
+  return mergeWithContext(
+    [flags, contextValues, isEnvForOtherCluster ? withoutClusterKeys(variables) : variables],
+    context,
+  )
+}
+
+/**
+ * Resolves the settings for a second cluster. Its cluster-specific settings come only from
+ * `context`.
+ */
+export function resolveOtherClusterSettings(
+  { parsed, env }: SettingsInput,
+  context: ClusterContext,
+): Settings {
+  const { all } = resolveSettings({ parsed, env })
+  const layerFrom = (origin: SettingOrigin): SettingsLayer => ({
+    origin,
+    value: (flag) =>
+      all.find((setting) => setting.flag === flag && setting.origin === origin)?.value,
+  })
+  const [flags, variables] = [
+    withoutClusterKeys(layerFrom('flag')),
+    withoutClusterKeys(layerFrom('variable')),
+  ]
+  return mergeWithContext([flags, contextLayer(context), variables], context)
+}
+
+const contextLayer = ({ values }: ClusterContext): SettingsLayer => ({
+  origin: 'context',
+  value: ({ key }) => values[key],
+})
+
+const withoutKeys = (layer: SettingsLayer, keys: ReadonlySet<GlobalFlagKey>): SettingsLayer => ({
+  origin: layer.origin,
+  value: (flag) => (keys.has(flag.key) ? undefined : layer.value(flag)),
+})
+
+const withoutClusterKeys = (layer: SettingsLayer): SettingsLayer => withoutKeys(layer, clusterKeys)
+
+const identityKeys: ReadonlySet<GlobalFlagKey> = new Set(['user', 'password', 'authJwtToken'])
+
+/**
+ * Merges layers, one of which is a context. If several layers name a user or a token, only the
+ * credentials of the first are used. A layer that has only a password is kept, and its password
+ * applies to that user.
+ */
+function mergeWithContext(layers: readonly SettingsLayer[], context: ClusterContext): Settings {
+  const userFlags = globalFlags.filter(({ key }) => key === 'user' || key === 'authJwtToken')
+  const namesUser = layers.map((layer) => userFlags.some((flag) => !!layer.value(flag)))
+  const filteredLayers = layers.map((layer, index) => {
+    const isOverridden = namesUser[index] === true && index !== namesUser.indexOf(true)
+    return isOverridden ? withoutKeys(layer, identityKeys) : layer
+  })
+  const usesContextUser = layers.every(
+    (layer, index) => layer.origin !== 'context' || filteredLayers[index] === layer,
+  )
+  const passwordCommand = usesContextUser ? context.passwordCommand : undefined
+  return { ...mergeLayers(filteredLayers), context, passwordCommand }
+}
+
+function mergeLayers(layers: readonly SettingsLayer[]): Settings {
+  const all = globalFlags.map((flag): Setting => {
+    for (const layer of layers) {
+      const value = layer.value(flag)
+      if (value !== undefined) return { flag, value, origin: layer.origin }
+    }
+    return { flag, value: flag.default, origin: 'default' }
+  })
+  const values: Partial<Record<GlobalFlagKey, unknown>> = {}
+  for (const { flag, value } of all) values[flag.key] = value
+  const timeout = all.find(({ flag }) => flag.key === 'commandTimeoutMs')
+  // The cast is safe because each value was produced by the parser or the default of its flag.
+  const options = { ...values, isCommandTimeoutSet: timeout?.origin !== 'default' } as GlobalOptions
+  return { all, options, context: undefined, passwordCommand: undefined }
+}
+
+/** Parses the flag's environment variable. Returns undefined if it is unset or empty. */
+export function parseEnvVariable(flag: Pick<Flag, 'name' | 'parse'>, env: Environment): unknown {
+  const variable = envVariableName(flag.name)
+  const text = env[variable]
+  if (text === undefined || text === '') return undefined
+  try {
+    return flag.parse(text, undefined)
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error
+    const message = `invalid value ${goQuote(text)} of environment variable ${variable}`
+    throw new UsageError(`${message}: ${error.message}`, ExitCode.failure)
+  }
+}
+
+/**
+ * Formats the settings for --debug: one line per flag, sorted, in the form of its environment
+ * variable.
+ */
+export function formatDebugSettings(
+  parsed: ParsedArgs,
+  { options, context }: { options: GlobalOptions; context?: { name: string } | undefined },
+  env: Environment,
+): string {
+  const lines = globalFlags
+    .map((flag) => `${envVariableName(flag.name)}=${formatMaskedValue(flag, options[flag.key])}`)
+    .sort()
+  if (context !== undefined) lines.push(`using context ${context.name}`)
+  const knownVariables = new Set([
+    ...globalFlags.map((flag) => envVariableName(flag.name)),
+    'ETCDCTL_API',
+  ])
+  const etcdctlVariables = Object.keys(env).filter((name) => name.startsWith('ETCDCTL_'))
+  for (const name of etcdctlVariables.sort()) {
+    if (!knownVariables.has(name))
+      lines.push(`${name} is set, but does not correspond to any global flag`)
+  }
+  for (const flag of globalFlags) {
+    if (parsed.explicitFlags.has(flag.name) && env[envVariableName(flag.name)] !== undefined) {
+      lines.push(`--${flag.name} is set, so ${envVariableName(flag.name)} is ignored`)
+    }
+  }
+  return lines.map((line) => `${line}\n`).join('')
+}
+
+/** Formats a flag's value for display, with secrets masked. */
+export function formatMaskedValue(flag: GlobalFlag, value: unknown): string {
+  if (flag.isSecret) return value === '' ? '' : '***'
+  if (flag.key === 'user') return String(value).replace(/:.*/s, ':***')
+  const text = formatFlagValue(flag, value)
+  return Array.isArray(value) ? `[${text}]` : text
+}
+
+/** Formats a value in the syntax that the flag accepts. Secrets are not masked. */
+export function formatFlagValue(flag: GlobalFlag, value: unknown): string {
+  if (flag.placeholder === 'duration')
+    return formatGoDuration(BigInt(Math.round(Number(value) * 1e6)))
+  return Array.isArray(value) ? value.join(',') : String(value ?? '')
+}

@@ -1,0 +1,21 @@
+// This module declares the value of --from. It is apart from `sources.ts`, which opens sources, so
+// that `get` loads that code only if the flag is set.
+import { parseSourceSpec, type SourceSpec } from '../../../data/keyspace/source-spec.js'
+import { ValueError } from '../arguments/flag-values.js'
+
+/** The description of --from. */
+export const fromFlagHelp =
+  'read from a past revision or time, a backup, an export or a cluster (see "help sources")'
+
+/**
+ * Parses the value of --from or --to.
+ * @throws ValueError
+ */
+export function parseSourceFlag(text: string): SourceSpec {
+  try {
+    return parseSourceSpec(text)
+  } catch (error) {
+    if (error instanceof RangeError) throw new ValueError(error.message)
+    throw error
+  }
+}

@@ -1,0 +1,307 @@
+// This module builds the explanation that is printed above a command's error: what failed, why, and
+// what to do. It derives symptoms (`Observation` objects) from the error, probes the cluster if the
+// error alone is not enough, and formats each symptom with `formatExplanation`. It is loaded only
+// after a failure and by `doctor`.
+
+import {
+  assessQuorum,
+  diagnoseUnformedCluster,
+  isVoter,
+} from '../../../connection/diagnosis/cluster-health.js'
+import {
+  type EndpointView,
+  isLoginTimeout,
+  type MemberView,
+  queryEndpoints,
+  queryKnownMembers,
+} from '../../../connection/diagnosis/cluster-view.js'
+import { diagnoseNoSpaceAlarm, spacesOf } from '../../../connection/diagnosis/database-space.js'
+import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
+import { formatExplanation, type Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
+import { findCaller, readCertificateUser } from '../cluster/caller.js'
+import { tlsSettingsFromFlags, userNameOf } from '../cluster/connect-options.js'
+import type { CommandContext } from '../command.js'
+import { readOnlyPrecondition } from './maintenance-commands.js'
+import {
+  type ClusterSettings,
+  formatCommandAtEndpoint,
+  formatSuggestedCommand,
+  quoteForLocalShell,
+  settingsAsUser,
+} from './suggested-command.js'
+
+/**
+ * The timeout of each probe. It is short because the user has already waited for the command to
+ * time out.
+ */
+const probeTimeoutMs = 500
+
+/**
+ * A server that accepts a connection and stays silent for this long is considered hung rather than
+ * slow.
+ */
+const hangsAfterMs = 2000
+
+/**
+ * The maximum number of lines in an explanation. Each endpoint may fail for a different reason, but
+ * a long list is not useful.
+ */
+const explanationLinesMax = 3
+
+/**
+ * Returns the lines that explain `error`, or '' if there is nothing to add. An error with an empty
+ * message has already been reported, and is explained only if it is a timeout.
+ */
+export async function explainError(error: unknown, ctx: CommandContext): Promise<string> {
+  if (error instanceof Error && error.message === '' && !hasCode(error, deadlineCodes)) return ''
+  const { commandTimeoutMs } = ctx.globals
+  const endpoints = await ctx.endpoints().catch(() => [])
+  const facts = { where: endpoints.join(', '), user: userNameOf(ctx.globals) }
+  const errorSymptoms = diagnoseError(error, facts).map((symptom) => withLoginCause(symptom, ctx))
+  // The remedy discards history, and the error does not say which of the clusters is full.
+  if (
+    ctx.otherClusters().length > 0 &&
+    errorSymptoms.some(({ symptom }) => symptom === 'noSpace')
+  ) {
+    const commands = [...ctx.otherClusters(), undefined].map((cluster) =>
+      formatSuggestedCommand(['doctor'], ctx, cluster),
+    )
+    const problem = 'the cluster that this command writes to is full'
+    return `${problem}; for the remedy, run doctor on it: ${commands.join(', or ')}\n`
+  }
+  // If the only symptom is that the server had not responded by the deadline, it may just have
+  // needed more time. Probe the members to find out.
+  const mayBeSlow = ({ symptom }: Observation): boolean =>
+    symptom === 'noAnswer' || (symptom === 'silent' && commandTimeoutMs < hangsAfterMs)
+  const needsProbe = errorSymptoms.every(mayBeSlow) && hasCode(error, timeoutCodes)
+  const symptoms = needsProbe
+    ? await diagnoseMembers(ctx, { endpoints, facts, error, errorSymptoms })
+    : errorSymptoms
+  const detailedSymptoms = await Promise.all(
+    symptoms.map((symptom) => addDetails(symptom, endpoints, ctx)),
+  )
+  return formatLines(
+    detailedSymptoms.map((symptom) => withProxyNote(symptom, ctx.env)),
+    ctx,
+  )
+}
+
+/**
+ * Returns the line that explains the failure of one of several endpoints, if the error's own text
+ * would mislead: the user lacks the role root, or etcdctl would have used a proxy.
+ */
+export function explainEndpointError(error: unknown, ctx: CommandContext): string {
+  const symptoms = diagnoseError(error, { user: userNameOf(ctx.globals) })
+    .map((symptom) => withProxyNote(symptom, ctx.env))
+    .filter(({ symptom, facts }) => symptom === 'rootNeeded' || facts.note !== undefined)
+  return formatLines(symptoms, ctx)
+}
+
+function formatLines(symptoms: readonly Observation[], ctx: CommandContext): string {
+  const lines = symptoms.map((symptom) =>
+    formatExplanation(withCommandFacts(symptom, ctx), quoteForLocalShell),
+  )
+  return [...new Set(lines)]
+    .slice(0, explanationLinesMax)
+    .map((line) => `${line}\n`)
+    .join('')
+}
+
+/** The cluster reports a missing user, also if only the password of a named user is missing. */
+export const withLoginCause = (observation: Observation, ctx: CommandContext): Observation =>
+  observation.symptom === 'userEmpty' && ctx.isPasswordMissing()
+    ? { ...observation, symptom: 'passwordMissing' }
+    : observation
+
+/** Probes the cluster to add details that the error itself does not contain. */
+async function addDetails(
+  symptom: Observation,
+  endpoints: readonly string[],
+  ctx: CommandContext,
+): Promise<Observation> {
+  const [endpoint = ''] = endpoints
+  const { clock, lookup, globals } = ctx
+  if (symptom.symptom === 'notEtcd' || symptom.unprobedError !== undefined) {
+    return refineObservation(symptom, endpoint, {
+      clock,
+      lookup,
+      settings: tlsSettingsFromFlags(globals),
+    })
+  }
+  if (symptom.symptom === 'noSpace')
+    return diagnoseFullDatabase(endpoints, ctx).catch(() => symptom)
+  if (symptom.symptom === 'learnerOnly') {
+    const voter = (await probeMembers(endpoints, ctx)).find(isVoter)?.member.clientURLs[0]
+    return voter === undefined ? symptom : { ...symptom, facts: { ...symptom.facts, voter } }
+  }
+  return withGrantCommand(symptom, ctx)
+}
+
+/** Reading the keys for longer would delay the error too much; `doctor` takes more time. */
+const keysTimeoutMs = 2000
+
+async function diagnoseFullDatabase(
+  endpoints: readonly string[],
+  ctx: CommandContext,
+): Promise<Observation> {
+  const [members, connection, { DatabaseRemedies }] = await Promise.all([
+    probeMembers(endpoints, ctx),
+    ctx.connect(),
+    import('./database-remedies.js'),
+  ])
+  const readings = await readMetrics(ctx, { endpoints, members })
+  const quotas = new Map(readings.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
+  const alarm = diagnoseNoSpaceAlarm(members, quotas)
+  const remedies = new DatabaseRemedies(
+    { ctx, connection, members, timeoutMs: keysTimeoutMs },
+    readings,
+  )
+  const [space] = spacesOf(members, quotas)
+  const isFull = alarm.symptom === 'noSpace'
+  return remedies.withCommands(isFull ? await remedies.withCause(alarm, space) : alarm)
+}
+
+/** The metrics show open snapshots, and the quotas that older members' statuses lack. */
+async function readMetrics(
+  { env, clock, globals }: CommandContext,
+  { endpoints, members }: { endpoints: readonly string[]; members: readonly MemberView[] },
+) {
+  const responding = members.filter(({ result }) => result !== undefined)
+  const { MetricsReader } = await import('../../../connection/metrics/metrics-reader.js')
+  const options = { env, clock, tls: tlsSettingsFromFlags(globals), timeoutMs: keysTimeoutMs }
+  const reader = new MetricsReader({ ...options, endpoints, metricsEndpoints: [] })
+  return reader.read(responding.map(({ member }) => member))
+}
+
+function probeMembers(endpoints: readonly string[], { connect: open, clock }: CommandContext) {
+  const probeDeps = { open, clock, timeoutMs: probeTimeoutMs }
+  return queryKnownMembers(queryEndpoints(endpoints, probeDeps), probeDeps)
+}
+
+/** Returns whether `error` or one of its causes has one of `codes`. */
+export const hasCode = (error: unknown, codes: ReadonlySet<string>): boolean =>
+  error instanceof Error &&
+  (('code' in error && codes.has(String(error.code))) ||
+    (error instanceof AggregateError && error.errors.some((inner) => hasCode(inner, codes))) ||
+    hasCode(error.cause, codes))
+
+/** The codes of errors that mean that the cluster did not respond in time. */
+export const timeoutCodes: ReadonlySet<string> = new Set([
+  'deadlineExceeded',
+  'noLeader',
+  'timeout',
+  'timeoutDueToLeaderFail',
+  'timeoutDueToConnectionLost',
+])
+
+const deadlineCodes: ReadonlySet<string> = new Set(['deadlineExceeded'])
+const noLeaderCodes: ReadonlySet<string> = new Set(['noLeader'])
+
+interface Failure {
+  readonly endpoints: readonly string[]
+  readonly facts: Observation['facts']
+  readonly error: unknown
+  /** The symptoms that were derived from the error alone. */
+  readonly errorSymptoms: readonly Observation[]
+}
+
+/** Queries the members to find out why a request to a reachable endpoint got no response. */
+async function diagnoseMembers(
+  ctx: CommandContext,
+  { endpoints, facts, error, errorSymptoms }: Failure,
+): Promise<readonly Observation[]> {
+  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: probeTimeoutMs }
+  const endpointProbes = queryEndpoints(endpoints, probeDeps)
+  const members = await queryKnownMembers(endpointProbes, probeDeps)
+  // The probe's own login has less time than the command's, so its timeout shows only slowness.
+  const slowness: Observation = {
+    symptom: isLoginTimeout(error) ? 'loginTimeout' : 'tooSlow',
+    facts,
+  }
+  if (members.length === 0) {
+    const views = await Promise.all(endpointProbes.values())
+    const symptoms = [...diagnoseUnformedCluster(views), ...endpointSymptoms(views, facts)]
+    if (symptoms.length === 0) return errorSymptoms
+    return symptoms.map((it) => (it.symptom === 'loginTimeout' ? slowness : it))
+  }
+  const [reason] = assessQuorum(members).observations.filter(({ isTolerated }) => !isTolerated)
+  if (reason !== undefined) return [{ ...reason, facts: { ...facts, ...reason.facts } }]
+  // If the error was "no leader", the cluster has elected one since, because it now has a quorum.
+  // That error then needs no explanation.
+  return hasCode(error, noLeaderCodes) ? [] : [slowness]
+}
+
+const endpointSymptoms = (
+  views: readonly EndpointView[],
+  facts: Observation['facts'],
+): readonly Observation[] =>
+  views.flatMap(({ endpoint: where, error }) => diagnoseError(error, { ...facts, where }))
+
+/**
+ * Adds the facts that stand for the start of a tsctl command line for this cluster: {tsctl} runs as
+ * the current user, {root} as root, {anyone} without a user, and {atLeader} on the endpoint in the
+ * fact `leaderUrl`. All placeholders are then replaced in one pass, so a key or name that contains
+ * `{root}` stays as it is.
+ */
+export function withCommandFacts(observation: Observation, ctx: ClusterSettings): Observation {
+  const root = rootCommand(ctx)
+  const { leaderUrl } = observation.facts
+  const precondition = leaderUrl && readOnlyPrecondition(ctx)
+  const tsctl = observation.facts.tsctl ?? formatSuggestedCommand([], ctx)
+  const facts = {
+    tsctl,
+    defrag: `${tsctl} defrag --cluster`,
+    ...(leaderUrl !== undefined && { atLeader: formatCommandAtEndpoint(leaderUrl, ctx) }),
+    ...(precondition && { precondition }),
+    root,
+    anyone: formatSuggestedCommand([], settingsAsUser('', ctx)),
+    grant: `${root} role grant-permission ROLE readwrite KEY`,
+    ...observation.facts,
+  }
+  return { ...observation, facts }
+}
+
+const rootCommand = (ctx: ClusterSettings): string =>
+  formatSuggestedCommand([], settingsAsUser('root', ctx))
+
+/** Adds the command that grants the missing permission to a "permission denied" symptom. */
+async function withGrantCommand(symptom: Observation, ctx: CommandContext): Promise<Observation> {
+  const { kind, key, end } = symptom.facts
+  if (symptom.symptom !== 'permissionDenied' || kind === undefined || key === undefined)
+    return symptom
+  const bounds = [key, ...(end === undefined ? [] : [end])].map(quoteForLocalShell)
+  const keys = bounds.join(' ')
+  const subject = end === undefined ? keys : `the keys from ${bounds.join(' to ')}`
+  const user = findCaller(ctx, await readCertificateUser(ctx)) ?? ''
+  const facts = { ...symptom.facts, user, what: `${kind} permission for ${subject}` }
+  const root = rootCommand(ctx)
+  const grantCommand = (roleName: string): string =>
+    `${root} role grant-permission ${quoteForLocalShell(roleName)} ${kind} ${keys}`
+  if (user === '') return { ...symptom, facts: { ...facts, grant: grantCommand('ROLE') } }
+  const role = await fetchFirstRole(user, ctx).catch(() => undefined)
+  if (role !== undefined) {
+    return {
+      ...symptom,
+      facts: { ...facts, whom: `to all users with the role ${role}`, grant: grantCommand(role) },
+    }
+  }
+  const name = quoteForLocalShell(user)
+  const createRoleCommand = `${root} role add ${name} && ${root} user grant-role ${name} ${name}`
+  const whom = `through a new role named ${user}`
+  return {
+    ...symptom,
+    facts: { ...facts, whom, grant: `${createRoleCommand} && ${grantCommand(user)}` },
+  }
+}
+
+const roleTimeoutMs = 1000
+
+/**
+ * Returns the user's first role, or undefined if the user has no roles. etcd lets every user read
+ * their own roles.
+ */
+async function fetchFirstRole(name: string, ctx: CommandContext): Promise<string | undefined> {
+  const { auth } = await ctx.connect()
+  return (await auth.userGet({ name }, { deadlineMs: roleTimeoutMs })).roles[0]
+}

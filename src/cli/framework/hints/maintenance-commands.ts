@@ -1,0 +1,90 @@
+// This module formats the commands that maintain a cluster's database, for a user who may run them
+// and for the members that can be reached.
+
+import { isAuthEnabled } from '../../../connection/auth-status.js'
+import type { Connection } from '../../../connection/connection.js'
+import { hasNoId, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { readCertificateUser } from '../cluster/caller.js'
+import type { CommandContext } from '../command.js'
+import {
+  type ClusterSettings,
+  formatSuggestedCommand,
+  settingsAsUser,
+} from './suggested-command.js'
+
+export interface RemedyDeps {
+  readonly ctx: CommandContext
+  readonly connection: Connection
+  readonly members: readonly MemberView[]
+  /** The time limit of each request, and for reading the keys as a whole. */
+  readonly timeoutMs: number
+}
+
+/**
+ * Returns the facts {tsctl} and {defrag} for a user who may maintain the database, and
+ * {precondition} if the commands need something that the running command does not have.
+ */
+export async function maintenanceCommands(deps: RemedyDeps): Promise<Observation['facts']> {
+  const { ctx, connection, members } = deps
+  const lacksRoot = await lacksRootRole(deps)
+  const tsctl = formatSuggestedCommand([], lacksRoot ? settingsAsUser('root', ctx) : ctx)
+  const isCertificateUser = !connection.userName && !!connection.tls.cert
+  const preconditions = [
+    readOnlyPrecondition(ctx),
+    lacksRoot && isCertificateUser ? certificatePrecondition : undefined,
+  ].filter((precondition) => precondition !== undefined)
+  return {
+    tsctl,
+    ...(!members.every(respondsAsAdvertised) && {
+      defrag: `${tsctl} defrag --cluster --skip-unreachable`,
+    }),
+    ...(preconditions.length > 0 && { precondition: preconditions.join('; ') }),
+  }
+}
+
+/** Where certificates identify the users, root may have no password. */
+const certificatePrecondition =
+  'the suggested commands run as the etcd user root: enter its password, ' +
+  'or replace --user root with its --cert and --key'
+
+/** Says what to do before a command that changes the cluster, if the context would refuse it. */
+export function readOnlyPrecondition({ settings: { context } }: ClusterSettings) {
+  if (!context?.guard?.isReadOnly) return undefined
+  const command = formatSuggestedCommand(['context', 'set', context.name, '--read-only=false'])
+  return `the context ${context.name} is read-only, so first allow writes (${command})`
+}
+
+/**
+ * `defrag --cluster` waits for every member at the URL that it advertises. A member does not
+ * respond there if it is down, or behind a tunnel or a container's port mapping.
+ */
+const respondsAsAdvertised = ({ member, result }: MemberView): boolean =>
+  hasNoId(member) ||
+  (result !== undefined && member.clientURLs.some((url) => url.endsWith(result.endpoint)))
+
+/**
+ * Every user may read their own roles. The user of a token is not known, so a request that only
+ * root may send is tried instead. That is only the fallback, because etcd 3.4 lets any user send it
+ * while the database is full.
+ */
+export async function lacksRootRole({
+  ctx,
+  connection: { auth, userName },
+  timeoutMs,
+}: Omit<RemedyDeps, 'members'>): Promise<boolean> {
+  const callOptions = { deadlineMs: timeoutMs }
+  try {
+    if (ctx.globals.authJwtToken !== '') {
+      await auth.roleList(callOptions)
+      return false
+    }
+    const name = userName || (await readCertificateUser(ctx))
+    if (!name) return false
+    const { roles } = await auth.userGet({ name }, callOptions)
+    return !roles.includes('root') && (await isAuthEnabled(auth, callOptions)) !== false
+  } catch (error) {
+    return error instanceof EtcdError && error.code === 'permissionDenied'
+  }
+}

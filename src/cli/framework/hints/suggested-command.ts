@@ -1,0 +1,129 @@
+// This module formats commands that tsctl suggests to the user, such as an undo, a remedy or a next
+// step. A command that needs a cluster names it explicitly, because the current context or the
+// environment may have changed by the time it is pasted:
+//
+//     tsctl --context prod rollback --changes 26
+//     tsctl --endpoints https://10.0.0.7:2379 --user root rollback --changes 26
+//
+// If a context is in use, the command names it instead of its endpoints, so that the context's
+// write restrictions still apply. A suggested command never contains a password.
+import path from 'node:path'
+import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
+import type { CommandContext } from '../command.js'
+import type { GlobalFlag, GlobalFlagKey, Setting } from '../flags/global-flags.js'
+import { parseEnvVariable } from '../flags/settings.js'
+import { type Shell, shellQuote } from './shell-quote.js'
+
+/** The part of a command's context that a suggested command repeats. */
+export type ClusterSettings = Pick<CommandContext, 'settings' | 'env'>
+
+/**
+ * Formats a tsctl command line for the cluster of `ctx`, or for `otherCluster` if it is given. Omit
+ * `ctx` for commands that need no cluster. With empty `args`, the result is only the start, such as
+ * `tsctl --context prod`.
+ */
+export function formatSuggestedCommand(
+  args: readonly string[],
+  ctx?: ClusterSettings,
+  otherCluster?: OtherCluster,
+): string {
+  const cluster = ctx === undefined ? [] : clusterArgs(ctx, otherCluster)
+  const bucket = ctx && args.some((arg) => /^s3:/i.test(arg)) ? bucketArgs(ctx) : []
+  return ['tsctl', ...cluster, ...bucket, ...args].map(quoteForLocalShell).join(' ')
+}
+
+/**
+ * Returns the settings of the same cluster with a different user. The password and the token in the
+ * environment belong to the current user, so they are overridden with empty values.
+ */
+export function settingsAsUser(user: string, { settings, env }: ClusterSettings): ClusterSettings {
+  const currentUser = settings.all.find(({ flag }) => flag.key === 'user')?.value
+  const isOtherUser = user !== '' && user !== String(currentUser).replace(/:.*/s, '')
+  const all = settings.all.map((setting): Setting => {
+    const { flag } = setting
+    if (flag.key === 'user') return { flag, value: user, origin: 'flag' }
+    const isForeign = isOtherUser && secretKeys.includes(flag.key) && parseEnvVariable(flag, env)
+    return isForeign ? { flag, value: '', origin: 'flag' } : setting
+  })
+  return { settings: { ...settings, all }, env }
+}
+
+/**
+ * Formats the start of a command line for one member of the cluster of `ctx`. With --endpoints, a
+ * context is ignored, so its user and TLS settings become flags unless it has that endpoint itself.
+ */
+export function formatCommandAtEndpoint(endpoint: string, ctx: ClusterSettings): string {
+  const { settings, env } = ctx
+  if (settings.context !== undefined && settings.options.endpoints.includes(endpoint)) {
+    return formatSuggestedCommand([], ctx)
+  }
+  const options = { ...settings.options, endpoints: [endpoint], discoverySrv: '' }
+  const all = settings.all.map(
+    (setting): Setting => (setting.origin === 'context' ? { ...setting, origin: 'flag' } : setting),
+  )
+  const withoutContext = { ...settings, all, options, context: undefined }
+  return formatSuggestedCommand([], { settings: withoutContext, env })
+}
+
+const secretKeys: readonly GlobalFlagKey[] = ['password', 'authJwtToken']
+const fileKeys: readonly GlobalFlagKey[] = ['cacert', 'cert', 'key']
+const identityKeys: readonly GlobalFlagKey[] = [
+  ...(['insecureTransport', 'insecureSkipTlsVerify', 'user'] as const),
+  ...fileKeys,
+]
+const discoveryKeys: readonly GlobalFlagKey[] = [
+  'discoverySrv',
+  'discoverySrvName',
+  'insecureDiscovery',
+]
+
+function clusterArgs(
+  { settings, env }: ClusterSettings,
+  otherCluster: OtherCluster | undefined,
+): readonly string[] {
+  // If the other cluster is named by a context, that context supplies all connection settings, so
+  // none of the running command's flags are repeated.
+  if (otherCluster !== undefined && 'context' in otherCluster)
+    return ['--context', otherCluster.context]
+  const { all, options, context } = settings
+  const usesDiscovery = otherCluster === undefined && options.discoverySrv !== ''
+  const keys = usesDiscovery ? [...discoveryKeys, ...identityKeys] : identityKeys
+  const connectionArgs = all.flatMap(({ flag, value, origin }) => {
+    const isClearedSecret = secretKeys.includes(flag.key) && origin === 'flag' && value === ''
+    if (isClearedSecret) return [`--${flag.name}=`]
+    if (!keys.includes(flag.key)) return []
+    const isExplicit = origin === 'flag' || origin === 'variable'
+    const effectiveValue = isExplicit ? value : otherCluster && parseEnvVariable(flag, env)
+    return effectiveValue === undefined ? [] : flagArgs(flag, effectiveValue)
+  })
+  if (otherCluster === undefined && context !== undefined)
+    return ['--context', context.name, ...connectionArgs]
+  if (usesDiscovery) return connectionArgs
+  return [
+    '--endpoints',
+    (otherCluster?.endpoints ?? options.endpoints).join(','),
+    ...connectionArgs,
+  ]
+}
+
+/** Returns the --s3-* flags that a flag or variable set. A context's values need no repeating. */
+function bucketArgs({ settings }: Pick<CommandContext, 'settings'>): readonly string[] {
+  return settings.all
+    .filter(({ flag }) => flag.name.startsWith('s3-'))
+    .filter(({ origin }) => origin === 'flag' || origin === 'variable')
+    .flatMap(({ flag, value }) => flagArgs(flag, value))
+}
+
+function flagArgs({ name, key, isBoolean }: GlobalFlag, value: unknown): readonly string[] {
+  if (isBoolean) return [value === true ? `--${name}` : `--${name}=${value}`]
+  const text = String(value)
+  if (key === 'user') return text === '' ? [] : [`--${name}`, text.replace(/:.*/s, '')]
+  // Make paths absolute, because the command may be pasted in another directory.
+  return [`--${name}`, fileKeys.includes(key) && text !== '' ? path.resolve(text) : text]
+}
+
+/** Returns the kind of shell that this machine has. */
+export const localShell = (): Shell => (process.platform === 'win32' ? 'windows' : 'posix')
+
+/** Quotes an argument for the shell of this machine. */
+export const quoteForLocalShell = (text: string): string => shellQuote(text, localShell())

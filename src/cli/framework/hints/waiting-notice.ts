@@ -1,0 +1,104 @@
+// This module prints the notices of a command that waits, because a silent command looks hung: what
+// it is waiting for, when it cannot reach its cluster, and when it cannot keep its lease or key.
+import type { SessionErrorListener, SessionTask } from '../../../connection/concurrency/session.js'
+import type { Connection } from '../../../connection/connection.js'
+import { isTransientFailure } from '../../../connection/failure-rules.js'
+import type { Log } from '../../../platform/log.js'
+import type { CommandContext } from '../command.js'
+
+const noticeDelayMs = 400
+
+/**
+ * Schedules the notice and returns a function that cancels it. The notice is printed only if
+ * standard error is a terminal and the CLI was invoked as tsctl.
+ */
+export function scheduleWaitingNotice(
+  ctx: Pick<CommandContext, 'clock' | 'program' | 'stderr' | 'warn'>,
+  message: string,
+): () => void {
+  if (ctx.program !== 'tsctl' || ctx.stderr.isTTY !== true) return () => undefined
+  const timer = ctx.clock.after(noticeDelayMs, () =>
+    ctx.warn(`${message}; press Ctrl-C to cancel\n`),
+  )
+  return () => timer.cancel()
+}
+
+const checkIntervalMs = 1000
+
+/** A quick restart or a change of leader is over before this many checks, and is not reported. */
+const checksBeforeNotice = 3
+
+/** A stream that cannot be established fails again within this time. */
+const streamRetryMs = 2000
+
+type WatchedConnection = Pick<Connection, 'lastConnectError' | 'lastStreamFailure'>
+
+/** Prints the outages of a connection until the result is disposed. */
+export const reportOutages = (
+  { clock, warn }: Pick<CommandContext, 'clock' | 'warn'>,
+  connection: WatchedConnection,
+  clusterName = 'the cluster',
+): Disposable =>
+  observeOutages(clock, connection, {
+    onStart: (cause) => warn(`${clusterName} is unavailable, retrying: ${cause.message}\n`),
+    onEnd: () => warn(`reconnected to ${clusterName}\n`),
+  })
+
+/** Logs the outages of a connection until the result is disposed. */
+export const logOutages = (
+  { clock, log }: Pick<CommandContext, 'clock'> & { log: Log },
+  connection: WatchedConnection,
+  clusterName = 'the cluster',
+): Disposable =>
+  observeOutages(clock, connection, {
+    onStart: (cause) =>
+      log.warn(`${clusterName} is unavailable; retrying`, { error: cause.message }),
+    onEnd: () => log.info(`reconnected to ${clusterName}`),
+  })
+
+function observeOutages(
+  clock: CommandContext['clock'],
+  connection: WatchedConnection,
+  { onStart, onEnd }: { onStart(cause: Error): void; onEnd(): void },
+): Disposable {
+  let outage: { checkCount: number; startMs: number; isReported: boolean } | undefined
+  const timer = clock.every(checkIntervalMs, () => {
+    const { lastConnectError, lastStreamFailure: failure } = connection
+    const isFailing = failure !== undefined && clock.now() - failure.atMs < streamRetryMs
+    const cause = lastConnectError ?? (isFailing ? failure.error : undefined)
+    if (cause === undefined) {
+      if (outage?.isReported) onEnd()
+      outage = undefined
+      return
+    }
+    const failedAtMs = isFailing ? failure.atMs : clock.now()
+    outage ??= { checkCount: 0, startMs: failedAtMs, isReported: false }
+    if (++outage.checkCount < checksBeforeNotice || outage.isReported) return
+    // Several streams may each fail once within a short time, and continue on another member.
+    if (lastConnectError === undefined && failedAtMs - outage.startMs < streamRetryMs) return
+    outage.isReported = true
+    onStart(cause)
+  })
+  return { [Symbol.dispose]: () => timer.cancel() }
+}
+
+const taskDescriptions: Record<SessionTask, string> = {
+  renewal: 'renew the lease',
+  keyCheck: 'check that the key still exists',
+}
+
+/**
+ * Returns a listener that prints the errors that waiting does not resolve, such as a rejected
+ * login. It does not repeat an error, and leaves the transient ones to `reportOutages`.
+ */
+export function createSessionErrorReporter({
+  warn,
+}: Pick<CommandContext, 'warn'>): SessionErrorListener {
+  const lastMessages = new Map<SessionTask, string>()
+  return (error, task) => {
+    if (!(error instanceof Error) || isTransientFailure(error)) return
+    if (lastMessages.get(task) === error.message) return
+    lastMessages.set(task, error.message)
+    warn(`Warning: cannot ${taskDescriptions[task]}, retrying: ${error.message}\n`)
+  }
+}

@@ -1,0 +1,227 @@
+// This module formats help and usage in the layout of etcdctl 3.7, from the same declarations that
+// the parser uses. Usage is the short form that follows an error. Help adds the command's manual
+// page: a description, examples and notes for scripts. The connection and output flags that all
+// commands share are not listed; the last line refers to `tsctl options` for them.
+import { Command, type Option } from 'commander'
+import { shorthandOf } from '../arguments/parse.js'
+import {
+  type CommandEntry,
+  helpSections,
+  type ResolvedCommand,
+  resolveCommand,
+  UnknownCommandError,
+} from '../arguments/resolve-command.js'
+import { defineCommand, goQuote } from '../command.js'
+import { globalFlags } from '../flags/global-flags.js'
+import { declareProgramFlags, type ProgramName } from '../process/program.js'
+import type { Example } from './page.js'
+
+const programDescription = (program: ProgramName): string =>
+  program === 'etcdutl'
+    ? 'etcdutl operates on etcd data files, without a server.'
+    : `${program} is a command-line client for etcd with a built-in server.`
+
+/** Returns the full help of a command. */
+export async function formatHelp(
+  resolved: ResolvedCommand,
+  table: readonly CommandEntry[],
+): Promise<string> {
+  // The manual is loaded lazily because the usage text after an error does not need it.
+  const { pages } = await import('./pages.js')
+  const page = pages[resolved.path.join(' ')]
+  const description =
+    page?.description ?? (resolved.summary || programDescription(resolved.program))
+  const notes = (page?.scriptNotes ?? []).map((note) => `  ${wrapText(note, '  ')}\n`).join('')
+  const hasOptionsCommand = table.some(({ name }) => name === 'options')
+  const { program } = resolved
+  const list = `a list of global command-line options (applies to all commands)`
+  const etcdctlHint = `Use "${program} options" for ${list}.`
+  const hint = program === 'tsctl' ? wrapText(etcdctlHint) : etcdctlHint
+  return [
+    `${description
+      .split('\n')
+      .map((line) => wrapText(line))
+      .join('\n')}\n\n`,
+    formatUsage(resolved, table, page?.examples),
+    notes === '' ? '' : `\nFor scripts:\n${notes}\n`,
+    hasOptionsCommand ? `${hint}\n` : '',
+  ].join('')
+}
+
+/** The width at which text is wrapped, which is the default width of most terminals. */
+const lineColumnsMax = 80
+
+/** Wraps text at spaces and puts `indent` before each continuation line. */
+function wrapText(text: string, indent = ''): string {
+  let column = indent.length
+  return text
+    .split(' ')
+    .map((word, index) => {
+      const startsLine = index > 0 && column + 1 + word.length > lineColumnsMax
+      column = startsLine ? indent.length + word.length : column + word.length + (index > 0 ? 1 : 0)
+      return `${index === 0 ? '' : startsLine ? `\n${indent}` : ' '}${word}`
+    })
+    .join('')
+}
+
+const formatExample = ({ title, commands }: Example): string =>
+  `  # ${title}\n${commands.map((line) => `  ${line}\n`).join('')}`
+
+/** Returns the usage line, subcommands and flags of a command. */
+export function formatUsage(
+  resolved: ResolvedCommand,
+  table: readonly CommandEntry[],
+  examples: readonly Example[] = [],
+): string {
+  const { program, path, node, group } = resolved
+  const name = [program, ...path].join(' ')
+  const rootCommand = declareProgramFlags(program)(new Command(program))
+  const declaration = node?.declareArgs(new Command(path.at(-1))) ?? rootCommand
+  const parentDeclaration = group?.declareArgs(new Command(path.at(-2))) ?? (node && rootCommand)
+  const isGroup = node?.kind !== 'command'
+  const synopsis = isGroup
+    ? `${name} [command]`
+    : `${name}${formatPositionals(declaration)} [flags]`
+  const sections = [`Usage:\n  ${synopsis}\n`]
+  if (examples.length > 0) sections.push(`Examples:\n${examples.map(formatExample).join('\n')}`)
+  if (node === undefined) sections.push(...formatRootCommands(table))
+  else if (node.kind === 'group') {
+    const rows = Object.entries(node.commands).map(([subcommandName, { summary }]) => ({
+      name: subcommandName,
+      summary,
+    }))
+    sections.push(`Available Commands:\n${formatCommandRows(rows)}`)
+  }
+  const visibleOptions = declaration.options.filter(({ hidden }) => !hidden)
+  const isPaged = node?.kind === 'command' && node.isPaged && program === 'tsctl'
+  const localRows = [
+    ...visibleOptions.map(toFlagRow),
+    helpRow(path.at(-1) ?? program),
+    ...(isPaged ? [noPagerRow] : []),
+  ]
+  sections.push(`Flags:\n${formatFlagRows(localRows)}`)
+  if (parentDeclaration !== undefined && parentDeclaration.options.length > 0) {
+    sections.push(`Global Flags:\n${formatFlagRows(parentDeclaration.options.map(toFlagRow))}`)
+  }
+  if (isGroup) {
+    sections.push(`Use "${name} [command] --help" for more information about a command.\n`)
+  }
+  return sections.join('\n')
+}
+
+/** Returns the positional arguments for the usage line, such as ` <key> [range_end]`. */
+function formatPositionals(declaration: Command): string {
+  const usage = declaration
+    .usage()
+    .replace(/\[options\]/, '')
+    .trim()
+  return usage === '' ? '' : ` ${usage}`
+}
+
+function formatRootCommands(table: readonly CommandEntry[]): string[] {
+  const sections: string[] = []
+  for (const helpSection of helpSections) {
+    const entries = table.filter((entry) => entry.helpSection === helpSection)
+    if (entries.length > 0) sections.push(`${helpSection}\n${formatCommandRows(entries)}`)
+  }
+  return sections
+}
+
+function formatCommandRows(entries: readonly { name: string; summary: string }[]): string {
+  const width = Math.max(11, ...entries.map(({ name }) => name.length))
+  return [...entries]
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, summary }) => `  ${name.padEnd(width)} ${summary}\n`)
+    .join('')
+}
+
+interface FlagRow {
+  readonly short: string | undefined
+  readonly name: string
+  readonly placeholder: string | undefined
+  readonly description: string
+  /** The formatted default value, or undefined if none is shown. */
+  readonly defaultText: string | undefined
+}
+
+function toFlagRow(option: Option): FlagRow {
+  const [, placeholder] = /[<[]([^>\]]+)[>\]]/.exec(option.flags) ?? []
+  return {
+    short: shorthandOf(option),
+    name: (option.long ?? '').replace(/^--/, ''),
+    placeholder,
+    description: option.description,
+    defaultText: option.defaultValueDescription ?? formatDefault(option.defaultValue),
+  }
+}
+
+const helpRow = (name: string): FlagRow => ({
+  short: 'h',
+  name: 'help',
+  placeholder: undefined,
+  description: `help for ${name}`,
+  defaultText: undefined,
+})
+
+const noPagerRow: FlagRow = {
+  ...helpRow(''),
+  short: undefined,
+  name: 'no-pager',
+  description: 'do not pipe output into a pager',
+}
+
+/** Formats a default value. Returns undefined for empty, zero and false, which are not shown. */
+function formatDefault(value: unknown): string | undefined {
+  if (typeof value === 'string') return value === '' ? undefined : goQuote(value)
+  if (Array.isArray(value)) return value.length === 0 ? undefined : `[${value.join(',')}]`
+  const isZeroValue = value === undefined || value === false || value === 0 || value === 0n
+  return isZeroValue ? undefined : String(value)
+}
+
+/** Formats flags sorted by name, with their descriptions aligned. */
+function formatFlagRows(rows: readonly FlagRow[]): string {
+  const terms = rows.map(({ short, name, placeholder }) => {
+    const shorthand = short === undefined ? '    ' : `-${short}, `
+    return `  ${shorthand}--${name}${placeholder === undefined ? '' : ` ${placeholder}`}`
+  })
+  const width = Math.max(...terms.map((term) => term.length))
+  return rows
+    .map((flag, index) => ({ flag, term: terms[index] ?? '' }))
+    .sort((a, b) => (a.flag.name < b.flag.name ? -1 : 1))
+    .map(({ flag, term }) => {
+      const defaultSuffix = flag.defaultText === undefined ? '' : ` (default ${flag.defaultText})`
+      return `${term.padEnd(width)}   ${flag.description}${defaultSuffix}\n`
+    })
+    .join('')
+}
+
+/** Formats the global flags for `tsctl options`. */
+export function formatGlobalFlags(): string {
+  return formatFlagRows(
+    globalFlags.map((flag) => {
+      // Show a duration as it is typed (`5s`), not in milliseconds as it is stored.
+      const isDuration = flag.placeholder === 'duration'
+      return { ...flag, defaultText: isDuration ? flag.defaultText : formatDefault(flag.default) }
+    }),
+  )
+}
+
+/** Creates the `help` command for the commands in `table`. */
+export const createHelpCommand = (table: readonly CommandEntry[]) =>
+  defineCommand({
+    isPaged: true,
+    declareArgs: (command) => command.argument('[command...]'),
+    options: (_flags: unknown, args) => args,
+    async run(ctx, topic) {
+      const { program } = ctx
+      if (topic.join() === 'sources') return ctx.write((await import('./sources.js')).sourcesHelp)
+      try {
+        await ctx.write(await formatHelp(await resolveCommand(topic, table, program), table))
+      } catch (error) {
+        if (!(error instanceof UnknownCommandError)) throw error
+        const quotedTopic = topic.map((arg) => `\`${arg}\``).join(' ')
+        const usage = formatUsage(await resolveCommand([], table, program), table)
+        ctx.warn(`Unknown help topic [${quotedTopic}]\n${usage}`)
+      }
+    },
+  })

@@ -1,0 +1,18 @@
+// This module formats the warning for a plan that writes Kubernetes objects directly to etcd.
+import { displayText } from '../../output/display-text.js'
+
+export interface KubernetesKeys {
+  readonly firstKey: Buffer
+  count: number
+}
+
+export function formatKubernetesWarning({ firstKey, count }: KubernetesKeys): string {
+  const others = count === 2 ? '1 other key' : `${count - 1} other keys`
+  const subject = `${displayText(firstKey)} ${count === 1 ? 'belongs' : `and ${others} belong`}`
+  return (
+    `${subject} to Kubernetes. Writing to etcd bypasses the API server's checks (for example, ` +
+    'two Services could get the same port). To restore objects safely, pipe ' +
+    '`export --manifest` into `kubectl apply --server-side --field-manager restore -f -`, or ' +
+    'into `kubectl replace -f -` for objects that still exist.\n'
+  )
+}

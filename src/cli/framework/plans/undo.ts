@@ -1,0 +1,229 @@
+// This module records what a bulk change overwrote and prints the `rollback` command that undoes
+// it. The old values are saved on this machine, because the cluster discards them at its next
+// compaction.
+import path from 'node:path'
+import type { CommitInfo } from '../../../data/keyspace/lost-commit.js'
+import type { Move } from '../../../data/keyspace/plan-move.js'
+import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
+import { type UndoEntry, type UndoFolder, UndoWriter } from '../../../data/keyspace/undo-log.js'
+import { displayText } from '../../output/display-text.js'
+import { hexId } from '../../output/numbers.js'
+import { bytesToArg } from '../arguments/argument.js'
+import { ValueError } from '../arguments/flag-values.js'
+import { errorMessage } from '../cluster/endpoints.js'
+import { clusterEndpoints } from '../cluster/other-cluster.js'
+import type { CommandContext, Environment } from '../command.js'
+import { formatSuggestedCommand } from '../hints/suggested-command.js'
+
+/** Collects the old values of the keys that a command changes. */
+export interface UndoRecorder {
+  /**
+   * Records the previous state of keys that one revision changed. If the old values cannot be
+   * saved, `finish()` prints a warning.
+   */
+  add(keys: readonly UndoEntry[], commit: CommitInfo): Promise<void>
+  /** Records that the old values of a revision could not be read or saved. */
+  recordFailure(commit: CommitInfo, error: unknown): void
+  /** Records keys that may have been changed at an unknown revision, which no undo can name. */
+  addUnconfirmed(keys: readonly { key: Buffer }[]): void
+  /** Saves the record and prints the undo command, if anything was changed. */
+  finish(otherCluster?: OtherCluster): Promise<void>
+}
+
+/**
+ * Returns tsctl's state directory, or undefined if neither XDG_STATE_HOME nor a home directory is
+ * set.
+ */
+function stateDirectory({
+  XDG_STATE_HOME: stateHome,
+  HOME,
+  USERPROFILE,
+}: Environment): string | undefined {
+  const home = HOME || USERPROFILE
+  // Ignore a relative XDG_STATE_HOME, which would depend on the working directory.
+  if (stateHome !== undefined && path.isAbsolute(stateHome)) return path.join(stateHome, 'tsctl')
+  return home && path.join(home, '.local', 'state', 'tsctl')
+}
+
+/** Returns where old values are saved, or undefined if there is no state directory. */
+export function undoLocation({ env, files, clock }: CommandContext): UndoFolder | undefined {
+  const folder = stateDirectory(env)
+  return folder === undefined ? undefined : { files, folder, wallMs: clock.wall() }
+}
+
+interface UndoOptions {
+  /** Receives the command that undoes the changes. By default, it is printed. */
+  report?(command: string): void
+  /** Set if the changes are a move. */
+  readonly move?: Move | undefined
+}
+
+/** Creates the recorder for one command. */
+export function createUndoRecorder(
+  ctx: CommandContext,
+  { report = (command) => ctx.warn(`undo: ${command}\n`), move }: UndoOptions = {},
+): UndoRecorder {
+  const location = undoLocation(ctx)
+  const writer = location && new UndoWriter(location, ctx.random.below(2 ** 32))
+  const revisions = new Set<number>()
+  const unconfirmedKeys: Buffer[] = []
+  let commonPrefix: CommonPrefix | undefined
+  let clusterId = '0'
+  let mayHaveLeases = false
+  let failureReason = writer === undefined ? 'there is no home directory' : undefined
+
+  function fail(commit: CommitInfo, error: unknown): void {
+    revisions.add(commit.revision)
+    failureReason ??= errorMessage(error)
+  }
+
+  async function save(otherCluster: OtherCluster | undefined): Promise<void> {
+    const sorted = [...revisions].sort((a, b) => a - b)
+    const [first = 0, last = first] = [sorted[0], sorted.at(-1)]
+    if (failureReason === undefined) {
+      const endpoints = await clusterEndpoints(ctx, otherCluster)
+      const clusterInfo = { clusterId: hexId(clusterId), endpoints }
+      await writer?.finish(clusterInfo, { first, last }).catch((error) => {
+        failureReason = errorMessage(error)
+      })
+    }
+    if (failureReason !== undefined) await writer?.abandon()
+  }
+
+  return {
+    async add(keys, commit) {
+      revisions.add(commit.revision)
+      clusterId = commit.clusterId
+      mayHaveLeases ||= hadLeases(keys)
+      for (const { key } of keys) commonPrefix = widenPrefix(commonPrefix, key)
+      if (failureReason === undefined) {
+        await writer?.add(keys, commit.revision).catch((error) => fail(commit, error))
+      }
+    },
+    recordFailure(commit, error) {
+      mayHaveLeases = true
+      fail(commit, error)
+    },
+    addUnconfirmed(keys) {
+      for (const { key } of keys) unconfirmedKeys.push(key)
+    },
+    async finish(otherCluster) {
+      if (unconfirmedKeys.length > 0) ctx.warn(formatUnconfirmedWarning(unconfirmedKeys))
+      if (revisions.size === 0) return writer?.abandon()
+      await save(otherCluster)
+      if (failureReason !== undefined) {
+        const consequence = 'the undo works only until the next compaction of the cluster'
+        ctx.warn(`the old values could not be saved locally (${failureReason}): ${consequence}\n`)
+      }
+      // After a failure, some changed keys may not have been recorded, so the prefix is unreliable.
+      const prefixArg =
+        failureReason === undefined && commonPrefix !== undefined
+          ? formatPrefixArg(commonPrefix)
+          : ''
+      const flags = ['--changes', formatRevisionRanges([...revisions])]
+      if (mayHaveLeases) flags.push(...keepLeasesArgs)
+      const args =
+        move === undefined
+          ? [...(prefixArg === '' ? [] : [prefixArg]), ...flags]
+          : moveBackArgs(move, flags)
+      report(formatSuggestedCommand(['rollback', ...args], ctx, otherCluster))
+    },
+  }
+}
+
+function moveBackArgs({ from, to }: Move, flags: readonly string[]): string[] {
+  const prefix = bytesToArg(to.prefix)
+  const separator = bytesToArg(to.separator)
+  const allFlags = [
+    ...['--moved-from', bytesToArg(from.prefix)],
+    ...(separator === '/' ? [] : ['--separator', separator]),
+    ...flags,
+  ]
+  return prefix.startsWith('-') ? [...allFlags, '--', prefix] : [prefix, ...allFlags]
+}
+
+/** The arguments with which an undo puts keys back on their leases, instead of skipping them. */
+export const keepLeasesArgs = ['--leases', 'keep'] as const
+
+export const hadLeases = (keys: readonly Pick<UndoEntry, 'before'>[]): boolean =>
+  keys.some(({ before }) => before !== undefined && before.lease !== 0n)
+
+/** The maximum number of keys that a warning lists. */
+const listedKeysMax = 10
+
+function formatUnconfirmedWarning(keys: readonly Buffer[]): string {
+  const count = keys.length === 1 ? '1 key' : `${keys.length} keys`
+  const names = keys.slice(0, listedKeysMax).map(displayText).join(', ')
+  const more = keys.length > listedKeysMax ? ', …' : ''
+  return (
+    `a response was lost, so ${count} may have been changed, and the undo command would not ` +
+    `revert that; check by hand: ${names}${more}\n`
+  )
+}
+
+/** The common prefix of all changed keys, which limits the keys that the rollback has to read. */
+interface CommonPrefix {
+  readonly prefix: Buffer
+  readonly isOneKey: boolean
+}
+
+/** Shortens the common prefix as far as is necessary for it to cover `key` too. */
+function widenPrefix(commonPrefix: CommonPrefix | undefined, key: Buffer): CommonPrefix {
+  if (commonPrefix === undefined) return { prefix: Buffer.from(key), isOneKey: true }
+  const { prefix } = commonPrefix
+  const end = prefix.findIndex((byte, index) => byte !== key[index])
+  if (end < 0) return prefix.length === key.length ? commonPrefix : { prefix, isOneKey: false }
+  return { prefix: prefix.subarray(0, end), isOneKey: false }
+}
+
+/**
+ * Matches what cannot be printed, looks like a flag, or needs other quoting in PowerShell than in
+ * sh. Outside Windows, we cannot tell which of them the command will be pasted into.
+ */
+const unportablePattern = /^[-@,]|[\p{C}\ufffd'\\\u2018-\u201b]/u
+
+/**
+ * Returns the key or prefix argument for `rollback`. A prefix is cut after its last slash, or
+ * earlier if it is not portable. As much as possible is kept, because the user may have no
+ * permission to read other keys.
+ */
+function formatPrefixArg({ prefix, isOneKey }: CommonPrefix): string {
+  const text = prefix.toString()
+  const [portable = ''] = text.split(unportablePattern, 1)
+  return isOneKey && portable === text ? text : portable.slice(0, portable.lastIndexOf('/') + 1)
+}
+
+/**
+ * An inclusive range of revisions. A change may need several, because revisions that other clients
+ * wrote in between must not be undone.
+ */
+export interface RevisionRange {
+  readonly first: number
+  readonly last: number
+}
+
+/** Formats revisions as `rollback --changes` accepts them: `1835-1841,1850`. */
+export function formatRevisionRanges(revisions: readonly number[]): string {
+  const ranges: { first: number; last: number }[] = []
+  for (const revision of revisions.toSorted((a, b) => a - b)) {
+    const lastRange = ranges.at(-1)
+    if (lastRange !== undefined && revision <= lastRange.last + 1) lastRange.last = revision
+    else ranges.push({ first: revision, last: revision })
+  }
+  return ranges.map(({ first, last }) => (first === last ? first : `${first}-${last}`)).join(',')
+}
+
+/**
+ * Parses the value of `rollback --changes`. The ranges are sorted newest first, the order in which
+ * they are undone.
+ */
+export function parseRevisionRanges(text: string): RevisionRange[] {
+  const ranges = text.split(',').map((part) => {
+    const [, from = '', to = from] = /^(\d+)(?:-(\d+))?$/.exec(part.trim()) ?? []
+    const range = { first: Number(from), last: Number(to) }
+    const isRange = range.first >= 2 && range.last >= range.first
+    if (isRange && Number.isSafeInteger(range.last)) return range
+    throw new ValueError(`"${part}" is not a range of revisions, such as 1835-1841`)
+  })
+  return ranges.sort((a, b) => b.first - a.first)
+}

@@ -1,0 +1,47 @@
+// This module determines the name under which the CLI was invoked. When the CLI is run through a
+// link named etcdctl or etcdutl, it acts as that program: help, errors, version and completion use
+// that name. As etcdutl, it also has different commands and an extra flag.
+
+import { parseGoDurationMs } from '../arguments/flag-values.js'
+import type { ArgsDeclarer } from '../arguments/parse.js'
+
+export type ProgramName = 'tsctl' | 'etcdctl' | 'etcdutl'
+
+/**
+ * Returns the program name. `paths` are the script path and argv0 of the process, either of which
+ * may be the link named etcdctl or etcdutl.
+ */
+export function programName(paths: readonly (string | undefined)[]): ProgramName {
+  for (const path of paths) {
+    const name = executableName(path)
+    if (name === 'etcdctl' || name === 'etcdutl') return name
+  }
+  return 'tsctl'
+}
+
+/** Returns whether `path` invokes the program under the name `etcd`. */
+export const isEtcd = (path: string | undefined): boolean => executableName(path) === 'etcd'
+
+/**
+ * Returns the file name without .js or .exe. It avoids a regular expression, which would add about
+ * 0.3 ms to startup.
+ */
+function executableName(path = ''): string {
+  const name = path.slice(Math.max(path.lastIndexOf('/'), path.lastIndexOf('\\')) + 1)
+  if (name.endsWith('.js')) return name.slice(0, -3)
+  return name.endsWith('.exe') ? name.slice(0, -4) : name
+}
+
+/**
+ * Returns a function that declares the flags that all commands of a program accept in addition to
+ * the global flags. Only etcdutl has such a flag.
+ */
+export const declareProgramFlags =
+  (name: ProgramName): ArgsDeclarer =>
+  (command) => {
+    if (name !== 'etcdutl') return command
+    const description = 'time to wait for a locked data directory (0 means no limit)'
+    const option = command.createOption('--timeout <duration>', description)
+    command.addOption(option.default(10_000, '10s').argParser(parseGoDurationMs))
+    return command
+  }

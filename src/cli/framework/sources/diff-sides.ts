@@ -1,0 +1,78 @@
+// This module opens one side of `diff`, which may be any source or any input of `import`.
+
+import path from 'node:path'
+import type { ImportInput, InputOptions } from '../../../data/keyspace/import/open-input.js'
+import type { KeyDirectory, Source } from '../../../data/keyspace/source.js'
+import { formatMoment, type SourceSpec } from '../../../data/keyspace/source-spec.js'
+import { archiveFormatOf } from '../../../data/snapshot/compressed.js'
+import type { Files } from '../../../platform/files.js'
+import { type CommandContext, UsageError } from '../command.js'
+import { printNotices, resolveSourceSpec, withSource } from './sources.js'
+
+export interface Side
+  extends Pick<InputOptions, 'toPrefix' | 'acceptsPlainFolder' | 'format' | 'lists'> {
+  spec: SourceSpec | undefined
+  /** The compared prefix, under which a file of settings is placed unless `toPrefix` is set. */
+  directory: KeyDirectory
+}
+
+/** The keys that an input of `import` names without giving them a value. */
+export type NamedKeys = Pick<ImportInput, 'untouchedKeys' | 'isIgnoredKey'>
+
+/** Opens a side, calls `action` with it, and closes it. */
+export async function withSide(
+  ctx: CommandContext,
+  side: Side,
+  action: (source: Source, namedKeys: NamedKeys) => Promise<void>,
+): Promise<void> {
+  const { directory, toPrefix, acceptsPlainFolder, format, lists } = side
+  const spec = await resolveSourceSpec(ctx, side.spec)
+  const file = spec?.kind === 'path' && formatMoment(spec) === undefined ? spec.path : undefined
+  if (file === undefined || !(await isImportInput(ctx.files, file, side)))
+    return withSource(ctx, side.spec, (source) => action(source, {}))
+  const { openInput } = await import('../../../data/keyspace/import/open-input.js')
+  const { source, kind, ...namedKeys } = await openInput(ctx, {
+    file,
+    toPrefix,
+    settingsPrefix: directory.prefix,
+    separator: directory.separator,
+    acceptsPlainFolder,
+    format,
+    lists,
+    isWholeState: true,
+  })
+  try {
+    if (kind === 'export' && toPrefix !== undefined) {
+      const problem = `--file-prefix does not apply to ${source.name}, which is an export`
+      throw new UsageError(`${problem}; pass the prefix of each side as an argument instead`)
+    }
+    printNotices(ctx, source.notices)
+    await action(source, namedKeys)
+  } finally {
+    await source.close()
+  }
+}
+
+/** Returns false for a snapshot, a data directory, a backup and a path that does not exist. */
+async function isImportInput(files: Files, file: string, side: Side): Promise<boolean> {
+  if (file === '-') return true
+  const stats = await files.stat(file)
+  if (stats === undefined) return false
+  if (stats.isFile) return !(await isDatabase(files, file))
+  if (!stats.isDirectory) return true
+  if (!side.acceptsPlainFolder) return false
+  const { isBackup } = await import('../../../data/keyspace/backup-source.js')
+  return !(await isBackup(file, files)) && !(await files.exists(path.join(file, 'member/snap')))
+}
+
+/**
+ * Distinguishes a database, which may be compressed, from a text file.
+ * The first page of a database is mostly zeros, even if
+ * its header is damaged. No text has four zero bytes in a row, not even in UTF-16.
+ */
+async function isDatabase(files: Files, file: string): Promise<boolean> {
+  await using handle = await files.open(file, 'read')
+  const start = Buffer.alloc(4096)
+  const size = await handle.read(start, 0)
+  return archiveFormatOf(start) !== undefined || start.subarray(0, size).includes(Buffer.alloc(4))
+}

@@ -1,0 +1,23 @@
+// This module reads the Kubernetes API server's configuration file to obtain the keys with which
+// values are encrypted. The module is separate from its caller, `loadValueDecoder`, so that it is
+// loaded only when --encryption-provider-config is given.
+
+import { decodeTextFile } from '../../../data/documents/file-text.js'
+import { type EncryptionKeys, parseEncryptionKeys } from '../../../data/kubernetes/encryption.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
+import type { Files } from '../../../platform/files.js'
+import { UsageError } from '../command.js'
+
+/**
+ * Reads the keys from an EncryptionConfiguration file.
+ * @throws UsageError if the file is invalid
+ */
+export async function readEncryptionKeys(files: Files, file: string): Promise<EncryptionKeys> {
+  const { parse } = await import('../yaml-library.js')
+  try {
+    return parseEncryptionKeys(parse(decodeTextFile(await files.readFile(file), file)))
+  } catch (error) {
+    if (!(error instanceof RangeError) && (error as Error).name !== 'YAMLParseError') throw error
+    throw new UsageError(`${file}: ${(error as Error).message.split('\n')[0]}`, ExitCode.failure)
+  }
+}

@@ -1,0 +1,105 @@
+// Tests that a long-running command reports an outage and its end on standard error.
+import { expect, test } from 'vitest'
+import { reportOutages } from '../../../../src/cli/framework/hints/waiting-notice.js'
+import type { RecoveredFailure } from '../../../../src/connection/calls.js'
+import { type Clock, systemClock } from '../../../../src/platform/clock.js'
+import {
+  LeaseGrantResponse,
+  RangeResponse,
+  TxnResponse,
+} from '../../../../src/protocol/etcd/gen/rpc.js'
+import { connected } from '../../../connection/connecting.js'
+import { respondInOrder, startFakeServer, status } from '../../../connection/fake-server.js'
+import { startCuttingProxy } from '../../../support/cutting-proxy.js'
+import { startEmbedded } from '../../../support/embedded.js'
+import { freePorts } from '../../../support/free-ports.js'
+import { createManualClock } from '../../../support/manual-clock.js'
+import { liveRun } from '../live-run.js'
+
+/** Runs periodic checks a hundred times as often. */
+const fastClock: Clock = {
+  ...systemClock,
+  every: (ms, check) => systemClock.every(ms / 100, check),
+}
+
+test('brief failures of streams are not reported, but lasting ones are, once', () => {
+  const clock = createManualClock()
+  const lines: string[] = []
+  const connection = {
+    lastConnectError: undefined,
+    lastStreamFailure: undefined as RecoveredFailure | undefined,
+  }
+  using _outages = reportOutages({ clock, warn: (line) => void lines.push(line) }, connection)
+  const failFor = (seconds: number): void => {
+    for (let count = 0; count < seconds; count++) {
+      connection.lastStreamFailure = { error: new Error('no leader'), atMs: clock.now() }
+      clock.advance(900)
+    }
+    clock.advance(5000)
+  }
+  failFor(1)
+  failFor(2)
+  expect(lines).toEqual([])
+  failFor(10)
+  expect(lines).toEqual([
+    'the cluster is unavailable, retrying: no leader\n',
+    'reconnected to the cluster\n',
+  ])
+})
+
+test('`watch` names the cause while it cannot reconnect, and continues afterwards', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port: server.port } })
+  await using writer = await connected(server.endpoint)
+  await writer.kv.put({ key: Buffer.from('k'), value: Buffer.from('before') })
+  const endpoint = `127.0.0.1:${proxy.port}`
+  const args = ['watch', 'k', '--rev=1', '--count=2', `--endpoints=${endpoint}`]
+  const run = liveRun(args, {}, { clock: fastClock })
+  await run.waitForOutput(/before/)
+  proxy.refuse()
+  await run.waitForOutput(/the cluster is unavailable, retrying: .+\n/)
+  proxy.resume()
+  await writer.kv.put({ key: Buffer.from('k'), value: Buffer.from('after') })
+  expect(await run.code).toBe(0)
+  expect(run.stdout()).toBe('PUT\nk\nbefore\nPUT\nk\nafter\n')
+})
+
+test('`elect --listen` reports an outage', async () => {
+  const [port] = await freePorts(1)
+  const run = liveRun(
+    ['elect', '-l', 'e', `--endpoints=127.0.0.1:${port}`],
+    {},
+    { clock: fastClock },
+  )
+  await run.waitForOutput(/the cluster is unavailable, retrying: .+\n/)
+  run.interrupt()
+  await run.code
+})
+
+test.each([
+  ['lock', 'a'],
+  ['elect', 'a', 'me'],
+])('`%s` reports a rejected renewal and key check', async (...args) => {
+  const deny = () => Promise.reject(status('permissionDenied', 'etcdserver: permission denied'))
+  const range = { kvs: [{ key: Buffer.from('a/5'), create_revision: '2' }] }
+  const grant = LeaseGrantResponse.fromPartial({ ID: '5', TTL: '60' })
+  const joined = TxnResponse.fromPartial({
+    header: { revision: '2' },
+    succeeded: true,
+    responses: [{ response_put: {} }, { response_range: range }],
+  })
+  await using server = await startFakeServer({
+    unary: {
+      'Lease/LeaseGrant': respondInOrder(LeaseGrantResponse.encode(grant).finish()),
+      'KV/Txn': respondInOrder(TxnResponse.encode(joined).finish()),
+      'KV/Range': respondInOrder(RangeResponse.encode(RangeResponse.fromPartial(range)).finish()),
+      'KV/DeleteRange': respondInOrder(),
+    },
+    streams: { 'Lease/LeaseKeepAlive': deny, 'Watch/Watch': deny },
+  })
+  const run = liveRun([...args, `--endpoints=${server.endpoint}`])
+  await run.waitForOutput(/cannot renew the lease, retrying: etcdserver: permission denied\n/)
+  await run.waitForOutput(/cannot check that the key still exists, retrying: .*permission denied\n/)
+  run.interrupt()
+  await run.code
+})

@@ -1,0 +1,157 @@
+// These tests check that a command that tsctl prints for the user to paste reaches the intended
+// cluster with the same user and TLS settings, even in a shell with other variables and another
+// current context.
+import { execFileSync } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
+import path from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { table } from '../../../../src/cli/commands/table.js'
+import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
+import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
+import { loadCurrentContext } from '../../../../src/cli/framework/contexts/current.js'
+import { resolveSettings } from '../../../../src/cli/framework/flags/settings.js'
+import {
+  formatCommandAtEndpoint,
+  formatSuggestedCommand,
+  quoteForLocalShell,
+  settingsAsUser,
+} from '../../../../src/cli/framework/hints/suggested-command.js'
+import type { ConnectOptions } from '../../../../src/connection/connect.js'
+import type { OtherCluster } from '../../../../src/data/keyspace/source-spec.js'
+import { withContexts } from '../contexts/with-contexts.js'
+
+const contexts = await withContexts(`current: dev
+contexts:
+  dev: { endpoints: [dev:1], user: ann, password: of-ann, cacert: /dev.crt }
+  prod: { endpoints: [prod:1], user: root, password: of-root, readOnly: true }
+  other: { endpoints: [other:1], user: eve, password: of-eve }
+`)
+afterAll(() => contexts[Symbol.dispose]())
+
+async function settingsFor(args: string[], variables: Record<string, string>) {
+  const env = { ...contexts.env, ...variables }
+  const { remainingArgs, flags } = await resolveCommand(['get', 'k', ...args], table)
+  const parsed = parseCommandLine(remainingArgs, flags)
+  const context = (await loadCurrentContext({ parsed, env, program: 'tsctl' }))()
+  return { settings: resolveSettings({ parsed, env }, context), env }
+}
+
+const printedCommandFor = async (
+  args: string[],
+  variables: Record<string, string>,
+  otherCluster?: OtherCluster,
+) => formatSuggestedCommand(['get', 'k'], await settingsFor(args, variables), otherCluster)
+
+/** Splits `line` into the arguments that a shell would pass to tsctl. */
+const splitWithShell = (line: string): string[] =>
+  execFileSync('sh', ['-c', `tsctl() { printf '%s\\0' "$@"; }; ${line}`], { encoding: 'utf8' })
+    .split('\0')
+    .slice(0, -1)
+
+async function connectOptionsFor(args: string[], env: Record<string, string>) {
+  const connection = () => ({ rangeRaw: async () => Buffer.of() })
+  const got = await contexts.run(args, { env, connection, stdin: 'typed\n' })
+  expect(got.stderr).toBe('')
+  const { endpoints, tls, user, guard }: Partial<ConnectOptions> = got.dialled[0] ?? {}
+  return { endpoints, tls, user: user?.name, guard: JSON.stringify(guard) }
+}
+
+/**
+ * Each case has the flags, the environment variables and the connection flags expected in the
+ * printed command.
+ */
+const cases: [string[], Record<string, string>, string][] = [
+  [[], {}, '--context dev'],
+  [['--context=prod'], {}, '--context prod'],
+  [[], { TSCTL_CONTEXT: 'prod', ETCDCTL_ENDPOINTS: 'x:1' }, '--context prod'],
+  [['--user=bob:secret'], {}, '--context dev --user bob'],
+  [[], { ETCDCTL_USER: 'bob:secret' }, '--context dev --user bob'],
+  [['--endpoints=a:1,b:1'], {}, '--endpoints a:1,b:1'],
+  [[], { ETCDCTL_ENDPOINTS: 'x:1', ETCDCTL_CACERT: '/my ca' }, "--endpoints x:1 --cacert '/my ca'"],
+  [
+    ['--endpoints=x:1', '--user=bob', '--password=secret', '--insecure-transport=false'],
+    {},
+    '--endpoints x:1 --insecure-transport=false --user bob',
+  ],
+  [
+    ['--endpoints=x:1', '--cert=c.pem', '--key=k.pem', '--insecure-skip-tls-verify'],
+    {},
+    `--endpoints x:1 --insecure-skip-tls-verify --cert ${process.cwd()}/c.pem ` +
+      `--key ${process.cwd()}/k.pem`,
+  ],
+]
+
+test.each(cases)('%j with %j prints %s', async (args, env, cluster) => {
+  const line = await printedCommandFor(args, env)
+  expect(line).toBe(`tsctl ${cluster} get k`)
+  const expected = await connectOptionsFor(['get', 'k', ...args], env)
+  const got = await connectOptionsFor(splitWithShell(line), { TSCTL_CONTEXT: 'other' })
+  // The printed command has absolute paths in place of the relative ones.
+  const hasRelativePaths = args.includes('--cert=c.pem')
+  expect(got).toEqual(hasRelativePaths ? { ...expected, tls: got.tls } : expected)
+})
+
+test.each([
+  [{ ETCDCTL_USER: 'root:of-env' }, 'of-env'],
+  [{ ETCDCTL_USER: 'root', ETCDCTL_PASSWORD: 'of-env' }, 'of-env'],
+  [{ ETCDCTL_USER: 'bob:of-env' }, 'typed'],
+  [{ ETCDCTL_USER: 'bob', ETCDCTL_PASSWORD: 'of-env' }, 'typed'],
+  [{ ETCDCTL_AUTH_JWT_TOKEN: 'of-env' }, 'typed'],
+])('a command for root that is pasted with %j uses the password %s', async (env, password) => {
+  const asRoot = settingsAsUser('root', await settingsFor(['--endpoints=x:1'], env))
+  const args = splitWithShell(formatSuggestedCommand(['get', 'k'], asRoot))
+  const connection = () => ({ rangeRaw: async () => Buffer.of() })
+  const { dialled } = await contexts.run(args, { env, connection, stdin: 'typed\n' })
+  expect(dialled[0]).toMatchObject({ user: { name: 'root', password }, token: undefined })
+})
+
+test("a command for one member has the context's user and TLS settings", async () => {
+  const settings = await settingsFor([], {})
+  expect(['dev:1', 'b:2'].map((endpoint) => formatCommandAtEndpoint(endpoint, settings))).toEqual([
+    'tsctl --context dev',
+    'tsctl --endpoints b:2 --cacert /dev.crt --user ann',
+  ])
+})
+
+test('a command for a second cluster has the connection flags of that cluster', async () => {
+  const flags = ['--context=prod', '--user=bob:secret']
+  expect(await printedCommandFor(flags, {}, { context: 'dev' })).toBe('tsctl --context dev get k')
+  const otherCluster = { endpoints: ['https://y:1', 'https://y:2'] }
+  const env = { ETCDCTL_CACERT: '/ca.crt' }
+  expect(await printedCommandFor(flags, env, otherCluster)).toBe(
+    'tsctl --endpoints https://y:1,https://y:2 --cacert /ca.crt --user bob get k',
+  )
+})
+
+/**
+ * Commands that the source may mention literally, because they do not act on a cluster when pasted
+ * unchanged.
+ */
+const allowedCommands = [
+  ...['tsctl del', 'tsctl doctor', 'tsctl export', 'tsctl export --to-dir', 'tsctl put'],
+  ...['tsctl help context', 'tsctl put KEY < FILE', 'tsctl run -- ', 'tsctl ui'],
+]
+
+test('no string in the source suggests a command without connection flags', () => {
+  const source = path.join(import.meta.dirname, '../../../../src')
+  const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
+    .filter((name) => /\.tsx?$/.test(name) && !/^cli\/(framework\/manual|ui\/web)\//.test(name))
+    .map((name) => [name, readFileSync(path.join(source, name), 'utf8')] as const)
+  const violations = files.flatMap(([name, text]) =>
+    text
+      .split('\n')
+      .filter((line) => !/^\s*(\/\/|\/?\*)/.test(line))
+      .flatMap((line) => [...line.matchAll(/\\?`(tsctl (?!version:)[^`\\]*)/g)])
+      .filter(([, command = '']) => !allowedCommands.includes(command))
+      .map(([, command]) => `${name}: ${command}`),
+  )
+  expect(violations).toEqual([])
+})
+
+test('quotes any string as a single shell argument', () => {
+  const texts = ['plain/file-1.db', '', 'a b', "it's", '$HOME', '`x`', 'a\nb', '"', '*', '~', '\\']
+  const script = `printf '%s\\0' ${texts.map(quoteForLocalShell).join(' ')}`
+  const received = execFileSync('sh', ['-c', script], { encoding: 'utf8' }).split('\0')
+  expect(received).toEqual([...texts, ''])
+  expect(quoteForLocalShell('plain/file-1.db')).toBe('plain/file-1.db')
+})

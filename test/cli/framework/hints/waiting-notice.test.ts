@@ -1,0 +1,67 @@
+// These tests check the notices that a command prints when it has no result or is waiting. Only
+// interactive users may see them.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { runWithFastPath } from '../../fast-path/run.js'
+import { liveRun } from '../live-run.js'
+import { run } from '../run.js'
+
+let server: EmbeddedServer
+let env: Record<string, string>
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  env = { ETCDCTL_ENDPOINTS: server.endpoint }
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+test('get reports an empty result only to an interactive user', async () => {
+  const terminal = { columns: 80 }
+  const get = (args: string[], options: object) =>
+    run(['get', ...args], { env, connection: 'real', ...options })
+  const [one, range] = ['there is no key "none"\n', 'no keys found with the prefix "none/"\n']
+  expect(await get(['none'], { terminal })).toMatchObject({ code: 0, stderr: one })
+  expect((await get(['none/', '--prefix'], { terminal })).stderr).toBe(range)
+  expect((await get(['x', 'z'], { terminal })).stderr).toBe('no keys found from "x" to "z"\n')
+  expect((await get(['x', '--from-key'], { terminal })).stderr).toBe('no keys found from "x" on\n')
+  expect((await get(['none'], {})).stderr).toBe('')
+  expect((await get(['none'], { terminal, program: 'etcdctl' })).stderr).toBe('')
+  expect((await get(['none', '-w', 'json'], { terminal })).stderr).toBe('')
+  // Only the full CLI can print the notice, so the fast path falls back.
+  expect((await runWithFastPath(['get', 'none'], { env })).usedFullCli).toBe(false)
+  expect((await runWithFastPath(['get', 'none'], { env, isInteractive: true })).usedFullCli).toBe(
+    true,
+  )
+})
+
+test('watch, lock and elect report that they are waiting', async () => {
+  const isTerminal = { isTerminal: true }
+  const watching = liveRun(['watch', 'w', '--time', '--count', '1'], env, isTerminal)
+  await watching.waitForOutput(/^waiting for changes; press Ctrl-C to cancel\n$/)
+  await run(['put', 'w', '1'], { env, connection: 'real' })
+  expect(await watching.code).toBe(0)
+  expect(watching.stdout()).toMatch(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d PUT\nw\n1\n$/)
+  for (const args of [
+    ['lock', 'l'],
+    ['elect', 'e', 'me'],
+  ]) {
+    const first = liveRun(args, env)
+    await first.waitForOutput(/\//)
+    const second = liveRun(args, env, isTerminal)
+    await second.waitForOutput(/waiting.*; press Ctrl-C to cancel\n/)
+    first.interrupt()
+    await second.waitForOutput(/\//)
+    second.interrupt()
+    await Promise.all([first.code, second.code])
+  }
+})
+
+test('watch --time works in row formats and is rejected in formats that print etcd messages', async () => {
+  const args = ['watch', 'w', '--rev=1', '--count=1', '--time', '-w']
+  const { stdout } = await run([...args, 'jsonl'], { env, connection: 'real' })
+  expect(JSON.parse(`${stdout}`)).toMatchObject({ event: 'PUT', time: expect.stringMatching(/Z$/) })
+  const rejected = await run([...args, 'json'], { env, connection: 'real' })
+  expect([rejected.code, rejected.stderr]).toEqual([
+    128,
+    expect.stringContaining('use -w jsonl to get'),
+  ])
+})

@@ -1,0 +1,120 @@
+// Tests the undo command that a write prints. It must work when another cluster is the current
+// context, and after the affected history has been compacted.
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readdirSync, statSync } from 'node:fs'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { run } from '../run.js'
+
+const folder = mkdtempSync('/tmp/tsctl-undo-')
+const env = { XDG_CONFIG_HOME: folder, XDG_STATE_HOME: `${folder}/state` }
+const undoDir = `${env.XDG_STATE_HOME}/tsctl`
+let here: EmbeddedServer
+let there: EmbeddedServer
+
+beforeAll(async () => {
+  ;[here, there] = await Promise.all([
+    startEmbedded({ storage: 'memory' }),
+    startEmbedded({ storage: 'memory' }),
+  ])
+  const contexts = `{ here: { endpoints: ['${here.endpoint}'] }, there: { endpoints: ['${there.endpoint}'] } }`
+  await mkdir(`${folder}/tsctl`)
+  await writeFile(`${folder}/tsctl/config.yaml`, `current: here\ncontexts: ${contexts}\n`)
+  await writeFile(`${folder}/new.json`, '{"a":"9","d":"4"}')
+})
+afterAll(async () => {
+  await Promise.all([here[Symbol.asyncDispose](), there[Symbol.asyncDispose]()])
+  await rm(folder, { recursive: true })
+})
+
+async function tsctl(args: readonly string[], more: Record<string, string> = {}) {
+  const terminal = { columns: 80 }
+  const result = await run(args, { connection: 'real', env: { ...env, ...more }, terminal })
+  return { ...result, text: result.stdout.toString() }
+}
+
+async function allKeys(context: string): Promise<string> {
+  const { text } = await tsctl(['--context', context, 'get', '', '--prefix', '-w', 'jsonl'])
+  return text.replace(/,"createRevision".*/g, '')
+}
+
+const seed = ['txn', '--then', 'put app/a 1', '--then', 'put app/b 2', '--then', 'put old/a 7']
+
+/** Splits a command line into the arguments that a shell would pass to tsctl. */
+const shellArgs = (line: string): string[] =>
+  execFileSync('sh', ['-c', `tsctl() { printf '%s\\0' "$@"; }; ${line}`], { encoding: 'utf8' })
+    .split('\0')
+    .slice(0, -1)
+
+const undoCommandOf = ({ stderr }: { stderr: string }): string =>
+  /undo: (.*)$/m.exec(stderr)?.[1] ?? ''
+
+const contextFlag = (context: string): string[] => ['--context', context]
+
+test.each<[string, () => string[]]>([
+  ['copy', () => [...contextFlag('there'), 'copy', 'app', 'old']],
+  ['copy --to a context', () => ['copy', 'app', '--to', 'there']],
+  ['copy --to a URL', () => ['copy', 'app', '--to', there.endpoint]],
+  ['import', () => [...contextFlag('there'), 'import', `${folder}/new.json`, '--to-prefix', 'app']],
+  [
+    'rollback',
+    () => [...contextFlag('there'), 'rollback', 'app', '--from', 'here', '--prune', '--yes'],
+  ],
+  ['del', () => ['--endpoints', there.endpoint, 'del', 'app/', '--prefix']],
+  ['edit', () => [...contextFlag('there'), 'edit', 'app/a']],
+])(
+  '%s is undone on the cluster that it changed, with or without compaction',
+  async (_what, args) => {
+    await tsctl([...contextFlag('here'), 'del', '', '--prefix', '--yes'])
+    await tsctl([...contextFlag('there'), 'del', '', '--prefix', '--yes'])
+    await tsctl([...contextFlag('there'), ...seed])
+    await tsctl([...contextFlag('here'), 'put', 'app/c', '3'])
+    const before = [await allKeys('here'), await allKeys('there')]
+    for (const isCompacted of [false, true]) {
+      const done = await tsctl(args(), { EDITOR: 'sed -i s/1/5/' })
+      expect(done.stderr).not.toContain('Error')
+      expect(await allKeys('there')).not.toBe(before[1])
+      if (isCompacted) await tsctl([...contextFlag('there'), 'compaction', '--keep', '0'])
+      const undone = await tsctl([...shellArgs(undoCommandOf(done)), '--yes'])
+      expect(`${undone.code}: ${undone.stderr}`).toMatch(/^0: /)
+      expect([await allKeys('here'), await allKeys('there')]).toEqual(before)
+    }
+  },
+)
+
+test.each([
+  ['app/a b', ['app/a b/']],
+  ["app/o'brien", ['app/']],
+  ['app/a\\b', ['app/']],
+  ['app/a\x1bb', ['app/']],
+  ['@scope', []],
+])('the undo for %j names a prefix that sh and PowerShell read alike', async (prefix, expected) => {
+  const done = await tsctl(['import', `${folder}/new.json`, '--to-prefix', prefix])
+  const args = shellArgs(undoCommandOf(done))
+  expect(args.slice(3, -2)).toEqual(expected)
+  expect((await tsctl([...args, '--yes'])).text).toContain('0 written, 2 deleted')
+})
+
+test('saved old values are readable only by the owner and are deleted after a week', async () => {
+  const old = `undo-${Date.now() - 8 * 24 * 3600 * 1000}-1-2-3.jsonl`
+  await writeFile(path.join(undoDir, old), '')
+  await tsctl(seed)
+  await tsctl(['del', 'app/', '--prefix'])
+  const names = readdirSync(undoDir)
+  expect(names).not.toContain(old)
+  expect(new Set(names.map((name) => statSync(path.join(undoDir, name)).mode & 0o777))).toEqual(
+    new Set([0o600]),
+  )
+})
+
+test('a command still succeeds, with a warning, if the old values cannot be saved', async () => {
+  await tsctl(seed)
+  const result = await tsctl(['del', 'app/', '--prefix'], { XDG_STATE_HOME: '/dev/null' })
+  expect(result).toMatchObject({ code: 0, text: '2\n' })
+  expect(result.stderr).toMatch(
+    /^the old values could not be saved locally \(.*\): the undo works only until the next compaction/m,
+  )
+  expect(undoCommandOf(result)).toMatch(/^tsctl --context here rollback --changes \d+$/)
+})

@@ -1,0 +1,72 @@
+// These tests check that the progress line never blocks the command, whatever size or state the
+// terminal reports.
+import { expect, test } from 'vitest'
+import {
+  startProgressLine,
+  withSpinner,
+} from '../../../../src/cli/framework/terminal/progress-line.js'
+import { createManualClock } from '../../../support/manual-clock.js'
+
+/** A fake terminal. If `isStopped` is set, writes complete only when the test calls `flush`. */
+class FakeTerminal {
+  readonly isTTY = true
+  text = ''
+  #waiting: (() => void)[] = []
+  readonly columns: number | undefined
+  readonly isStopped: boolean
+  constructor(columns: number | undefined, isStopped = false) {
+    this.columns = columns
+    this.isStopped = isStopped
+  }
+  write = (text: string, done?: () => void): boolean => {
+    this.text += text
+    if (done !== undefined) this.#waiting.push(done)
+    if (!this.isStopped) this.flush()
+    return true
+  }
+  flush(): void {
+    for (const done of this.#waiting.splice(0)) done()
+  }
+}
+
+/** Casts the fake to a stream; it implements only the members that are used. */
+const asStream = (terminal: FakeTerminal) =>
+  terminal as Partial<NodeJS.WriteStream> as NodeJS.WriteStream
+
+async function drawFrames(terminal: FakeTerminal, frames: number): Promise<void> {
+  const clock = createManualClock()
+  const line = await startProgressLine({ stderr: asStream(terminal), clock }, () => 'at work')
+  clock.advance(frames * 80)
+  line.stop()
+  expect(clock.pending()).toEqual([])
+}
+
+test.each([undefined, 0, 1])(
+  'writes nothing if the terminal reports %s columns',
+  async (columns) => {
+    const terminal = new FakeTerminal(columns)
+    await drawFrames(terminal, 10)
+    expect(terminal.text).toBe('')
+  },
+)
+
+test('draws each frame on one line at 20 columns, and clears the last one', async () => {
+  const terminal = new FakeTerminal(20)
+  await drawFrames(terminal, 10)
+  expect(terminal.text.split('at work')).toHaveLength(12)
+  expect(terminal.text).not.toContain('\n')
+  expect(terminal.text.endsWith('\r\x1b[K')).toBe(true)
+})
+
+test('writes only one frame to a stopped terminal, however long the work takes', async () => {
+  const terminal = new FakeTerminal(80, true)
+  await drawFrames(terminal, 1000)
+  expect(terminal.text.split('at work')).toHaveLength(2)
+})
+
+test('replaces control characters in a file name', async () => {
+  const terminal = new FakeTerminal(80)
+  const deps = { stderr: asStream(terminal), clock: createManualClock() }
+  await withSpinner(deps, 'Reading a\x1b[2J\nb', async () => undefined)
+  expect(terminal.text).toContain('Reading a?[2J?b')
+})

@@ -1,0 +1,77 @@
+// These tests run commands in a real pseudo-terminal, created by `script` from util-linux, that has
+// no size or whose output is stopped (Ctrl-S). They need the build, which `npm test` creates first.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { access, mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { eventually } from '../../../support/cluster.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { programArgv } from '../../../support/program.js'
+import { run } from '../run.js'
+
+const ctrlS = '\x13'
+
+let server: EmbeddedServer
+let dir: string
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  dir = await mkdtemp(path.join(tmpdir(), 'terminal-'))
+})
+afterAll(async () => {
+  await server?.[Symbol.asyncDispose]()
+  await rm(dir, { recursive: true })
+})
+
+/** Runs a shell command line in a pseudo-terminal. `$T` expands to the tsctl command. */
+function runInTerminal(line: string) {
+  const env = {
+    PATH: process.env.PATH,
+    T: programArgv().join(' '),
+    DIR: dir,
+    SHELL: '/bin/sh',
+    ETCDCTL_ENDPOINTS: server.endpoint,
+  }
+  const child = spawn('script', ['-qec', line, '/dev/null'], { env })
+  let shown = ''
+  child.stdout.on('data', (chunk) => {
+    shown += chunk
+  })
+  const ended = once(child, 'close').then(([code]) => ({ code, shown }))
+  return { child, ended, shown: () => shown }
+}
+
+describe.runIf(process.platform === 'linux')('in a terminal', () => {
+  test.each(['cols 0 rows 0', 'cols 1 rows 1'])(
+    'saves a snapshot with the size %s',
+    async (size) => {
+      const file = `$DIR/${size.replaceAll(' ', '')}.db`
+      const line = `stty ${size}; $T snapshot save ${file} && $T snapshot status ${file}`
+      const { code, shown } = await runInTerminal(line).ended
+      expect(code).toBe(0)
+      expect(shown).toMatch(/^Snapshot saved at .*\.db\r\nServer version .*\r\n\w+, 0, 0, .*\r\n$/)
+    },
+  )
+
+  test('saves a snapshot and releases a lock while output is stopped', async () => {
+    const file = path.join(dir, 'stopped.db')
+    const line = 'echo ready; read _; $T snapshot save $DIR/stopped.db & exec $T lock stopped'
+    const { child, ended, shown } = runInTerminal(line)
+    await eventually('the shell runs', async () => shown().includes('ready') || undefined)
+    child.stdin.write(`\n${ctrlS}`)
+    await eventually('the backup is there', async () => (await access(file)) ?? true)
+    const isLockHeld = () =>
+      run(['get', 'stopped/', '--prefix', '--keys-only'], {
+        connection: 'real',
+        env: { ETCDCTL_ENDPOINTS: server.endpoint },
+      }).then(({ stdout }) => stdout.length > 0)
+    await eventually('the lock is held', async () => (await isLockHeld()) || undefined)
+    expect(shown()).not.toContain('stopped/')
+    // `script` forwards the signal.
+    child.kill('SIGTERM')
+    await eventually('the lock is released', async () => !(await isLockHeld()) || undefined)
+    await ended
+  })
+})
