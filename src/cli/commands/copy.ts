@@ -8,10 +8,10 @@ import {
   directoryRanges,
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
-import { planSync, withReplacedPrefix } from '../../data/keyspace/plan.js'
-import { isOverlapping, planMove } from '../../data/keyspace/plan-move.js'
-import type { Source } from '../../data/keyspace/source.js'
-import { otherClusterOf, type SourceSpec } from '../../data/keyspace/source-spec.js'
+import { planSync, withReplacedPrefix } from '../../data/keyspace/plans/plan.js'
+import { isOverlapping, planMove } from '../../data/keyspace/plans/plan-move.js'
+import type { Source } from '../../data/keyspace/sources/source.js'
+import { otherClusterOf, type SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import {

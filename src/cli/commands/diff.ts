@@ -1,7 +1,6 @@
 // `diff [prefix] [other-prefix]` compares two sources of keys, such as the current cluster, an
 // older revision, a backup or another cluster. It can also compare the keys under two prefixes.
 
-import { compareSources, type Difference } from '../../data/keyspace/compare.js'
 import { matchKeys } from '../../data/keyspace/import/key-set.js'
 import {
   childPrefix,
@@ -10,9 +9,10 @@ import {
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
 import { KeySample } from '../../data/keyspace/key-sample.js'
-import { withReplacedPrefix } from '../../data/keyspace/plan.js'
-import type { Source } from '../../data/keyspace/source.js'
-import type { SourceSpec } from '../../data/keyspace/source-spec.js'
+import { compareSources, type Difference } from '../../data/keyspace/plans/compare.js'
+import { withReplacedPrefix } from '../../data/keyspace/plans/plan.js'
+import type { Source } from '../../data/keyspace/sources/source.js'
+import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
 import {

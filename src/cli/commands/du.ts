@@ -2,7 +2,7 @@
 // first. When --from names a database file, it also prints the space used by old revisions, which a
 // compaction would free.
 
-import { type EntryUsage, measureDirectory } from '../../data/keyspace/directory-usage.js'
+import { type EntryUsage, measureDirectory } from '../../data/keyspace/listing/directory-usage.js'
 import { parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import {

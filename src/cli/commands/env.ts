@@ -1,7 +1,7 @@
 // `env <prefix> -- command args...` runs a command with the keys under a prefix as environment
 // variables, and exits with the command's exit code.
 
-import { type EnvVariable, readEnvVariables } from '../../data/keyspace/env-variables.js'
+import { type EnvVariable, readEnvVariables } from '../../data/keyspace/export/env-variables.js'
 import { coveredDirectory } from '../../data/keyspace/key-directory.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'

@@ -9,10 +9,10 @@ import {
   type StoredExportEnd,
   type StoredExportHeader,
   type StoredExportRow,
-} from '../../data/keyspace/export-file.js'
+} from '../../data/keyspace/export/export-file.js'
+import { fetchTtls, type LeaseTtls } from '../../data/keyspace/export/lease-ttls.js'
 import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-directory.js'
-import { fetchTtls, type LeaseTtls } from '../../data/keyspace/lease-ttls.js'
-import type { Source } from '../../data/keyspace/source.js'
+import type { Source } from '../../data/keyspace/sources/source.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { parseLocalPath, ValueError } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
@@ -158,7 +158,7 @@ export const exportCommand = defineCommand({
       const format = 'format' in to ? to.format : undefined
       if (format === 'env') {
         const { formatAssignment, readEnvVariables } = await import(
-          '../../data/keyspace/env-variables.js'
+          '../../data/keyspace/export/env-variables.js'
         )
         const variables = await readEnvVariables(source, directory, { warn: ctx.warn })
         const text = variables.map(formatAssignment).join('')

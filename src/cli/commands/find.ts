@@ -2,15 +2,19 @@
 // only if they are needed. With --deleted, it searches the keys that no longer exist instead.
 
 import { directoryRanges } from '../../data/keyspace/key-directory.js'
-import { compileGlob, compileRegex, type Pattern } from '../../data/keyspace/pattern.js'
-import { createMatcher, requiredDetail, type Search } from '../../data/keyspace/search-filter.js'
+import { compileGlob, compileRegex, type Pattern } from '../../data/keyspace/search/pattern.js'
+import {
+  createMatcher,
+  requiredDetail,
+  type Search,
+} from '../../data/keyspace/search/search-filter.js'
 import {
   type FoundKey,
   type SortOrder,
   sortOrders,
   sortResults,
-} from '../../data/keyspace/sort-results.js'
-import type { ReadDetail, Source } from '../../data/keyspace/source.js'
+} from '../../data/keyspace/search/sort-results.js'
+import type { ReadDetail, Source } from '../../data/keyspace/sources/source.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { parseWholeNumber, ValueError } from '../framework/arguments/flag-values.js'

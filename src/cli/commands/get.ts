@@ -4,7 +4,7 @@
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
-import type { SourceSpec } from '../../data/keyspace/source-spec.js'
+import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { type DeepPartial, type RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
 import { locateField, rangeTag } from '../../protocol/etcd/wire.js'
@@ -256,14 +256,14 @@ async function fetchMessages(
   const { request, snapshot, from } = options
   if (from !== undefined) return readFromSource(ctx, from, options)
   if (snapshot !== undefined) {
-    const { parseBackupSpec } = await import('../../data/keyspace/save-source.js')
+    const { parseBackupSpec } = await import('../../data/keyspace/sources/save-source.js')
     const { serveRangeFromRecords, snapshotRangeChunks } = await import(
       '../../data/snapshot/range.js'
     )
     const backupSpec = await parseBackupSpec(snapshot, ctx)
     if (backupSpec === undefined)
       return snapshotRangeChunks(snapshot, request, { files: ctx.files })
-    const { openMoment } = await import('../../data/keyspace/backup-moment.js')
+    const { openMoment } = await import('../../data/keyspace/backups/backup-moment.js')
     const { records, notices } = await openMoment(ctx, backupSpec)
     for (const notice of notices) ctx.warn(`${notice}\n`)
     return serveRangeFromRecords(records, request)
@@ -293,7 +293,7 @@ async function* readFromSource(
     printNotices(ctx, source.notices)
     const connection = source.liveCluster?.connection
     if (connection === undefined) {
-      const { serveRangeFromSource } = await import('../../data/keyspace/serve-range.js')
+      const { serveRangeFromSource } = await import('../../data/keyspace/sources/serve-range.js')
       return yield* serveRangeFromSource(source, options.request)
     }
     const server = { connection, budget: ctx.startCommandTimeout() }

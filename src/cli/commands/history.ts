@@ -2,7 +2,7 @@
 // oldest first. On a running cluster, these are the changes that have not been compacted.
 
 import { prefixRange } from '../../connection/key-range.js'
-import { formatChangeTime } from '../../data/keyspace/time-spec.js'
+import { formatChangeTime } from '../../data/keyspace/sources/time-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'

@@ -1,8 +1,8 @@
 // `tsctl ls [prefix]` lists the keys and directories directly under a prefix, like `ls` in a file
 // system. It reads only a few keys per directory, however many the directory contains.
 
-import { type DirectoryEntry, listDirectory } from '../../data/keyspace/list-directory.js'
-import type { Source } from '../../data/keyspace/source.js'
+import { type DirectoryEntry, listDirectory } from '../../data/keyspace/listing/list-directory.js'
+import type { Source } from '../../data/keyspace/sources/source.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'

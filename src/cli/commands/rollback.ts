@@ -6,19 +6,24 @@
 
 import type { KeyRange } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/watch/past-events.js'
-import { requireSameCluster } from '../../data/keyspace/kept-leases.js'
+import { type RevisionSpan, restrictToKeys } from '../../data/keyspace/history/touched-keys.js'
 import {
   childPrefix,
   coveredDirectory,
   directoryRanges,
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
-import { type LeaseRule, type PlanItem, planRevert, planSync } from '../../data/keyspace/plan.js'
-import { isOverlapping, type Move, planMoveBack } from '../../data/keyspace/plan-move.js'
-import { requireIntendedSource, type Source } from '../../data/keyspace/source.js'
-import { groupKeysBySpan, outerSpan } from '../../data/keyspace/span-keys.js'
-import { type RevisionSpan, restrictToKeys } from '../../data/keyspace/touched-keys.js'
-import type { UndoLog } from '../../data/keyspace/undo-log.js'
+import { requireSameCluster } from '../../data/keyspace/plans/kept-leases.js'
+import {
+  type LeaseRule,
+  type PlanItem,
+  planRevert,
+  planSync,
+} from '../../data/keyspace/plans/plan.js'
+import { isOverlapping, type Move, planMoveBack } from '../../data/keyspace/plans/plan-move.js'
+import { groupKeysBySpan, outerSpan } from '../../data/keyspace/plans/span-keys.js'
+import type { UndoLog } from '../../data/keyspace/plans/undo-log.js'
+import { requireIntendedSource, type Source } from '../../data/keyspace/sources/source.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
@@ -258,6 +263,6 @@ async function loadCompactedChanges(
     endpoints: await ctx.endpoints(),
     revision: Number(header?.revision),
   }
-  const { findUndoLog } = await import('../../data/keyspace/undo-log.js')
+  const { findUndoLog } = await import('../../data/keyspace/plans/undo-log.js')
   return findUndoLog(folder, cluster, revisions)
 }

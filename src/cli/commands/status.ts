@@ -4,7 +4,7 @@
 import { assessHealth, isLeader } from '../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../connection/diagnosis/cluster-view.js'
 import { pause } from '../../connection/retry.js'
-import type { BackupHealth } from '../../data/keyspace/backup-health.js'
+import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'

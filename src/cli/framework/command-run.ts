@@ -4,7 +4,7 @@
 
 import type { Readable } from 'node:stream'
 import type { Connection, ConnectOptions, connect } from '../../connection/connect.js'
-import type { OtherCluster } from '../../data/keyspace/source-spec.js'
+import type { OtherCluster } from '../../data/keyspace/sources/source-spec.js'
 import type { Bucket } from '../../data/s3/bucket.js'
 import { withBuckets } from '../../data/s3/location.js'
 import type { OutputStream } from '../../platform/descriptor-output.js'

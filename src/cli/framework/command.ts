@@ -5,7 +5,7 @@
 import type { LookupFunction } from 'node:net'
 import type { Readable } from 'node:stream'
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
-import type { OtherCluster } from '../../data/keyspace/source-spec.js'
+import type { OtherCluster } from '../../data/keyspace/sources/source-spec.js'
 import type { Bucket } from '../../data/s3/bucket.js'
 import type { Clock } from '../../platform/clock.js'
 import { ExitCode } from '../../platform/exit-codes.js'

@@ -11,7 +11,7 @@
 //     (root)       /app/
 //     /app         db/
 import { type KeyRange, prefixRange } from '../../connection/key-range.js'
-import { type KeyDirectory, SourceError } from './source.js'
+import { type KeyDirectory, SourceError } from './sources/source.js'
 
 export type { KeyDirectory }
 

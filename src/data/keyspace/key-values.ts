@@ -6,7 +6,7 @@ import { bytesFieldSize, writeBytesField } from '../../protocol/etcd/field-write
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { varintSize64, writeVarint64 } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, keyValueTag, locateField, rangeTag } from '../../protocol/etcd/wire.js'
-import type { FirstKeys, ReadOptions } from './source.js'
+import type { FirstKeys, ReadOptions } from './sources/source.js'
 
 /**
  * The maximum number of key-values in a batch: few enough to fit the CPU cache, and enough to make

@@ -3,8 +3,8 @@
 import type { CallOptions } from '../../connection/calls.js'
 import { readRangePages } from '../../connection/whole-range.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
-import { mergeByKey } from '../keyspace/compare.js'
 import { decodeKeyValues } from '../keyspace/key-values.js'
+import { mergeByKey } from '../keyspace/plans/compare.js'
 import {
   hasErrorCode,
   isMirroredKey,

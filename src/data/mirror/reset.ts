@@ -1,7 +1,7 @@
 // This module resets a mirror: it plans the changes that make the copy equal to the source,
 // whatever the copy contains. The caller executes the plan between `begin` and `finish`. The mirror
 // is stopped meanwhile, so no agent writes, and an interrupted reset leaves it stopped.
-import type { PlannedChange } from '../keyspace/plan.js'
+import type { PlannedChange } from '../keyspace/plans/plan.js'
 import {
   type ComparedRevisions,
   compareKeys,

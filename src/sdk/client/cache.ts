@@ -10,7 +10,7 @@ import { ConnectionError, cancellationError, needsReread } from '../../connectio
 import type { KeyRange } from '../../connection/key-range.js'
 import { pause } from '../../connection/retry.js'
 import { type Baseline, BaselineBuilder } from '../../connection/watch/watch-history.js'
-import { createClusterSource } from '../../data/keyspace/cluster-source.js'
+import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'

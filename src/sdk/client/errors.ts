@@ -12,7 +12,7 @@
 
 import { ConnectionError, ContextError, withUnknownOutcome } from '../../connection/errors.js'
 import { classifyFailure, isTransientFailure } from '../../connection/failure-rules.js'
-import { SourceError } from '../../data/keyspace/source.js'
+import { SourceError } from '../../data/keyspace/sources/source.js'
 import { EtcdError, type EtcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError } from '../../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'

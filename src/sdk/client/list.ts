@@ -2,7 +2,7 @@
 // completely or as one page.
 
 import { fromKeyRange, type KeyRange, openEnd, prefixRange } from '../../connection/key-range.js'
-import { createClusterSource } from '../../data/keyspace/cluster-source.js'
+import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
 import type { DeepPartial, RangeRequest } from '../../protocol/etcd/gen/rpc.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'

@@ -8,7 +8,7 @@ import type { BackupConnection } from '../../../src/data/backup/cluster/cluster-
 import { newestMoment } from '../../../src/data/backup/read/moment.js'
 import { lockStore } from '../../../src/data/backup/store/lock.js'
 import { openStore } from '../../../src/data/backup/store/open-store.js'
-import type { MomentSuffix } from '../../../src/data/keyspace/source-spec.js'
+import type { MomentSuffix } from '../../../src/data/keyspace/sources/source-spec.js'
 import { ModelCluster } from '../../simulation/backup/model-cluster.js'
 import { connectToModel } from '../../simulation/backup/model-connection.js'
 import { SimulatedProcess } from '../../simulation/backup/process.js'

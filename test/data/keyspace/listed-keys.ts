@@ -1,7 +1,7 @@
 // A fake source that serves a list of keys from memory and counts how much is read from it.
 
 import { type KeyRange, openEnd } from '../../../src/connection/key-range.js'
-import type { Source } from '../../../src/data/keyspace/source.js'
+import type { Source } from '../../../src/data/keyspace/sources/source.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 

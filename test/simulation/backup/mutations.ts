@@ -62,19 +62,19 @@ export const backupMutations: readonly SourceMutation[] = [
   },
   {
     name: 'each member resolves a relative time anew',
-    file: 'keyspace/member-moment.ts',
+    file: 'keyspace/backups/member-moment.ts',
     original: '!isRelativeTime(spec.time)',
     replacement: 'true',
   },
   {
     name: 'a fallback to an older snapshot restores older users without asking',
-    file: 'keyspace/restore-checks.ts',
+    file: 'keyspace/backups/restore-checks.ts',
     original: 'if (fallback === undefined) return',
     replacement: 'return',
   },
   {
     name: 'a lost header hides a snapshot with other users',
-    file: 'keyspace/restore-checks.ts',
+    file: 'keyspace/backups/restore-checks.ts',
     original: 'await findUnknownUsers(selection)',
     replacement: 'undefined',
   },
@@ -110,7 +110,7 @@ export const backupMutations: readonly SourceMutation[] = [
   },
   {
     name: 'the files of two backups are read as one',
-    file: 'keyspace/backup-identity.ts',
+    file: 'keyspace/backups/backup-identity.ts',
     original: 'if (mixture === undefined) return {',
     replacement: 'return { chain, warnings: [] }; return {',
   },

@@ -8,8 +8,8 @@ import {
   type MomentDeps,
   type MomentSpec,
   withMoment,
-} from '../../../src/data/keyspace/backup-moment.js'
-import { openBackupSource } from '../../../src/data/keyspace/backup-source.js'
+} from '../../../src/data/keyspace/backups/backup-moment.js'
+import { openBackupSource } from '../../../src/data/keyspace/backups/backup-source.js'
 import type { Records } from '../../../src/data/snapshot/records.js'
 import type { Clock } from '../../../src/platform/clock.js'
 import type { Change } from '../../../src/protocol/etcd/key-value-view.js'

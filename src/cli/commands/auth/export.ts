@@ -8,8 +8,8 @@ import {
   sortedByName,
 } from '../../../data/access/access-state.js'
 import { readClusterAccess } from '../../../data/access/cluster-access.js'
-import { SourceError } from '../../../data/keyspace/source.js'
-import { formatMoment, type SourceSpec } from '../../../data/keyspace/source-spec.js'
+import { SourceError } from '../../../data/keyspace/sources/source.js'
+import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import type { CommandContext } from '../../framework/command.js'
 import {
   connectToSource,

@@ -5,8 +5,11 @@
 
 import { type Connection, connect } from '../../../connection/connect.js'
 import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
-import { type FindSubdirectory, ListingPlanner } from '../../../data/keyspace/listing-planner.js'
-import type { FirstKeys } from '../../../data/keyspace/source.js'
+import {
+  type FindSubdirectory,
+  ListingPlanner,
+} from '../../../data/keyspace/listing/listing-planner.js'
+import type { FirstKeys } from '../../../data/keyspace/sources/source.js'
 import type { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { parseGoDurationMs } from '../../framework/arguments/flag-values.js'
 import { parseCommandLine } from '../../framework/arguments/parse.js'

@@ -1,6 +1,6 @@
 // This module is the `doctor` check of the backup that the context names.
 import type { Symptom } from '../../../connection/diagnosis/diagnosis.js'
-import type { BackupState } from '../../../data/keyspace/backup-health.js'
+import type { BackupState } from '../../../data/keyspace/backups/backup-health.js'
 import type { CommandContext } from '../../framework/command.js'
 import { readContextBackupHealth } from '../../framework/sources/context-backup.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'

@@ -4,7 +4,7 @@
 // same effect today, and are reported too.
 
 import { prefixRange } from '../../../connection/key-range.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
 import { formatCount } from '../../ui/model/format.js'

@@ -11,7 +11,7 @@ import type {
   StoredExportHeader,
   StoredExportListEntry,
   StoredExportRow,
-} from '../../../data/keyspace/export-file.js'
+} from '../../../data/keyspace/export/export-file.js'
 import {
   disambiguateName,
   folderKeysMax,
@@ -20,7 +20,7 @@ import {
   metadataFileName,
   stagingName,
   valueFileName,
-} from '../../../data/keyspace/file-names.js'
+} from '../../../data/keyspace/export/file-names.js'
 import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'

@@ -5,7 +5,7 @@
 // A first pass summarizes the objects and selects those to export. A second pass reads the values
 // again, dependencies first, so only keys and summaries are held in memory.
 
-import type { Source } from '../../../data/keyspace/source.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import { type Selection, selectObjects } from '../../../data/kubernetes/manifest/selection.js'
 import type { CommandContext } from '../../framework/command.js'
 import { readEncryptionKeys } from '../../framework/sources/encryption-config.js'

@@ -12,7 +12,7 @@ import {
   type KeyDirectory,
   startsWith,
 } from '../../../data/keyspace/key-directory.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'

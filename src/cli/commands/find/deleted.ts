@@ -1,7 +1,11 @@
 // `find --deleted` prints the keys that no longer exist, each as it last was, with its deletion.
 import type { DeletedKey, Deletion } from '../../../data/keyspace/deleted/deleted-keys.js'
-import { type FoundKey, type SortOrder, sortRows } from '../../../data/keyspace/sort-results.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import {
+  type FoundKey,
+  type SortOrder,
+  sortRows,
+} from '../../../data/keyspace/search/sort-results.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../framework/command.js'
 import {
   formatDeletionRevision,

@@ -1,6 +1,6 @@
 // This module declares what `find` lists and how, for existing and for deleted keys alike.
-import type { FoundKey, SortOrder } from '../../../data/keyspace/sort-results.js'
-import type { KeyDirectory } from '../../../data/keyspace/source.js'
+import type { FoundKey, SortOrder } from '../../../data/keyspace/search/sort-results.js'
+import type { KeyDirectory } from '../../../data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import type { Column } from '../../output/column.js'
 import type { SimpleRowWriter } from '../../output/row-list.js'

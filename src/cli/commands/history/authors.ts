@@ -2,7 +2,7 @@
 // log of a stopped member. Kubernetes writes all objects as the same etcd user, so for Kubernetes
 // objects the output also names the field manager that made the change, if the object records one.
 
-import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { FieldManagerTracker } from '../../../data/kubernetes/field-managers.js'
 import { readAuthors } from '../../../data/snapshot/authors.js'
 import { openMemberRecords } from '../../../data/snapshot/member-records.js'

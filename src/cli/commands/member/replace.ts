@@ -5,7 +5,7 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import { pause } from '../../../connection/retry.js'
-import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
+import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'

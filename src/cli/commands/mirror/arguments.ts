@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import { destinationPrefix, startsWith } from '../../../data/keyspace/key-directory.js'
-import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { type MirrorSettings, positionDirectory } from '../../../data/mirror/mirror.js'
 import { ValueError } from '../../framework/arguments/flag-values.js'
 import type { ArgsDeclaration } from '../../framework/arguments/parse.js'

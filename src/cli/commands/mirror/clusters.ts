@@ -6,7 +6,7 @@ import {
   formatMoment,
   type OtherCluster,
   otherClusterOf,
-} from '../../../data/keyspace/source-spec.js'
+} from '../../../data/keyspace/sources/source-spec.js'
 import {
   createMirror,
   hasErrorCode,

@@ -2,7 +2,7 @@
 
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { messageOf } from '../../../data/backup/agent/agent-errors.js'
-import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
+import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { fetchHeader } from '../../../data/mirror/comparison.js'
 import { type Mirror, MirrorError, warnOfEmptySource } from '../../../data/mirror/mirror.js'
 import type { Position } from '../../../data/mirror/position.js'

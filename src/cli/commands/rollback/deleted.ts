@@ -7,8 +7,8 @@ import {
   groupByDeletion,
   planUndelete,
 } from '../../../data/keyspace/deleted/plan-undelete.js'
-import { LiveLeases } from '../../../data/keyspace/kept-leases.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import { LiveLeases } from '../../../data/keyspace/plans/kept-leases.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../framework/command.js'
 import {
   formatDeletionTime,

@@ -10,9 +10,9 @@ import {
   type MomentSpec,
   type ResolvedMoment,
   readMomentTime,
-} from '../../../data/keyspace/backup-moment.js'
-import { saveMomentAsSnapshot } from '../../../data/keyspace/save-source.js'
-import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
+} from '../../../data/keyspace/backups/backup-moment.js'
+import { saveMomentAsSnapshot } from '../../../data/keyspace/sources/save-source.js'
+import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { KeyReader } from '../../../data/snapshot/key-reader.js'
 import { parseInitialMembers, type RestoreOptions } from '../../../data/snapshot/restore.js'
 import { ExitCode } from '../../../platform/exit-codes.js'

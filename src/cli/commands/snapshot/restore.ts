@@ -149,7 +149,7 @@ async function withSnapshotFile<T>(
   { file, restore, yes, notices }: RestoreCommandOptions & { notices: string[] },
   work: (file: string, options: RestoreOptions) => Promise<T>,
 ): Promise<T> {
-  const { parseBackupSpec } = await import('../../../data/keyspace/save-source.js')
+  const { parseBackupSpec } = await import('../../../data/keyspace/sources/save-source.js')
   const backupSpec = await parseBackupSpec(file, ctx)
   const target = path.resolve(restore.dataDir || `${restore.name}.etcd`)
   const existingEntries = await ctx.files.list(target).catch(() => [])

@@ -6,7 +6,7 @@
 import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
 import { ConnectionError } from '../../../connection/errors.js'
-import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import {
   type SaveProgress,
   type SnapshotTarget,
@@ -65,7 +65,7 @@ export const saveCommand = defineCommand({
     }
     if (damaged !== undefined) return (await import('./salvage.js')).runSalvage(ctx, file, damaged)
     if (from !== undefined) {
-      const { saveSourceAsSnapshot } = await import('../../../data/keyspace/save-source.js')
+      const { saveSourceAsSnapshot } = await import('../../../data/keyspace/sources/save-source.js')
       const spec = await resolveStoredSpec(ctx, from)
       const s3Location = parseObjectLocation(file)
       const writeSnapshot = async (target: string): Promise<number> => {

@@ -1,7 +1,7 @@
 // `top --from` reports on the prefixes that were written in a past period of a continuous backup.
 
-import { isBackup } from '../../../data/keyspace/backup-source.js'
-import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
+import { isBackup } from '../../../data/keyspace/backups/backup-source.js'
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { countPastWrites, type PastWritesQuery } from '../../../data/keyspace/writes/past-writes.js'
 import type { WriteGrouping } from '../../../data/keyspace/writes/write-counter.js'
 import { parseS3Location } from '../../../data/s3/location.js'

@@ -4,7 +4,7 @@
 //     json, yaml                 one object with a list for each of these
 //     jsonl, csv, --columns      one list of rows, whose column `kind` says which they are
 
-import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
+import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
 import { type Column, hiddenColumnsNote } from '../../output/column.js'
 import { selectColumns } from '../../output/column-selection.js'

@@ -8,7 +8,7 @@ import {
   formatMoment,
   otherClusterOf,
   type SourceSpec,
-} from '../../../data/keyspace/source-spec.js'
+} from '../../../data/keyspace/sources/source-spec.js'
 import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'

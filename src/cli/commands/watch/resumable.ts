@@ -15,7 +15,7 @@ import {
   formatCheckpoint,
   parseCheckpoint,
 } from '../../../connection/watch/watch-checkpoint.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchCreateRequest_FilterType, WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
@@ -313,7 +313,7 @@ async function createSourceAt(
   params: WatchParams,
   revision: number | undefined,
 ): Promise<Source> {
-  const { createClusterSource } = await import('../../../data/keyspace/cluster-source.js')
+  const { createClusterSource } = await import('../../../data/keyspace/sources/cluster-source.js')
   const { connection, signal } = params
   const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
   return createClusterSource(

@@ -195,7 +195,7 @@ export async function followWatch(
 }
 
 async function formatReceiveTime(at: number): Promise<{ at: number; text: string }> {
-  const { formatLocalTime } = await import('../../../data/keyspace/time-spec.js')
+  const { formatLocalTime } = await import('../../../data/keyspace/sources/time-spec.js')
   return { at, text: formatLocalTime(at) }
 }
 

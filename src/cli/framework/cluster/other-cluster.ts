@@ -6,7 +6,7 @@
 import { spawn } from 'node:child_process'
 import type { ConnectOptions } from '../../../connection/connect.js'
 import type { GuardRules } from '../../../connection/guard.js'
-import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
+import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError, type Environment } from '../command.js'
 import { hasContextsFile, locateContextsFile } from '../contexts/location.js'

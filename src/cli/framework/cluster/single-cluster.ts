@@ -3,7 +3,7 @@
 // put, del or txn is one RPC and does not need this check.
 
 import type { Connection, ConnectOptions } from '../../../connection/connect.js'
-import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
+import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../command.js'
 

@@ -1,6 +1,6 @@
 // This module declares the value of --from. It is apart from `sources.ts`, which opens sources, so
 // that `get` loads that code only if the flag is set.
-import { parseSourceSpec, type SourceSpec } from '../../../data/keyspace/source-spec.js'
+import { parseSourceSpec, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { ValueError } from '../arguments/flag-values.js'
 
 /** The description of --from. */

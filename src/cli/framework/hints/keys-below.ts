@@ -2,7 +2,7 @@
 // easily mistaken for a key.
 import { prefixRange } from '../../../connection/key-range.js'
 import { childPrefix } from '../../../data/keyspace/key-directory.js'
-import type { KeyDirectory, Source } from '../../../data/keyspace/source.js'
+import type { KeyDirectory, Source } from '../../../data/keyspace/sources/source.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../output/display-text.js'
 

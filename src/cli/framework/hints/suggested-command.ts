@@ -8,7 +8,7 @@
 // If a context is in use, the command names it instead of its endpoints, so that the context's
 // write restrictions still apply. A suggested command never contains a password.
 import path from 'node:path'
-import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
+import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import type { CommandContext } from '../command.js'
 import type { GlobalFlag, GlobalFlagKey, Setting } from '../flags/global-flags.js'
 import { parseEnvVariable } from '../flags/settings.js'

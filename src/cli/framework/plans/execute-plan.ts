@@ -9,10 +9,10 @@
 import type { Connection } from '../../../connection/connect.js'
 import type { GuardError } from '../../../connection/guard.js'
 import type { KeyRange } from '../../../connection/key-range.js'
-import { applyChanges, findDeniedKey } from '../../../data/keyspace/apply.js'
+import { fetchTtls } from '../../../data/keyspace/export/lease-ttls.js'
 import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { KeySample } from '../../../data/keyspace/key-sample.js'
-import { fetchTtls } from '../../../data/keyspace/lease-ttls.js'
+import { applyChanges, findDeniedKey } from '../../../data/keyspace/plans/apply.js'
 import {
   changesByKey,
   isSkipped,
@@ -22,11 +22,11 @@ import {
   type PlannedChange,
   type SkippedKey,
   type SkipReason,
-} from '../../../data/keyspace/plan.js'
-import type { Move } from '../../../data/keyspace/plan-move.js'
-import type { Source } from '../../../data/keyspace/source.js'
-import { requireIntendedSource } from '../../../data/keyspace/source.js'
-import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
+} from '../../../data/keyspace/plans/plan.js'
+import type { Move } from '../../../data/keyspace/plans/plan-move.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
+import { requireIntendedSource } from '../../../data/keyspace/sources/source.js'
+import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { belongsToKubernetes } from '../../../data/kubernetes/recognize.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
@@ -200,7 +200,9 @@ async function confirmAndApply(
 
 /** Returns the plan for --leases keep, which names the skipped keys and adds them to `ended`. */
 async function keepLeases(ctx: CommandContext, plan: Plan, ended: KeySample): Promise<Plan> {
-  const { LiveLeases, requireSameCluster } = await import('../../../data/keyspace/kept-leases.js')
+  const { LiveLeases, requireSameCluster } = await import(
+    '../../../data/keyspace/plans/kept-leases.js'
+  )
   const target = { connection: plan.connection, call: { deadlineMs: ctx.globals.commandTimeoutMs } }
   await requireSameCluster(plan.source, target)
   const liveLeases = new LiveLeases(target)

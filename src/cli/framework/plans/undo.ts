@@ -2,10 +2,14 @@
 // it. The old values are saved on this machine, because the cluster discards them at its next
 // compaction.
 import path from 'node:path'
-import type { CommitInfo } from '../../../data/keyspace/lost-commit.js'
-import type { Move } from '../../../data/keyspace/plan-move.js'
-import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
-import { type UndoEntry, type UndoFolder, UndoWriter } from '../../../data/keyspace/undo-log.js'
+import type { CommitInfo } from '../../../data/keyspace/plans/lost-commit.js'
+import type { Move } from '../../../data/keyspace/plans/plan-move.js'
+import {
+  type UndoEntry,
+  type UndoFolder,
+  UndoWriter,
+} from '../../../data/keyspace/plans/undo-log.js'
+import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { displayText } from '../../output/display-text.js'
 import { hexId } from '../../output/numbers.js'
 import { bytesToArg } from '../arguments/argument.js'

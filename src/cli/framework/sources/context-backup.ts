@@ -1,7 +1,7 @@
 // This module finds the backup that a context names, and reads its health.
-import type { BackupHealth } from '../../../data/keyspace/backup-health.js'
-import type { MomentSpec } from '../../../data/keyspace/backup-moment.js'
-import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
+import type { BackupHealth } from '../../../data/keyspace/backups/backup-health.js'
+import type { MomentSpec } from '../../../data/keyspace/backups/backup-moment.js'
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import type { CommandContext } from '../command.js'
 
 /**
@@ -57,7 +57,7 @@ export async function readContextBackupHealth(
 ): Promise<BackupHealth | undefined> {
   const path = ctx.settings.context?.backupLocation
   if (path === undefined) return undefined
-  const { readBackupHealth } = await import('../../../data/keyspace/backup-health.js')
+  const { readBackupHealth } = await import('../../../data/keyspace/backups/backup-health.js')
   const connection = isClusterUp ? await ctx.connect().catch(() => undefined) : undefined
   const { clock, files, openBucket } = ctx
   return readBackupHealth({ clock, files, openBucket, connection }, path)

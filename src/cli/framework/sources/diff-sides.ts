@@ -2,8 +2,8 @@
 
 import path from 'node:path'
 import type { ImportInput, InputOptions } from '../../../data/keyspace/import/open-input.js'
-import type { KeyDirectory, Source } from '../../../data/keyspace/source.js'
-import { formatMoment, type SourceSpec } from '../../../data/keyspace/source-spec.js'
+import type { KeyDirectory, Source } from '../../../data/keyspace/sources/source.js'
+import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { archiveFormatOf } from '../../../data/snapshot/compressed.js'
 import type { Files } from '../../../platform/files.js'
 import { type CommandContext, UsageError } from '../command.js'
@@ -61,7 +61,7 @@ async function isImportInput(files: Files, file: string, side: Side): Promise<bo
   if (stats.isFile) return !(await isDatabase(files, file))
   if (!stats.isDirectory) return true
   if (!side.acceptsPlainFolder) return false
-  const { isBackup } = await import('../../../data/keyspace/backup-source.js')
+  const { isBackup } = await import('../../../data/keyspace/backups/backup-source.js')
   return !(await isBackup(file, files)) && !(await files.exists(path.join(file, 'member/snap')))
 }
 

@@ -4,16 +4,16 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import { coveredDirectory, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
-import { openSource } from '../../../data/keyspace/open-source.js'
-import { type Source, SourceError } from '../../../data/keyspace/source.js'
+import { openSource } from '../../../data/keyspace/sources/open-source.js'
+import { type Source, SourceError } from '../../../data/keyspace/sources/source.js'
 import {
   formatMoment,
   notAMomentMessage,
   otherClusterOf,
   parseMoment,
   type SourceSpec,
-} from '../../../data/keyspace/source-spec.js'
-import { isTimeSpec } from '../../../data/keyspace/time-spec.js'
+} from '../../../data/keyspace/sources/source-spec.js'
+import { isTimeSpec } from '../../../data/keyspace/sources/time-spec.js'
 import { displayText } from '../../output/display-text.js'
 import { argToBytes, type CommandContext, UsageError } from '../command.js'
 import { contextBackupSpec } from './context-backup.js'
@@ -84,7 +84,7 @@ async function rejectHiddenContext(
 ): Promise<void> {
   const { path, time, history } = spec
   if ((time ?? history) === undefined || !(await ctx.hasContext(path))) return
-  const { isBackup } = await import('../../../data/keyspace/backup-source.js')
+  const { isBackup } = await import('../../../data/keyspace/backups/backup-source.js')
   const backup = await contextBackupSpec(ctx, { kind: 'cluster', context: path })
   if (backup === undefined || (await isBackup(path, ctx.files))) return
   const advice = `run the command in another folder, or use ${backup.path}@${formatMoment(spec)}`

@@ -1,5 +1,5 @@
 // This module reports the health of the backup that a cluster's context names.
-import type { BackupState } from '../../../data/keyspace/backup-health.js'
+import type { BackupState } from '../../../data/keyspace/backups/backup-health.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { BackupReport } from './protocol.js'
 
@@ -30,7 +30,7 @@ export function createBackupMonitor(ctx: CommandContext): () => Promise<BackupRe
 }
 
 async function readReport(ctx: CommandContext, location: string): Promise<BackupReport> {
-  const { readBackupHealth } = await import('../../../data/keyspace/backup-health.js')
+  const { readBackupHealth } = await import('../../../data/keyspace/backups/backup-health.js')
   const { clock, files, openBucket } = ctx
   const connection = await ctx.connect().catch(() => undefined)
   const deps = { clock, files, openBucket, connection }

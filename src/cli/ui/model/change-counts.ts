@@ -2,8 +2,8 @@
 // since a past revision. One pass over the differences serves all prefixes that the UI shows.
 
 import { prefixRange } from '../../../connection/key-range.js'
-import { compareSources } from '../../../data/keyspace/compare.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import { compareSources } from '../../../data/keyspace/plans/compare.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import { argToBytes } from '../../framework/arguments/argument.js'
 import type { ChangeCounts } from './protocol.js'
 import { changeKindOf } from './rows.js'

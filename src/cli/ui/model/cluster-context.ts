@@ -2,7 +2,7 @@
 // `CommandContext` then works unchanged on that cluster: the cluster's guards (its configured write
 // restrictions) apply, and suggested commands refer to it.
 
-import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
+import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { clusterEndpoints } from '../../framework/cluster/other-cluster.js'
 import type { CommandContext } from '../../framework/command.js'
 import { readContexts } from '../../framework/contexts/file.js'

@@ -2,7 +2,7 @@
 // deletion first, and as the results of a search.
 
 import type { DeletedKey, DeletedKeys } from '../../../data/keyspace/deleted/deleted-keys.js'
-import { type Source, SourceError } from '../../../data/keyspace/source.js'
+import { type Source, SourceError } from '../../../data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { argToBytes, bytesToArg } from '../../framework/arguments/argument.js'
 import { maxPageRows } from './listing.js'

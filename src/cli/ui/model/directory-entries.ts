@@ -2,8 +2,8 @@
 // the subdirectories, for a tree, or all entries in order and a page at a time, for a list.
 
 import { openEnd, prefixEnd, prefixRange } from '../../../connection/key-range.js'
-import { listDirectory } from '../../../data/keyspace/list-directory.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import { listDirectory } from '../../../data/keyspace/listing/list-directory.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import { argToBytes, bytesToArg } from '../../framework/arguments/argument.js'
 import { compareKeys } from './listing.js'
 import type { DirectoryEntry, EntryPage, Methods } from './protocol.js'

@@ -3,7 +3,7 @@
 // individual keys. The copy is downloaded only at the user's request, and preferably from a
 // follower, which has less work than the leader.
 
-import type { Source } from '../../../data/keyspace/source.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { DatabaseCopy, MemberHealth } from './protocol.js'
 import { ScreenError } from './screen-error.js'
@@ -58,7 +58,7 @@ export class OldRevisionReader {
       throw new ScreenError('cannot copy the database: no member is responding')
     const { files, random } = this.#ctx
     const { signal } = this.#abortController
-    const { openMemberCopy } = await import('../../../data/keyspace/member-copy-source.js')
+    const { openMemberCopy } = await import('../../../data/keyspace/sources/member-copy-source.js')
     const connection = await this.#ctx.connect({ endpoints: [member.url] })
     try {
       return await openMemberCopy({ connection, files, random, signal })

@@ -7,10 +7,10 @@
 import type { Connection } from '../../../connection/connect.js'
 import type { GuardError } from '../../../connection/guard.js'
 import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
-import { applyChanges, findDeniedKey } from '../../../data/keyspace/apply.js'
 import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
-import { isSkipped, type PlannedChange, planSync } from '../../../data/keyspace/plan.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import { applyChanges, findDeniedKey } from '../../../data/keyspace/plans/apply.js'
+import { isSkipped, type PlannedChange, planSync } from '../../../data/keyspace/plans/plan.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import { argToBytes, bytesToArg } from '../../framework/arguments/argument.js'
 import {
   formatRevisionRanges,

@@ -2,7 +2,7 @@
 // of them must be scanned. For a large directory only the key count is returned.
 
 import { prefixRange } from '../../../connection/key-range.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import { argToBytes } from '../../framework/arguments/argument.js'
 import type { RecentChanges } from './protocol.js'
 import { toRow } from './rows.js'

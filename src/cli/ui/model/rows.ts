@@ -3,8 +3,12 @@
 // them for a text.
 
 import { type KeyRange, openEnd, prefixRange } from '../../../connection/key-range.js'
-import { compareSources, type Difference, mergeByKey } from '../../../data/keyspace/compare.js'
-import type { ComparableSource, Source } from '../../../data/keyspace/source.js'
+import {
+  compareSources,
+  type Difference,
+  mergeByKey,
+} from '../../../data/keyspace/plans/compare.js'
+import type { ComparableSource, Source } from '../../../data/keyspace/sources/source.js'
 import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { argToBytes, bytesToArg } from '../../framework/arguments/argument.js'
 import { maxPageRows } from './listing.js'

@@ -2,12 +2,12 @@
 // revision or time or in its latest state. Recently used moments stay open, so a file is opened
 // once for each revision. The latest state of a cluster is reopened after a write.
 import path from 'node:path'
-import type { Source } from '../../../data/keyspace/source.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import {
   notAMomentMessage,
   parseMoment,
   type SourceSpec,
-} from '../../../data/keyspace/source-spec.js'
+} from '../../../data/keyspace/sources/source-spec.js'
 import { argToBytes } from '../../framework/arguments/argument.js'
 import type { CommandContext } from '../../framework/command.js'
 import { openCommandSource } from '../../framework/sources/sources.js'

@@ -5,8 +5,8 @@
 
 import assert from 'node:assert'
 import { prefixRange } from '../../../connection/key-range.js'
-import type { Source } from '../../../data/keyspace/source.js'
-import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import type { Clock } from '../../../platform/clock.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'

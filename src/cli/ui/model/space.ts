@@ -1,9 +1,12 @@
 // This module computes the data of the space view: how much space each entry of a directory uses,
 // together with the largest children of each entry, for drawing a treemap.
 
-import { type EntryUsage, measureDirectory } from '../../../data/keyspace/directory-usage.js'
 import { childPrefix } from '../../../data/keyspace/key-directory.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import {
+  type EntryUsage,
+  measureDirectory,
+} from '../../../data/keyspace/listing/directory-usage.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import { argToBytes, bytesToArg } from '../../framework/arguments/argument.js'
 import type { SpaceUsage, Usage } from './protocol.js'
 

@@ -9,8 +9,8 @@ import {
   formatRevisions,
   isRestorable,
 } from '../../../data/backup/chain/ranges.js'
-import type { BackupTimes } from '../../../data/keyspace/backup-times.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import type { BackupTimes } from '../../../data/keyspace/backups/backup-times.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../framework/arguments/argument.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -137,8 +137,8 @@ export class TimelineLoader {
     // These modules are loaded lazily, because most clusters have no backup and loading them would
     // delay showing the first keys.
     const [{ isBackup }, { readBackupTimes }] = await Promise.all([
-      import('../../../data/keyspace/backup-source.js'),
-      import('../../../data/keyspace/backup-times.js'),
+      import('../../../data/keyspace/backups/backup-source.js'),
+      import('../../../data/keyspace/backups/backup-times.js'),
     ])
     try {
       if (!(await isBackup(folder, this.#ctx.files))) {

@@ -2,8 +2,8 @@
 
 import type { DeletedKey } from '../../../data/keyspace/deleted/deleted-keys.js'
 import { planUndelete } from '../../../data/keyspace/deleted/plan-undelete.js'
-import { isSkipped, type PlannedChange } from '../../../data/keyspace/plan.js'
-import type { Source } from '../../../data/keyspace/source.js'
+import { isSkipped, type PlannedChange } from '../../../data/keyspace/plans/plan.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import { bytesToArg } from '../../framework/arguments/argument.js'
 import { openDeletedKeys } from './deleted-rows.js'
 import { commandArgs } from './equivalent-command.js'

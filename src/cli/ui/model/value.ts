@@ -1,7 +1,7 @@
 // This module loads what the UIs show about a single key: its decoded and stored value with
 // metadata, its history, and the diff between two of its versions.
 
-import type { Source } from '../../../data/keyspace/source.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import { isSecret } from '../../../data/kubernetes/recognize.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { bytesToArg } from '../../framework/arguments/argument.js'

@@ -4,7 +4,7 @@ import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { childPrefix, type KeyDirectory } from '../key-directory.js'
 import { KeySample } from '../key-sample.js'
-import type { Source } from '../source.js'
+import type { Source } from '../sources/source.js'
 import { type DeletedKeysQuery, findDeletedKeys } from './deleted-keys.js'
 
 /** Returns the ranges between the directory's own key and its children, and after its children. */

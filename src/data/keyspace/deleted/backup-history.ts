@@ -9,15 +9,15 @@ import { momentAt, momentFrom, openMomentRecords } from '../../backup/read/momen
 import { revisionAtTime } from '../../backup/read/timeline.js'
 import { isUnreadableError, type Store } from '../../backup/store/store.js'
 import { SnapshotError } from '../../snapshot/errors.js'
-import { describeEarlierHistory, explainMissingTime } from '../backup-moment.js'
-import { RecordsSource, toInterval } from '../snapshot-source.js'
+import { describeEarlierHistory, explainMissingTime } from '../backups/backup-moment.js'
+import { RecordsSource, toInterval } from '../sources/snapshot-source.js'
 import {
   type RecordedHistory,
   type RecordedSpan,
   type RevisionAtTime,
   SourceError,
-} from '../source.js'
-import { formatLocalTime } from '../time-spec.js'
+} from '../sources/source.js'
+import { formatLocalTime } from '../sources/time-spec.js'
 
 export interface BackupHistoryRef {
   /** The location of the backup, for messages. */

@@ -13,9 +13,9 @@ import {
   type RevisionAtTime,
   type Source,
   SourceError,
-} from '../source.js'
-import type { MomentSuffix } from '../source-spec.js'
-import { formatLocalTime, parseTime } from '../time-spec.js'
+} from '../sources/source.js'
+import type { MomentSuffix } from '../sources/source-spec.js'
+import { formatLocalTime, parseTime } from '../sources/time-spec.js'
 import { type DeletedKey, DeletionWindow, type WindowOptions } from './deletion-window.js'
 import { gapPeriod, type Period, recordedPeriod } from './periods.js'
 import { borrowState, searchAroundDamage } from './recorded-history.js'

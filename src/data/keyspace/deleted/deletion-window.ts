@@ -11,7 +11,7 @@ import { isInInterval } from '../../snapshot/interval.js'
 import { KeyHash } from '../../snapshot/key-table.js'
 import { LazySortedKeys } from '../../snapshot/lazy-key-sort.js'
 import { batchKeysMax } from '../key-values.js'
-import { type ChangeSpan, SourceError } from '../source.js'
+import { type ChangeSpan, SourceError } from '../sources/source.js'
 import { type BytePart, ByteStrings, keepEntries } from './byte-strings.js'
 import { KeyFilter } from './key-filter.js'
 

@@ -1,7 +1,7 @@
 // This module finds the last revision before the deletion of one key began. Some programs delete in
 // two steps: Kubernetes first marks an object, and removes its key when the cleanup has finished.
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import type { PastState, RecordedHistory, RecordedSpan } from '../source.js'
+import type { PastState, RecordedHistory, RecordedSpan } from '../sources/source.js'
 
 export interface LastIntactState {
   /** The last revision at which the key is known to have been intact. */

@@ -2,9 +2,9 @@
 // gap between two known states. The search first lets every period add its deletions to a window,
 // oldest first. Each period then supplies the last states of the keys that are still deleted.
 import type { ChangeFilter } from '../../snapshot/record.js'
-import { mergeByKey } from '../compare.js'
-import { lookUpKeys } from '../key-lookup.js'
-import type { ChangeSpan, PastState, RecordedSpan } from '../source.js'
+import { mergeByKey } from '../plans/compare.js'
+import { lookUpKeys } from '../sources/key-lookup.js'
+import type { ChangeSpan, PastState, RecordedSpan } from '../sources/source.js'
 import type { Deletion, DeletionWindow } from './deletion-window.js'
 
 export interface Period {

@@ -1,7 +1,7 @@
 // This module turns deleted keys into a plan that restores them. The plan only creates keys, and
 // each only if it still does not exist, so it never overwrites or deletes anything.
-import type { LiveLeases } from '../kept-leases.js'
-import { type LeaseRule, type PlanItem, planChange } from '../plan.js'
+import type { LiveLeases } from '../plans/kept-leases.js'
+import { type LeaseRule, type PlanItem, planChange } from '../plans/plan.js'
 import type { DeletedKey, DeletedKeys, Deletion } from './deleted-keys.js'
 
 export interface UndeleteRules {

@@ -1,6 +1,6 @@
 // This module has the functions with which sources build their `RecordedHistory`, and with which
 // it is searched.
-import type { PastState, RecordedHistory, RecordedSpan } from '../source.js'
+import type { PastState, RecordedHistory, RecordedSpan } from '../sources/source.js'
 
 /** Returns a view of `source` that leaves it open, for a span that does not own it. */
 export const borrowState = (source: Omit<PastState, 'close'>): PastState => ({

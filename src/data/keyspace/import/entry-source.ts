@@ -3,7 +3,7 @@
 import { encodeRangeResponse } from '../../../protocol/etcd/key-value-view.js'
 import type { ImportEntry } from '../../documents/document.js'
 import { InputError } from '../../documents/file-text.js'
-import { compareToRange, createExportSource, type ExportSource } from '../export-source.js'
+import { compareToRange, createExportSource, type ExportSource } from '../export/export-source.js'
 import type { KeyDirectory } from '../key-directory.js'
 import { batchKeysMax, createKeyValue, decodeKeyValues } from '../key-values.js'
 

@@ -8,18 +8,18 @@ import { isUtf8 } from 'node:buffer'
 import path from 'node:path'
 import type { Files } from '../../../platform/files.js'
 import { lfsPointerMessage, lfsPointerPattern } from '../../documents/text-mistakes.js'
-import { createExportSource, type ExportSource } from '../export-source.js'
-import { stagingName } from '../file-names.js'
-import { type KeyDirectory, startsWith } from '../key-directory.js'
+import { createExportSource, type ExportSource } from '../export/export-source.js'
+import { stagingName } from '../export/file-names.js'
 import {
   createKeyFileReader,
   type EmptyFolderListener,
   findKeyFiles,
   type KeyFile,
   stripLineEnding,
-} from '../key-files.js'
+} from '../export/key-files.js'
+import { type KeyDirectory, startsWith } from '../key-directory.js'
 import { createKeyValue } from '../key-values.js'
-import { SourceError } from '../source.js'
+import { SourceError } from '../sources/source.js'
 
 interface PlainFolderOptions {
   readonly folder: string

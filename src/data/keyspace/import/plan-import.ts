@@ -1,10 +1,10 @@
 // This module computes the plan of an import: the changes that bring the keys of a file into a
 // cluster.
 import type { KeyRange } from '../../../connection/key-range.js'
-import { type Difference, mergeByKey } from '../compare.js'
 import { destinationPrefix, directoryRanges, type KeyDirectory } from '../key-directory.js'
 import { KeySample } from '../key-sample.js'
 import { batchKeysMax } from '../key-values.js'
+import { type Difference, mergeByKey } from '../plans/compare.js'
 import {
   type DesiredSource,
   isSkipped,
@@ -12,8 +12,8 @@ import {
   type PlanRules,
   planChange,
   withReplacedPrefix,
-} from '../plan.js'
-import type { Source } from '../source.js'
+} from '../plans/plan.js'
+import type { Source } from '../sources/source.js'
 import { matchKeys } from './key-set.js'
 import type { ImportInput } from './open-input.js'
 

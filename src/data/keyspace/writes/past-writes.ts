@@ -9,12 +9,12 @@ import {
   type ResolvedMoment,
   readMomentTime,
   withMoment,
-} from '../backup-moment.js'
+} from '../backups/backup-moment.js'
 import { readBackupHistory } from '../deleted/backup-history.js'
 import { directoryRanges } from '../key-directory.js'
-import { futureRevisionMessage, SourceError } from '../source.js'
-import type { MomentSuffix } from '../source-spec.js'
-import { formatLocalTime, parseTime } from '../time-spec.js'
+import { futureRevisionMessage, SourceError } from '../sources/source.js'
+import type { MomentSuffix } from '../sources/source-spec.js'
+import { formatLocalTime, parseTime } from '../sources/time-spec.js'
 import { WriteCounter, type WriteGrouping } from './write-counter.js'
 import type { WriteTally } from './write-tally.js'
 

@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { expect, type TestContext, test } from 'vitest'
 import { argToBytes } from '../../../../src/cli/framework/arguments/argument.js'
 import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
-import { formatAssignment } from '../../../../src/data/keyspace/env-variables.js'
+import { formatAssignment } from '../../../../src/data/keyspace/export/env-variables.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
 
 test.each([

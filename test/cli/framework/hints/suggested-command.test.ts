@@ -17,7 +17,7 @@ import {
   settingsAsUser,
 } from '../../../../src/cli/framework/hints/suggested-command.js'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
-import type { OtherCluster } from '../../../../src/data/keyspace/source-spec.js'
+import type { OtherCluster } from '../../../../src/data/keyspace/sources/source-spec.js'
 import { withContexts } from '../contexts/with-contexts.js'
 
 const contexts = await withContexts(`current: dev

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { searchRows, streamChangedRows } from '../../../../src/cli/ui/model/rows.js'
 import { createKeyValue } from '../../../../src/data/keyspace/key-values.js'
-import type { Source } from '../../../../src/data/keyspace/source.js'
+import type { Source } from '../../../../src/data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { createManualClock } from '../../../support/manual-clock.js'
 

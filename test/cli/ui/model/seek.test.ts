@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { seekToOffset } from '../../../../src/cli/ui/model/seek.js'
 import { type KeyRange, openEnd, prefixRange } from '../../../../src/connection/key-range.js'
-import type { Source } from '../../../../src/data/keyspace/source.js'
+import type { Source } from '../../../../src/data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 
 /** Creates a fake source over the sorted `keys` that counts its calls. */

@@ -12,7 +12,7 @@ import {
   type ViewLocation,
 } from '../../../../src/cli/ui/model/equivalent-command.js'
 import type { ChangeIntent, WriteResult } from '../../../../src/cli/ui/model/protocol.js'
-import type { Source } from '../../../../src/data/keyspace/source.js'
+import type { Source } from '../../../../src/data/keyspace/sources/source.js'
 import { tsctl } from '../../../conformance/tools.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'

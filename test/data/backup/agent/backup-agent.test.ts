@@ -6,7 +6,7 @@ import { finishedFiles, readChain } from '../../../../src/data/backup/chain/chai
 import { openIndex } from '../../../../src/data/backup/format/key-index.js'
 import { momentAt, openMomentRecords } from '../../../../src/data/backup/read/moment.js'
 import { createFolderStore, type Store } from '../../../../src/data/backup/store/store.js'
-import { openBackupSource } from '../../../../src/data/keyspace/backup-source.js'
+import { openBackupSource } from '../../../../src/data/keyspace/backups/backup-source.js'
 import { hashRecords } from '../../../../src/data/snapshot/hashkv.js'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { connected } from '../../../connection/connecting.js'

@@ -20,7 +20,7 @@ import {
   SecondWriterError,
   type Store,
 } from '../../../../src/data/backup/store/store.js'
-import { openBackupSource } from '../../../../src/data/keyspace/backup-source.js'
+import { openBackupSource } from '../../../../src/data/keyspace/backups/backup-source.js'
 import { KeyReader } from '../../../../src/data/snapshot/key-reader.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { silentLog } from '../../../../src/platform/log.js'

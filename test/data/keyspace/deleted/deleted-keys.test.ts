@@ -7,8 +7,8 @@ import {
   type DeletedKeysQuery,
   findDeletedKeys,
 } from '../../../../src/data/keyspace/deleted/deleted-keys.js'
-import { openSource } from '../../../../src/data/keyspace/open-source.js'
-import type { SourceSpec } from '../../../../src/data/keyspace/source-spec.js'
+import { openSource } from '../../../../src/data/keyspace/sources/open-source.js'
+import type { SourceSpec } from '../../../../src/data/keyspace/sources/source-spec.js'
 import { systemClock as clock } from '../../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
 import { type BackedUpCluster, startBackedUpCluster } from './backed-up-cluster.js'

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { findLastIntactState } from '../../../../src/data/keyspace/deleted/last-intact.js'
 import { createKeyValue } from '../../../../src/data/keyspace/key-values.js'
-import type { RecordedSpan } from '../../../../src/data/keyspace/source.js'
+import type { RecordedSpan } from '../../../../src/data/keyspace/sources/source.js'
 
 const key = Buffer.from('k')
 const toKeyValue = (state = '') => createKeyValue({ key, value: Buffer.from(state), lease: 0n })

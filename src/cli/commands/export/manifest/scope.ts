@@ -1,8 +1,8 @@
 // This module defines the options and the sources of `export --manifest`, and the keys of the
 // objects that it needs besides those that it exports.
 
-import type { KeyDirectory, Source } from '../../../../data/keyspace/source.js'
-import type { SourceSpec } from '../../../../data/keyspace/source-spec.js'
+import type { KeyDirectory, Source } from '../../../../data/keyspace/sources/source.js'
+import type { SourceSpec } from '../../../../data/keyspace/sources/source-spec.js'
 import type { EncryptionKeys } from '../../../../data/kubernetes/encryption.js'
 import { wellKnownRoots } from '../../../../data/kubernetes/recognize.js'
 import { ExitCode } from '../../../../platform/exit-codes.js'

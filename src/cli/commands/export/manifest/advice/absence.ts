@@ -4,7 +4,7 @@ import {
   findDeletedKeys,
 } from '../../../../../data/keyspace/deleted/deleted-keys.js'
 import { groupByDeletion } from '../../../../../data/keyspace/deleted/plan-undelete.js'
-import { formatChangeTime } from '../../../../../data/keyspace/time-spec.js'
+import { formatChangeTime } from '../../../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import { printNotices } from '../../../../framework/sources/sources.js'
 import { displayText } from '../../../../output/display-text.js'

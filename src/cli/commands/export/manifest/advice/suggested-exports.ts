@@ -1,8 +1,8 @@
 // This module formats the exports that the notes suggest. Each names the revision that was read,
 // so that it selects the same objects after the restore has begun, and after time has passed.
 import path from 'node:path'
-import type { Source } from '../../../../../data/keyspace/source.js'
-import { formatMoment, type SourceSpec } from '../../../../../data/keyspace/source-spec.js'
+import type { Source } from '../../../../../data/keyspace/sources/source.js'
+import { formatMoment, type SourceSpec } from '../../../../../data/keyspace/sources/source-spec.js'
 import { parseS3Location } from '../../../../../data/s3/location.js'
 import { bytesToArg } from '../../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../../framework/command.js'

@@ -1,7 +1,7 @@
 // This module reads the PersistentVolumes of the claims in an export. They belong to no namespace,
 // so they are not part of the export and have usually outlived their claims.
 import { findDeletedKeys } from '../../../../../data/keyspace/deleted/deleted-keys.js'
-import type { Source } from '../../../../../data/keyspace/source.js'
+import type { Source } from '../../../../../data/keyspace/sources/source.js'
 import type { ObjectSummary } from '../../../../../data/kubernetes/manifest/selection.js'
 import { assessVolume } from '../../../../../data/kubernetes/manifest/volumes.js'
 import { tryParseObject } from '../../../../../data/kubernetes/stored-object.js'

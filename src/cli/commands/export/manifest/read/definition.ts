@@ -3,7 +3,7 @@
 // they own a namespace or another definition, its contents are deleted too.
 
 import { prefixRange } from '../../../../../connection/key-range.js'
-import type { KeyDirectory, PastState } from '../../../../../data/keyspace/source.js'
+import type { KeyDirectory, PastState } from '../../../../../data/keyspace/sources/source.js'
 import { isEncrypted } from '../../../../../data/kubernetes/envelope.js'
 import { type JsonObject, stringAt } from '../../../../../data/kubernetes/json.js'
 import {

@@ -6,8 +6,8 @@ import {
   type LastIntactState,
 } from '../../../../../data/keyspace/deleted/last-intact.js'
 import { searchAroundDamage } from '../../../../../data/keyspace/deleted/recorded-history.js'
-import { SourceError } from '../../../../../data/keyspace/source.js'
-import { formatChangeTime } from '../../../../../data/keyspace/time-spec.js'
+import { SourceError } from '../../../../../data/keyspace/sources/source.js'
+import { formatChangeTime } from '../../../../../data/keyspace/sources/time-spec.js'
 import type { EncryptionKeys } from '../../../../../data/kubernetes/encryption.js'
 import { stringAt } from '../../../../../data/kubernetes/json.js'
 import { parseStoredObject, tryParseObject } from '../../../../../data/kubernetes/stored-object.js'

@@ -1,6 +1,6 @@
 // This module chooses the moment and the keys that `export --manifest` reads.
 import { groupByDeletion } from '../../../../../data/keyspace/deleted/plan-undelete.js'
-import type { PastState } from '../../../../../data/keyspace/source.js'
+import type { PastState } from '../../../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import { openDeletedKeys } from '../../../../framework/flags/deleted-flags.js'
 import { formatDeletion } from '../advice/absence.js'

@@ -1,6 +1,6 @@
 // This module finds the Namespace objects of an export, and warns about those that are being
 // deleted at the exported moment.
-import type { KeyDirectory } from '../../../../../data/keyspace/source.js'
+import type { KeyDirectory } from '../../../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import { type ExportScope, possibleRoots } from '../scope.js'
 import { type Container, isTerminating, tryFindDeletionStart } from './deletion-start.js'

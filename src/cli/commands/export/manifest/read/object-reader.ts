@@ -3,7 +3,7 @@
 // all values in memory.
 import type { DeletedKeys } from '../../../../../data/keyspace/deleted/deleted-keys.js'
 import { directoryRanges, type KeyDirectory } from '../../../../../data/keyspace/key-directory.js'
-import type { PastState } from '../../../../../data/keyspace/source.js'
+import type { PastState } from '../../../../../data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
 import { displayText } from '../../../../output/display-text.js'
 import { exportError } from '../scope.js'

@@ -1,7 +1,7 @@
 // This module lets `export --manifest` work for a user who may read only some keys. The export
 // tries several locations, because it does not know the API server's --etcd-prefix.
 import { directoryRanges } from '../../../../../data/keyspace/key-directory.js'
-import type { KeyDirectory, Source } from '../../../../../data/keyspace/source.js'
+import type { KeyDirectory, Source } from '../../../../../data/keyspace/sources/source.js'
 import { wellKnownRoots } from '../../../../../data/kubernetes/recognize.js'
 import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../../../protocol/etcd/rpc-errors.js'

@@ -2,12 +2,12 @@
 // exists needs another kubectl command than one that does not. A source that is a file names no
 // cluster, so none is contacted for it.
 import { ConnectionError, ContextError } from '../../../../../connection/errors.js'
-import { type Source, SourceError } from '../../../../../data/keyspace/source.js'
+import { type Source, SourceError } from '../../../../../data/keyspace/sources/source.js'
 import {
   formatMoment,
   otherClusterOf,
   type SourceSpec,
-} from '../../../../../data/keyspace/source-spec.js'
+} from '../../../../../data/keyspace/sources/source-spec.js'
 import { type JsonObject, stringAt } from '../../../../../data/kubernetes/json.js'
 import {
   formatOwner,

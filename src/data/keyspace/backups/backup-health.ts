@@ -1,0 +1,143 @@
+// This module decides whether a continuous backup still protects its cluster. `status`, `doctor`
+// and both UIs show the result.
+import type { Connection } from '../../../connection/connection.js'
+import type { Clock } from '../../../platform/clock.js'
+import { type Chain, lastSegment, readChain } from '../../backup/chain/chain.js'
+import { isRestorable } from '../../backup/chain/ranges.js'
+import {
+  type BackupConnection,
+  fetchCompactRevision,
+} from '../../backup/cluster/cluster-queries.js'
+import { type BackupStatus, summarizeChain } from '../../backup/maintenance/status.js'
+import { maxClockSkewMs } from '../../backup/read/timeline.js'
+import { openStore, type StoreDeps } from '../../backup/store/open-store.js'
+import type { Store } from '../../backup/store/store.js'
+import { formatLocalTime } from '../sources/time-spec.js'
+import { matchCluster } from './backup-identity.js'
+import { isBackup } from './backup-source.js'
+
+/**
+ * The state of a backup:
+ *
+ *     current         it records the cluster's changes, and its newest state can be restored
+ *     stopped         it has fallen behind
+ *     damaged         it is current, but a missing or damaged file has cost an earlier range
+ *     unrestorable    its newest state cannot be restored
+ *     otherHistory    it belongs to another cluster, or to this one before a restore
+ *     unreadable      it does not exist, or cannot be read from this machine
+ */
+export type BackupState =
+  | 'current'
+  | 'stopped'
+  | 'damaged'
+  | 'unrestorable'
+  | 'otherHistory'
+  | 'unreadable'
+
+export interface BackupHealth {
+  readonly state: BackupState
+  /** One sentence that names the backup, says how far it reaches, and what is wrong with it. */
+  readonly summary: string
+  /** The last restorable range of the newest history. Times are milliseconds since the epoch. */
+  readonly reach?: { readonly fromTime: number; readonly toTime: number; readonly revision: number }
+}
+
+export interface BackupHealthDeps extends StoreDeps {
+  readonly clock: Clock
+  /** The cluster of the backup. If it is undefined or fails, only the files are judged. */
+  readonly connection: (BackupConnection & Pick<Connection, 'kv' | 'userName'>) | undefined
+}
+
+/** Returns the health of the backup at `path`. A failure to read it is a result, not an error. */
+export async function readBackupHealth(
+  deps: BackupHealthDeps,
+  path: string,
+): Promise<BackupHealth> {
+  const unreadable = (reason: string): BackupHealth => ({
+    state: 'unreadable',
+    summary: `the backup in ${path} cannot be read: ${reason}`,
+  })
+  // The compaction is queried before the files are read, so that a running agent has passed it.
+  const compactRevision = await queryCompactRevision(deps)
+  let store: Store
+  let chain: Chain
+  try {
+    if (!(await isBackup(path, deps.files))) return unreadable('there is no backup')
+    store = await openStore(path, deps)
+    chain = await readChain(store)
+  } catch (error) {
+    if (error instanceof Error) return unreadable(error.message)
+    throw error
+  }
+  const now = deps.clock.wall()
+  const status = summarizeChain(chain, { now, verification: undefined })
+  if (status === undefined) return unreadable(chain.problems[0] ?? 'it has no data yet')
+  const mismatch =
+    compactRevision === undefined ? undefined : await findMismatch(deps, { store, chain })
+  const { state, problem } = assess(status, { now, compactRevision, mismatch })
+  const range = chain.histories.at(-1)?.ranges.findLast(isRestorable)
+  const subject = `the backup in ${path}`
+  if (range === undefined) return { state, summary: `${subject} ${problem}` }
+  const { fromTime, to: revision } = range
+  const toTime = Math.min(range.toTime, status.reachedSample?.time ?? range.toTime)
+  const times = `from ${formatLocalTime(fromTime)} to ${formatLocalTime(toTime)}`
+  const reachText = `covers the time ${times}, up to revision ${revision}`
+  const summary = `${subject} ${problem === undefined ? '' : `${problem}; it `}${reachText}`
+  return { state, summary, reach: { fromTime, toTime, revision } }
+}
+
+interface Observations {
+  readonly now: number
+  readonly compactRevision: number | undefined
+  readonly mismatch: string | undefined
+}
+
+/** An agent that writes to a bucket may be this many upload intervals behind. */
+const lateUploadsMax = 3
+
+function assess(
+  { chain, failure, revision, reachedSample }: BackupStatus,
+  { now, compactRevision = 0, mismatch }: Observations,
+): { state: BackupState; problem?: string } {
+  if (failure !== undefined) return { state: 'unrestorable', problem: `is unusable: ${failure}` }
+  if (mismatch !== undefined) {
+    return {
+      state: 'otherHistory',
+      problem:
+        'belongs to another cluster, ' +
+        `or was made before this cluster was restored: ${mismatch}`,
+    }
+  }
+  const { time = 0, header } = lastSegment(chain) ?? {}
+  const uploadDelayMs = lateUploadsMax * (header?.uploadIntervalMs ?? 0)
+  const lagMs = now - (reachedSample?.time ?? time)
+  if (compactRevision > revision + 1 && lagMs >= uploadDelayMs) {
+    const loss = `the cluster has compacted revisions ${revision + 1} to ${compactRevision}`
+    return { state: 'stopped', problem: `has stopped, and since then ${loss}` }
+  }
+  if (lagMs > uploadDelayMs + maxClockSkewMs) return { state: 'stopped', problem: 'has stopped' }
+  const [damage] = chain.problems
+  return damage === undefined
+    ? { state: 'current' }
+    : { state: 'damaged', problem: `is damaged: ${damage}` }
+}
+
+/** The timeout for the cluster's responses. Its own health is reported separately. */
+const clusterTimeoutMs = 1000
+
+async function queryCompactRevision({ connection }: BackupHealthDeps): Promise<number | undefined> {
+  if (connection === undefined) return undefined
+  const signal = AbortSignal.timeout(clusterTimeoutMs)
+  return fetchCompactRevision(connection, -1, signal).catch(() => undefined)
+}
+
+async function findMismatch(
+  { connection, clock }: BackupHealthDeps,
+  backup: { store: Store; chain: Chain },
+) {
+  if (connection === undefined) return undefined
+  const signal = AbortSignal.timeout(clusterTimeoutMs)
+  const matching = matchCluster({ ...backup, connection, clock, signal }, { isQuick: true })
+  const match = await matching.catch(() => undefined)
+  return match?.kind === 'different' ? match.reason : undefined
+}

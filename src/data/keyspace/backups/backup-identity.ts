@@ -1,0 +1,239 @@
+// This module checks that a backup is the one that the user means. Every reader uses it:
+//
+//     the location has the files of two backups      refused, unless the user names a history
+//     a context names another cluster's backup       a warning; commands that write refuse it
+//
+// A cluster that was just restored also differs from its backup, and reading that backup is how its
+// keys are recovered. A backup is therefore refused only on evidence that it is another cluster's.
+// A backup that the user names by its location is not compared with any cluster.
+import type { Connection } from '../../../connection/connection.js'
+import { ContextError } from '../../../connection/errors.js'
+import { openEnd } from '../../../connection/key-range.js'
+import type { Clock } from '../../../platform/clock.js'
+import { CorruptionError } from '../../../storage/errors.js'
+import { isBeingWritten } from '../../backup/chain/activity.js'
+import { type Chain, lastSegment, toChain } from '../../backup/chain/chain.js'
+import {
+  findMixedBackups,
+  findUnlinkedHistories,
+  restrictToHistory,
+} from '../../backup/chain/mixed-backups.js'
+import type { History } from '../../backup/chain/ranges.js'
+import { endTimeOf } from '../../backup/chain/runs.js'
+import { requestTimeoutMs } from '../../backup/cluster/cluster-queries.js'
+import {
+  fetchClusterPosition,
+  findHistoryMismatch,
+  type RecordedPosition,
+  recordedPositionOf,
+} from '../../backup/cluster/history-checks.js'
+import type { Store } from '../../backup/store/store.js'
+import { SnapshotError } from '../../snapshot/errors.js'
+import { SourceError } from '../sources/source.js'
+import { formatLocalTime } from '../sources/time-spec.js'
+import {
+  compareFirstKeys,
+  compareLastPuts,
+  type EvidenceDeps,
+  findOriginEvidence,
+} from './key-evidence.js'
+
+export type CheckedConnection = EvidenceDeps['connection'] & Pick<Connection, 'maintenance'>
+
+/** The cluster whose context names a backup. */
+export interface BackupOwner {
+  readonly clock: Clock
+  /** How long a reader of the backup waits for a cluster that may be down. */
+  readonly timeoutMs?: number | undefined
+  connect(): Promise<CheckedConnection>
+}
+
+export interface SelectedBackup {
+  readonly chain: Chain
+  readonly warnings: readonly string[]
+}
+
+/**
+ * Returns the part of `chain` that a reader may use. If the files of several backups are mixed,
+ * that is only the history with the number `history`. Throws SourceError if it is undefined then.
+ */
+export function selectBackup(
+  chain: Chain,
+  { path, history: number }: { path: string; history?: number | undefined },
+): SelectedBackup {
+  const [mixture] = findMixedBackups(chain.inventory)
+  if (mixture === undefined) return { chain, warnings: describeUnlinkedHistories(chain, path) }
+  const history = chain.histories.find((one) => one.number === number)
+  if (history === undefined) {
+    const choices = chain.histories.map((one) => `${path}@h${one.number} (${describeOrigin(one)})`)
+    const advice = `move each backup to its own location, or read one of ${choices.join(', ')}`
+    throw new SourceError(`${path} cannot be read: ${mixture}; ${advice}`)
+  }
+  const restricted = toChain(restrictToHistory(chain.inventory, history.id))
+  const histories = restricted.histories.map((one) => ({ ...one, number: history.number }))
+  const choice = `reading only history @h${history.number} (${describeOrigin(history)})`
+  return { chain: { ...restricted, histories }, warnings: [`in ${path}, ${mixture}; ${choice}`] }
+}
+
+const clusterIdOf = (history: History | undefined): string | undefined =>
+  history && lastSegment(history)?.header.clusterId
+
+function describeOrigin(history: History): string {
+  const segment = lastSegment(history)
+  const end = segment === undefined ? '' : `, until ${formatLocalTime(endTimeOf(segment))}`
+  return `cluster ${clusterIdOf(history)}${end}`
+}
+
+function describeUnlinkedHistories({ inventory }: Chain, path: string): string[] {
+  return findUnlinkedHistories(inventory).map(({ earlier, later }) => {
+    const files = `the files up to ${earlier.name} (cluster ${earlier.header.clusterId})`
+    return (
+      `in ${path}, ${files} are from another backup, or the file after them is lost; ` +
+      `the later history (cluster ${later.header.clusterId}) does not need them`
+    )
+  })
+}
+
+/** Warns if a time has selected a history of another cluster than the one that is backed up now. */
+export function describeEarlierCluster(
+  { histories }: Chain,
+  { path, history }: { path: string; history: History },
+): string[] {
+  const [then, now] = [history, histories.at(-1)].map(clusterIdOf)
+  if (then === now) return []
+  const subject = `the requested time is in history @h${history.number} of the backup ${path}`
+  return [
+    `${subject}, which belongs to cluster ${then}; the newest history belongs to cluster ${now}`,
+  ]
+}
+
+export interface ClusterCheckDeps extends EvidenceDeps {
+  readonly connection: CheckedConnection
+  readonly clock: Clock
+}
+
+/** Whether a cluster continues the newest history of a backup. */
+export type ClusterMatch =
+  | { readonly kind: 'same' }
+  | { readonly kind: 'unknown'; readonly reason: string }
+  | {
+      readonly kind: 'different'
+      readonly reason: string
+      /** Whether the ID, the revision or the Raft index differ as they do after a restore. */
+      readonly isRestorePlausible: boolean
+    }
+
+/** With `isQuick`, no snapshot is read, so the result is more often unknown. */
+export async function matchCluster(
+  deps: ClusterCheckDeps,
+  { isQuick = false }: { isQuick?: boolean } = {},
+): Promise<ClusterMatch> {
+  const segment = lastSegment(deps.chain)
+  if (segment === undefined)
+    return { kind: 'unknown', reason: 'the backup has no readable change log file' }
+  const reason = await findPositionMismatch(deps, recordedPositionOf(segment))
+  if (reason !== undefined) return { kind: 'different', reason, isRestorePlausible: true }
+  try {
+    const recent = await compareLastPuts(deps)
+    const evidence = recent.kind === 'none' && !isQuick ? await compareFirstKeys(deps) : recent
+    if (evidence.kind === 'same') return evidence
+    if (evidence.kind === 'none') {
+      return {
+        kind: 'unknown',
+        reason: 'there is no key to compare',
+      }
+    }
+    const difference = `the cluster and the backup differ at revision ${evidence.revision}`
+    return { kind: 'different', reason: difference, isRestorePlausible: false }
+  } catch (error) {
+    if (!(error instanceof CorruptionError || error instanceof SnapshotError)) throw error
+    return { kind: 'unknown', reason: error.message }
+  }
+}
+
+/** A member reads its applied index before its revision, so one response may be inconsistent. */
+const statusAttemptsMax = 3
+
+async function findPositionMismatch(
+  deps: ClusterCheckDeps,
+  recorded: RecordedPosition,
+): Promise<string | undefined> {
+  const { connection, timeoutMs = requestTimeoutMs, signal } = deps
+  const compare = async (maxAttempts: number): Promise<string | undefined> => {
+    const query = { revision: 0, recorded, maxAttempts, timeoutMs }
+    return findHistoryMismatch(recorded, await fetchClusterPosition(deps, query, signal))
+  }
+  if ((await compare(1)) === undefined) return undefined
+  // A linearizable read makes a lagging member catch up, even if the user may not read the key.
+  await connection.kv.range({ key: openEnd }, { signal, deadlineMs: timeoutMs }).catch(() => {})
+  return compare(statusAttemptsMax)
+}
+
+export const describeUncheckedBackup = (path: string, reason: string): string =>
+  `could not check that ${path} is the backup of the context's cluster: ${reason}`
+
+export interface OwnerCheck {
+  readonly warnings: readonly string[]
+  /** Set if the cluster does not continue the backup, so that it is not backed up: a sentence. */
+  readonly mismatch?: string
+  /** Set if the backup is that of another cluster: why nothing may be written, and what to do. */
+  readonly refusal?: string
+}
+
+/**
+ * Checks that the backup is that of `owner`. A failure of the check is only a warning, because a
+ * backup is needed most when its cluster is down.
+ */
+export async function checkBackupOwner(
+  { store, chain }: { store: Store; chain: Chain },
+  { path, owner }: { path: string; owner: BackupOwner },
+): Promise<OwnerCheck> {
+  const unchecked = (reason: string) => ({ warnings: [describeUncheckedBackup(path, reason)] })
+  try {
+    const deps = { ...owner, store, chain, connection: await owner.connect() }
+    const match = await matchCluster(deps)
+    if (match.kind === 'same') return { warnings: [] }
+    if (match.kind === 'unknown') return unchecked(match.reason)
+    const { isOtherCluster, explanation } = await explainMismatch(deps, match)
+    const problem = `the backup in ${path} does not match this cluster (${match.reason})`
+    const warnings = [`${problem}; ${explanation}`]
+    if (!isOtherCluster) {
+      const advice = "start `backup follow` for this cluster, or correct the context's --backup"
+      return { warnings, mismatch: `the context's cluster is not backed up in ${path}; ${advice}` }
+    }
+    const advice =
+      'correct it with `context set --backup`, or use it anyway by passing its full location'
+    const refusal = `${path} is not the backup of the context's cluster; ${advice}`
+    return { warnings, mismatch: refusal, refusal }
+  } catch (error) {
+    return unchecked(describeFailure(error))
+  }
+}
+
+function describeFailure(error: unknown): string {
+  if (!(error instanceof Error)) throw error
+  return error instanceof ContextError ? 'the cluster does not respond' : error.message
+}
+
+/** Decides whether a cluster that does not continue the backup may have been restored from it. */
+async function explainMismatch(
+  deps: ClusterCheckDeps,
+  { isRestorePlausible }: { isRestorePlausible: boolean },
+): Promise<{ isOtherCluster: boolean; explanation: string }> {
+  const origin = await findOriginEvidence(deps).catch(
+    (error) => ({ kind: 'none', cause: describeFailure(error) }) as const,
+  )
+  if (origin.kind === 'foreignKey' || (origin.kind === 'sharedKey' && !isRestorePlausible)) {
+    const explanation = "it is another cluster's backup, or this cluster was replaced"
+    return { isOtherCluster: true, explanation }
+  }
+  if (await isBeingWritten(deps).catch(() => false)) {
+    return { isOtherCluster: true, explanation: 'another cluster is being backed up to it' }
+  }
+  const explanation =
+    origin.kind === 'none'
+      ? `check that it is the right backup: tsctl cannot tell, because ${origin.cause}`
+      : 'that is expected if this cluster was restored from it; otherwise, ' +
+        'check that it is the right backup'
+  return { isOtherCluster: false, explanation }
+}

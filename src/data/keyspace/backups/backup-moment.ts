@@ -1,0 +1,323 @@
+// This module resolves the text after `@` (a revision, a time, a history, or nothing) to a moment
+// of a continuous backup. If the moment is not restorable, the error names the cause and the
+// nearest moments that are.
+import type { Clock } from '../../../platform/clock.js'
+import { type Chain, readChain, verifyFiles } from '../../backup/chain/chain.js'
+import {
+  type BackupRange,
+  formatRevisions,
+  type History,
+  isRestorable,
+} from '../../backup/chain/ranges.js'
+import { findMissingChanges } from '../../backup/read/key-history.js'
+import { filesOf, type Moment, momentAt, openMomentRecords } from '../../backup/read/moment.js'
+import {
+  type Position,
+  revisionAtTime,
+  type TimeLookup,
+  timeOfRevision,
+} from '../../backup/read/timeline.js'
+import { openStore, type StoreDeps } from '../../backup/store/open-store.js'
+import type { Store } from '../../backup/store/store.js'
+import type { Records } from '../../snapshot/records.js'
+import { compactedRevisionMessage, futureRevisionMessage, SourceError } from '../sources/source.js'
+import type { MomentSuffix } from '../sources/source-spec.js'
+import { formatLocalTime, parseTime } from '../sources/time-spec.js'
+import {
+  type BackupOwner,
+  checkBackupOwner,
+  describeEarlierCluster,
+  selectBackup,
+} from './backup-identity.js'
+
+export interface MomentSpec extends MomentSuffix {
+  /** The location of the backup: a directory or an s3:// URL. */
+  readonly path: string
+  /** Set if the location comes from a context: the cluster that the backup should be of. */
+  readonly owner?: BackupOwner
+}
+
+export interface MomentDeps extends StoreDeps {
+  readonly clock: Pick<Clock, 'wall'>
+}
+
+export interface ResolvedMoment {
+  readonly store: Store
+  readonly chain: Chain
+  readonly history: History
+  readonly moment: Moment
+  /** The time that the user named, or that of the history's end if that is the moment. */
+  readonly time: number | undefined
+  /** Only the time that the user named, which also selects the snapshot. */
+  readonly requestedTime?: number
+  /** Sentences that say how an unclear or damaged moment was resolved. */
+  readonly warnings: readonly string[]
+  /** The warnings, and the revision and time of the moment if the user named neither. */
+  readonly notices: readonly string[]
+  /** See `Source.writeRefusal`. */
+  readonly writeRefusal?: string | undefined
+}
+
+/** The parts of a `ResolvedMoment` that say which files it is read from. */
+export type MomentSelection = Pick<
+  ResolvedMoment,
+  'store' | 'chain' | 'history' | 'moment' | 'requestedTime'
+>
+
+export interface OpenMoment extends ResolvedMoment {
+  readonly records: Records
+}
+
+/** Opens the records of a moment. Throws SourceError, SnapshotError or CorruptionError. */
+export const openMoment = (deps: MomentDeps, spec: MomentSpec): Promise<OpenMoment> =>
+  withMoment(deps, spec, async (resolved) => ({
+    ...resolved,
+    records: await openMomentRecords(resolved.store, resolved.moment),
+  }))
+
+/**
+ * Resolves a moment and calls `read` with it. If `read` fails because a file is damaged, it is
+ * called again with other files that lead to the same state, such as an older snapshot. Throws
+ * SourceError if there are none. `check` is called before each `read`, and throws to refuse.
+ */
+export async function withMoment<Result>(
+  deps: MomentDeps,
+  spec: MomentSpec,
+  read: (resolved: ResolvedMoment) => Promise<Result>,
+  check?: (resolved: ResolvedMoment) => Promise<void>,
+): Promise<Result> {
+  const { path, owner } = spec
+  const store = await openStore(path, deps)
+  const now = deps.clock.wall()
+  const unverified = await readChain(store)
+  const { warnings: ownerWarnings = [], refusal: writeRefusal } = owner
+    ? await checkBackupOwner({ store, ...selectBackup(unverified, spec) }, { path, owner })
+    : {}
+  for (let chain = unverified; ; ) {
+    const { problems } = chain
+    const selected = selectBackup(chain, spec)
+    const damage = problems
+      .filter((problem) => !unverified.problems.includes(problem))
+      .map((problem) => `${problem}; using other files of the backup instead`)
+    const warnings = [...ownerWarnings, ...selected.warnings, ...damage]
+    const backup = { store, chain: selected.chain, now, warnings }
+    const resolved = { ...(await resolveMoment(backup, spec)), writeRefusal }
+    await check?.(resolved)
+    try {
+      return await read(resolved)
+    } catch (error) {
+      chain = await verifyFiles(store, chain, { names: filesOf(resolved.moment) })
+      if (chain.problems.every((problem) => problems.includes(problem))) throw error
+    }
+  }
+}
+
+interface Backup {
+  readonly store: Store
+  readonly chain: Chain
+  readonly now: number
+  /** Sentences about the backup as a whole, such as the damage that earlier reads have found. */
+  readonly warnings: readonly string[]
+}
+
+async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<ResolvedMoment> {
+  const { store, chain, now } = backup
+  const { path } = spec
+  const warnings = [...backup.warnings]
+  if (spec.time !== undefined) {
+    const time = parseTime(spec.time, now)
+    const lookup = await revisionAtTime(store, chain, { time, now })
+    if (lookup.kind !== 'found') {
+      const isFuture = lookup.kind === 'tooLate' && time > now
+      if (isFuture)
+        throw new SourceError(
+          `${spec.time} is in the future: the current time is ${formatLocalTime(now)}`,
+        )
+      const reason = explainMissingTime(chain, lookup)
+      throw new SourceError(`${path} has no data for ${formatLocalTime(time)}: ${reason}`)
+    }
+    const history = requireHistory(chain, { path, history: numberOf(chain, lookup) })
+    const moment = requireMoment(chain, { path, history, revision: lookup.revision, time })
+    warnings.push(...describeEarlierCluster(chain, { path, history }))
+    return { store, chain, history, moment, time, requestedTime: time, warnings, notices: warnings }
+  }
+  const history = requireHistory(chain, spec)
+  const end = history.ranges.at(-1)
+  const revision = spec.revision ?? requireEnd(chain, { path, history })
+  const moment = requireMoment(chain, { path, history, revision })
+  const time = revision === end?.to ? end.toTime : undefined
+  if (spec.revision !== undefined && spec.history === undefined) {
+    warnings.push(...describeOtherHistories(chain, { path, history, revision }))
+  }
+  const notices = [...warnings]
+  if (spec.revision === undefined && time !== undefined) {
+    const name = spec.history === undefined ? path : `${path}@h${history.number}`
+    notices.push(
+      `reading the last state in ${name}: revision ${revision}, ${formatLocalTime(time)}`,
+    )
+  }
+  return { store, chain, history, moment, time, warnings, notices }
+}
+
+/** Returns the time of a moment on the agent's clock, or undefined if none was recorded. */
+export async function readMomentTime(resolved: ResolvedMoment): Promise<number | undefined> {
+  const { store, history, moment, time } = resolved
+  return time ?? timeOfRevision(store, history, moment.revision)
+}
+
+/** A history of the backup at `path`. */
+interface HistoryRef {
+  readonly path: string
+  readonly history: History
+}
+
+interface RevisionRef extends HistoryRef {
+  readonly revision: number
+}
+
+function requireHistory({ histories, problems }: Chain, spec: MomentSpec): History {
+  const { path, history: number } = spec
+  const history = histories.findLast((one) => number === undefined || one.number === number)
+  if (history !== undefined) return history
+  if (histories.length > 0) {
+    const names = histories.map((one) => `@h${one.number}`).join(', ')
+    throw new SourceError(
+      `${path} has no history @h${number}; ` +
+        `the histories of this backup (each cluster restore begins a new one) are ${names}`,
+    )
+  }
+  const [problem] = problems
+  throw new SourceError(problem ? `${path} cannot be read: ${problem}` : `${path} has no data yet`)
+}
+
+/** Returns the last revision of a history. An earlier one is never returned in its place. */
+function requireEnd(chain: Chain, { path, history }: HistoryRef): number {
+  const end = history.ranges.at(-1)
+  if (isRestorable(end)) return end.to
+  const problem = `the newest state of ${path} cannot be restored: ${end?.cause}`
+  const last = chain.histories
+    .slice(0, chain.histories.indexOf(history) + 1)
+    .flatMap(({ id, ranges }) => ranges.filter(isRestorable).map((range) => ({ id, range })))
+    .at(-1)
+  if (last === undefined) throw new SourceError(problem)
+  const name = formatPosition(chain, { history: last.id, revision: last.range.to })
+  const time = formatLocalTime(last.range.toTime)
+  throw new SourceError(`${problem}; the last restorable state is ${name}, ${time}`)
+}
+
+function requireMoment(chain: Chain, ref: RevisionRef & { time?: number }): Moment {
+  const { history, revision, time } = ref
+  const moment = momentAt(chain, { history: history.id, revision, time })
+  if (moment !== undefined) return moment
+  const others = otherHistoriesWith(chain, ref).map(
+    (name) => `an earlier history of the backup (such as before a cluster restore) has it: ${name}`,
+  )
+  throw new SourceError([explainMissingRevision(chain, ref), ...others].join('; '))
+}
+
+function explainMissingRevision(chain: Chain, { path, history, revision }: RevisionRef): string {
+  const { id, ranges } = history
+  const range = ranges.findLast(({ from }) => from <= revision)
+  if (range === undefined) return compactedRevisionMessage(path, revision, ranges[0]?.from)
+  if (range.to !== undefined && range.to < revision) {
+    return futureRevisionMessage(path, revision, range.to)
+  }
+  const restorable = ranges.filter(isRestorable)
+  const nearest = [
+    restorable.findLast(({ to }) => to < revision)?.to,
+    restorable.find(({ from }) => from > revision)?.from,
+  ].flatMap((one) =>
+    one === undefined ? [] : formatPosition(chain, { history: id, revision: one }),
+  )
+  const problem = `${path} does not have revision ${revision}: ${range.cause}`
+  const subject = nearest.length === 1 ? 'restorable state is' : 'restorable states are'
+  return nearest.length === 0
+    ? problem
+    : `${problem}; the nearest ${subject} ${nearest.join(' and ')}`
+}
+
+const pauseDescriptions = {
+  notRunning: 'the backup was not running',
+  clockJump: 'the clock of the backup agent was unreliable',
+  lostFile: 'a file of the backup is missing or damaged',
+} as const
+
+export function explainMissingTime(
+  chain: Chain,
+  lookup: Exclude<TimeLookup, { kind: 'found' }>,
+): string {
+  const name = (position: Position): string => formatPosition(chain, position)
+  switch (lookup.kind) {
+    case 'tooEarly':
+      return `it begins at ${formatLocalTime(lookup.firstTime)}`
+    case 'tooLate': {
+      const cause = chain.histories.at(-1)?.ranges.at(-1)?.cause
+      const end = `it ends at ${formatLocalTime(lookup.last.time)}, ${name(lookup.last)}`
+      return cause === undefined ? end : `${end}; ${cause}`
+    }
+    case 'ambiguous': {
+      const names = lookup.positions.map(name).join(' and ')
+      return (
+        "the backup agent's clock was set back, " +
+        `so that time occurred more than once, at ${names}`
+      )
+    }
+    case 'unknown': {
+      const { before, after, reason } = lookup
+      const interval = `from ${formatLocalTime(before.time)} to ${formatLocalTime(after.time)}`
+      const nearest = `the nearest restorable states are ${name(before)} and ${name(after)}`
+      return `${interval} ${pauseDescriptions[reason]}; ${nearest}`
+    }
+  }
+}
+
+const numberOf = ({ histories }: Chain, { history }: Position): number =>
+  histories.find(({ id }) => id === history)?.number ?? 0
+
+/** Returns the suffix that names a position: `@1423` in the newest history, or else `@h1:1423`. */
+function formatPosition(chain: Chain, position: Position): string {
+  const isNewest = chain.histories.at(-1)?.id === position.history
+  return `@${isNewest ? '' : `h${numberOf(chain, position)}:`}${position.revision}`
+}
+
+/** Returns the names of the revision in the earlier histories that can restore it. */
+function otherHistoriesWith(chain: Chain, { path, history, revision }: RevisionRef): string[] {
+  const contains = (range: BackupRange): boolean =>
+    isRestorable(range) && range.from <= revision && revision <= range.to
+  return chain.histories
+    .filter(({ number, ranges }) => number < history.number && ranges.some(contains))
+    .map(({ number }) => `${path}@h${number}:${revision}`)
+}
+
+function describeOtherHistories(chain: Chain, ref: RevisionRef): string[] {
+  const names = otherHistoriesWith(chain, ref)
+  const choice = `revision ${ref.revision} occurs more than once in the backup, as after a restore`
+  if (names.length === 0) return []
+  return [`${choice}; reading the newest; for an earlier one, use ${names.join(', ')}`]
+}
+
+/** Returns a sentence that names the history before this one, if there is any. */
+export function describeEarlierHistory(
+  { histories }: Chain,
+  { path, history }: HistoryRef,
+): string[] {
+  const earlier = histories.findLast(
+    ({ number, ranges }) => number < history.number && ranges.some(isRestorable),
+  )
+  const last = earlier?.ranges.findLast(isRestorable)
+  if (earlier === undefined || last === undefined) return []
+  const revisionSuffix = last === earlier.ranges.at(-1) ? '' : `:${last.to}`
+  const end = `up to revision ${last.to}, ${formatLocalTime(last.toTime)}`
+  const name = `${path}@h${earlier.number}${revisionSuffix}`
+  return [`the backup also has an earlier history, ${end}; to read it, use ${name}`]
+}
+
+/** Returns sentences that name the changes before `revision` that a key's history leaves out. */
+export function describeMissingChanges(chain: Chain, ref: RevisionRef): string[] {
+  const { path, history, revision } = ref
+  const gaps = findMissingChanges(history.coverages, revision).map((missing) => {
+    const { cause = 'compacted' } = history.ranges.find(({ from }) => from === missing.from) ?? {}
+    return `${path} has a gap: the changes of ${formatRevisions(missing)} are missing (${cause})`
+  })
+  return [...describeEarlierHistory(chain, ref), ...gaps]
+}

@@ -1,0 +1,112 @@
+// This module determines whether a moment of a backup may have had other users than the snapshot
+// from which it is read, although no header says so. A segment header is the only record of a
+// snapshot, so the loss of a segment can hide the snapshot that enabled authentication.
+import { CorruptionError } from '../../../storage/errors.js'
+import { readSnapshotMetadata } from '../../backup/agent/take-snapshot.js'
+import type { Inventory } from '../../backup/chain/inventory.js'
+import { segmentsOf } from '../../backup/chain/ranges.js'
+import { findUnnamedSnapshots } from '../../backup/chain/unnamed-snapshots.js'
+import { isSameAuth } from '../../backup/format/auth-state.js'
+import type { AuthState } from '../../backup/format/segment-header.js'
+import { creationTimeOf, fileKindOf, sequenceNumberOf } from '../../backup/store/file-names.js'
+import { isUnreadableError, type Store } from '../../backup/store/store.js'
+import { SnapshotError } from '../../snapshot/errors.js'
+import type { MomentSelection } from './backup-moment.js'
+
+const formatAuthStatus = ({ isEnabled }: AuthState): string => (isEnabled ? 'enabled' : 'disabled')
+
+export const describeAuth = (auth: AuthState): string =>
+  `with authentication ${formatAuthStatus(auth)}`
+
+/** Says what a restore with the state `restored` lacks, compared with an unusable `snapshot`. */
+export const describeAuthLoss = (
+  restored: AuthState,
+  { snapshot, auth }: { snapshot: string; auth: AuthState },
+): string =>
+  restored.isEnabled === auth.isEnabled
+    ? `the restored users and roles will differ from those in ${snapshot}`
+    : `the restored data will have authentication ${formatAuthStatus(restored)}, ` +
+      `although it was ${formatAuthStatus(auth)} in ${snapshot}`
+
+const possibleLoss = 'the restored users and roles may be out of date'
+
+/** Returns a sentence that says why the users may differ, or undefined if they cannot. */
+export async function findUnknownUsers(selection: MomentSelection): Promise<string | undefined> {
+  const { history, moment } = selection
+  const { snapshot } = moment
+  // A snapshot that is later than the moment stands in for any earlier one of its history.
+  const after =
+    snapshot.revision <= moment.revision ? snapshot.file : (segmentsOf(history.runs)[0]?.name ?? '')
+  return (await compareUnnamedSnapshots(selection, after)) ?? findLostHeader(selection, after)
+}
+
+async function compareUnnamedSnapshots(
+  { store, chain, history, moment, requestedTime: time }: MomentSelection,
+  after: string,
+): Promise<string | undefined> {
+  const lastName = segmentsOf(history.runs).at(-1)?.name ?? ''
+  const nextHistoryStart = [...chain.inventory.starts.keys()].find((name) => name > lastName)
+  const isEnd = time === undefined && moment.revision === history.ranges.at(-1)?.to
+  const files = findUnnamedSnapshots(chain.inventory)
+    .map(({ file }) => file)
+    .filter((file) => file > after && (nextHistoryStart === undefined || file < nextHistoryStart))
+    .filter((file) => time === undefined || creationTimeOf(file) <= time)
+  for (const file of files.toReversed()) {
+    const snapshot = `the snapshot ${file}`
+    const cause = 'its .changes file is missing or damaged'
+    const found = chain.inventory.files.has(file) ? await readIfIntact(store, file) : undefined
+    if (found === undefined) return `${possibleLoss}: ${snapshot} is lost`
+    const { revision, auth } = found
+    if ((isEnd || revision <= moment.revision) && !isSameAuth(auth, moment.snapshot.auth)) {
+      const loss = describeAuthLoss(moment.snapshot.auth, { snapshot, auth })
+      return `${loss}, which cannot be used: ${cause}`
+    }
+  }
+  return undefined
+}
+
+const readIfIntact = (store: Store, file: string) =>
+  readSnapshotMetadata(store, file).catch((error) => {
+    const isDamage = error instanceof CorruptionError || error instanceof SnapshotError
+    if (isDamage || isUnreadableError(error)) return undefined
+    throw error
+  })
+
+/** Describes a loss before the moment that may include both a snapshot and its header. */
+function findLostHeader(selection: MomentSelection, after: string): string | undefined {
+  const { chain, history, moment, requestedTime = Number.POSITIVE_INFINITY } = selection
+  const { inventory } = chain
+  const segments = segmentsOf(history.runs)
+  const names = [...inventory.files.keys()]
+  for (const [index, { name, header, time, lossAfter }] of segments.entries()) {
+    if (lossAfter === undefined || header.after > moment.revision || time > requestedTime) continue
+    const before = [...inventory.starts.keys()].find((other) => other > name) ?? names.at(-1) ?? ''
+    if (!hasUnknownFile(inventory, { after, before })) continue
+    // Auth revisions only increase, so equal users on both sides show that none were in between.
+    const next = segments.slice(index + 1).find((later) => later.header.snapshot)?.header.snapshot
+    const isEnclosed = next !== undefined && moment.snapshot.file < next.file
+    if (isEnclosed && isSameAuth(next.auth, moment.snapshot.auth)) continue
+    return `${possibleLoss}: ${lossAfter.cause}; a snapshot may be lost too`
+  }
+  return undefined
+}
+
+/** Returns whether a sequence number between two files belongs to no known segment or snapshot. */
+function hasUnknownFile(
+  inventory: Inventory,
+  { after, before }: { after: string; before: string },
+): boolean {
+  const headers = [...inventory.starts.values()].map(({ header }) => header)
+  const known = new Set(
+    [
+      ...[...inventory.files.keys()].filter((name) => fileKindOf(name) === 'changes'),
+      ...headers.flatMap(({ previous, snapshot }) => [previous?.file ?? '', snapshot?.file ?? '']),
+      ...findUnnamedSnapshots(inventory).map(({ file }) => file),
+    ].map(sequenceNumberOf),
+  )
+  const end = sequenceNumberOf(before) ?? 0
+  for (let number = (sequenceNumberOf(after) ?? 0) + 1; number < end; number++) {
+    if (!known.has(number)) return true
+  }
+  return false
+}

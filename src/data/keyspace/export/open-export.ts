@@ -1,0 +1,120 @@
+// This module recognizes an export by its first bytes (or, for a directory, by its files), and
+// opens it as a `Source`.
+import path from 'node:path'
+import type { Files } from '../../../platform/files.js'
+import { SourceError } from '../sources/source.js'
+import { openExportFile, readJsonRows } from './export-file.js'
+import type { ExportSource } from './export-source.js'
+import { metadataFileName } from './file-names.js'
+import type { EmptyFolderListener } from './key-files.js'
+import { type TextInput, textFromBuffer } from './text-lines.js'
+
+interface OpenExportOptions {
+  files: Files
+  /**
+   * Whether an export directory may lack some of its files, which users sometimes remove on
+   * purpose. It must be false if keys that are missing from the export will be deleted (--prune).
+   */
+  mayLackFiles: boolean
+  onEmptyFolder?: EmptyFolderListener | undefined
+  /** Opens other text formats. It is tried if a regular file is not an export. */
+  openOtherFormat?: FallbackOpener | undefined
+}
+
+/** Opens `text` as a source, or returns undefined if the format is not recognized. */
+type FallbackOpener = (text: ClosableText) => Promise<ExportSource | undefined>
+
+/**
+ * Opens an export file or directory. Returns undefined if `file` does not exist, is a file of
+ * another format, or is an etcd data directory. Throws SourceError for a damaged export, and for
+ * any other directory or pipe.
+ */
+export async function openExport(
+  file: string,
+  { files, mayLackFiles, onEmptyFolder, openOtherFormat }: OpenExportOptions,
+): Promise<ExportSource | undefined> {
+  const stats = await files.stat(file)
+  if (stats?.isDirectory) {
+    // A directory with a `member` entry is an etcd data directory, unless it has an export's
+    // metadata file: an export may have a key named `member`.
+    const hasEntry = (name: string): Promise<boolean> => files.exists(path.join(file, name))
+    if (!(await hasEntry(metadataFileName)) && (await hasEntry('member'))) return undefined
+    const { openExportFolder } = await import('./export-folder.js')
+    return openExportFolder({ files, folder: file, mayLackFiles, onEmptyFolder })
+  }
+  if (stats === undefined) return undefined
+  if (!stats.isFile) {
+    // A pipe, as from `<(tsctl export app)`, can be read only once, so read it into memory.
+    const pipedSource = await openExportFromBuffer(file, await files.readFile(file))
+    if (pipedSource !== undefined) return pipedSource
+    throw new SourceError(`the data from ${file} is not an export`)
+  }
+  const handle = await files.open(file, 'read')
+  try {
+    const read: TextInput['read'] = (buffer, position) => handle.read(buffer, position)
+    const source = await detectAndOpen(
+      { name: file, read, close: () => handle.close() },
+      openOtherFormat,
+    )
+    if (source === undefined) await handle.close()
+    return source
+  } catch (error) {
+    await handle.close()
+    throw error
+  }
+}
+
+/** Like `openExport`, for data that is already in memory, such as the contents of a pipe. */
+export const openExportFromBuffer = (
+  name: string,
+  content: Buffer,
+  openOtherFormat?: FallbackOpener,
+): Promise<ExportSource | undefined> =>
+  detectAndOpen({ ...textFromBuffer(name, content), close: async () => undefined }, openOtherFormat)
+
+export type ClosableText = TextInput & { close(): Promise<void> }
+
+async function detectAndOpen(
+  text: ClosableText,
+  openOtherFormat?: FallbackOpener,
+): Promise<ExportSource | undefined> {
+  const start = Buffer.alloc(detectionBytes)
+  const size = await text.read(start, 0)
+  if (start.indexOf(gzipMagic) === 0) {
+    throw new SourceError(`${text.name} is compressed: unpack it first, as with gunzip`)
+  }
+  const encoding = utf16Encodings[start.toString('hex', 0, 2)]
+  if (encoding !== undefined)
+    return detectAndOpen(await convertToUtf8(text, encoding), openOtherFormat)
+  const startText = start.toString('utf8', 0, size)
+  if (/^\ufeff?\s*\{\s*"tsctlExport"/.test(startText)) return openExportFile(text, readJsonRows)
+  if (!/^\ufeff?(\s|---\s|#.*[\r\n])*tsctlExport:/.test(startText)) return openOtherFormat?.(text)
+  const { readYamlRows } = await import('./yaml-rows.js')
+  return openExportFile(text, readYamlRows)
+}
+
+/** How much is read to detect the format. Blank lines and comments may precede the header. */
+const detectionBytes = 4096
+
+const gzipMagic = Buffer.of(0x1f, 0x8b)
+
+/** The UTF-16 encodings by byte order mark. Windows shells write redirected output as UTF-16. */
+const utf16Encodings: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
+
+async function convertToUtf8(text: ClosableText, encoding: string): Promise<ClosableText> {
+  const decoder = new TextDecoder(encoding, { fatal: true })
+  const parts: Buffer[] = []
+  const chunk = Buffer.alloc(chunkBytes)
+  for (let offset = 0; ; ) {
+    const size = await text.read(chunk, offset)
+    try {
+      parts.push(Buffer.from(decoder.decode(chunk.subarray(0, size), { stream: size > 0 })))
+    } catch {
+      throw new SourceError(`${text.name} is not valid UTF-16: it is truncated or damaged`)
+    }
+    if (size === 0) return { ...text, ...textFromBuffer(text.name, Buffer.concat(parts)) }
+    offset += size
+  }
+}
+
+const chunkBytes = 1024 * 1024

@@ -1,0 +1,175 @@
+// This module computes a plan: the writes that make a cluster match another source. It turns
+// differences and rules into changes, each with the mod revision that its key must still have when
+// it is written. `applyChanges` executes them. Below, `a=1@7` is the key a with value 1 and mod
+// revision 7, and `-` is a missing key:
+//
+//     current  desired    change
+//     -        a=1        write a, if it does not exist
+//     a=1@7    a=2        write a, if its mod revision is still 7
+//     a=1@7    -          delete a, if its mod revision is still 7; only with `prune`
+
+import { type KeyRange, openEnd, prefixRange } from '../../../connection/key-range.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { createKeyValue } from '../key-values.js'
+import { lookUpKeys } from '../sources/key-lookup.js'
+import type { ComparableSource, ReadOptions, Source } from '../sources/source.js'
+import { compareSources, type Difference } from './compare.js'
+
+export const leaseRules = ['skip', 'keep', 'renew', 'drop'] as const
+/**
+ * What to do with a key that has a lease: leave it out ('skip'), put it on the same lease ('keep'),
+ * give it a new lease with the same TTL ('renew'), or write it without a lease ('drop').
+ */
+export type LeaseRule = (typeof leaseRules)[number]
+
+export interface PlanRules {
+  /** Whether keys that exist only in the target are deleted. */
+  prune: boolean
+  /** Whether `prune` spares keys that have a lease. */
+  keepsLeased?: boolean
+  /** Whether keys that already exist are left unchanged. */
+  onlyNew: boolean
+  leases: LeaseRule
+}
+
+export interface PlannedChange {
+  readonly key: Buffer
+  /** The current value and lease of the key, or undefined if it does not exist. */
+  readonly before: { readonly value: Buffer; readonly lease: bigint } | undefined
+  /** The mod revision that the key must still have; 0 means that it must not exist. */
+  readonly expectedModRevision: number
+  /** The value to write, or undefined to delete the key. */
+  readonly value: Buffer | undefined
+  /** The key's lease in the source, or 0n if it is to be written without one. */
+  readonly lease: bigint
+  /**
+   * For a key that is being renamed: the change that removes its value from the previous name.
+   * Both are one change, so that whatever filters or splits a plan cannot keep only the removal.
+   */
+  readonly movedFrom?: PlannedChange
+}
+
+/** Returns one change for each key that `changes` touch: a move is a write and a deletion. */
+export const changesByKey = (changes: readonly PlannedChange[]): readonly PlannedChange[] =>
+  changes.some(({ movedFrom }) => movedFrom !== undefined)
+    ? changes.flatMap(({ movedFrom, ...change }) => (movedFrom ? [change, movedFrom] : [change]))
+    : changes
+
+/**
+ * Why a difference is not turned into a change: the key has a lease ('leased'), exists only in the
+ * target ('extra') and has a lease there ('leasedExtra'), already exists ('there'), was modified
+ * after the changes that are being reverted ('newer'), or cannot get its old name back ('renamed').
+ */
+export type SkipReason = 'leased' | 'extra' | 'leasedExtra' | 'there' | 'newer' | 'renamed'
+
+export interface SkippedKey {
+  readonly key: Buffer
+  readonly skipReason: SkipReason
+}
+
+export type PlanItem = PlannedChange | SkippedKey
+
+export const isSkipped = (item: PlanItem): item is SkippedKey => 'skipReason' in item
+
+/** Returns the change that resolves one difference, or the reason why `rules` skip it. */
+export function planChange({ key, before, after }: Difference, rules: PlanRules): PlanItem {
+  const expectedModRevision = before?.modRevision ?? 0
+  if (after === undefined) {
+    if (rules.keepsLeased && before?.lease !== 0n) return { key, skipReason: 'leasedExtra' }
+    return rules.prune
+      ? { key, before, expectedModRevision, value: undefined, lease: 0n }
+      : { key, skipReason: 'extra' }
+  }
+  if (before !== undefined && rules.onlyNew) return { key, skipReason: 'there' }
+  if (after.lease !== 0n && rules.leases === 'skip') return { key, skipReason: 'leased' }
+  const lease = rules.leases === 'drop' ? 0n : after.lease
+  return { key, before, expectedModRevision, value: after.value, lease }
+}
+
+/** Yields the plan that makes `current` match `desired` within `ranges`. */
+export async function* planSync(
+  { current, desired }: { current: ComparableSource; desired: ComparableSource },
+  ranges: readonly KeyRange[],
+  rules: PlanRules,
+): AsyncGenerator<readonly PlanItem[], void, undefined> {
+  for (const range of ranges) {
+    for await (const batch of compareSources({ before: current, after: desired }, range)) {
+      yield batch.map((difference) => planChange(difference, rules))
+    }
+  }
+}
+
+/**
+ * Yields the plan that reverts the changes from `older` to `newer`, two states of the same cluster.
+ * Keys that `current` shows to have been modified since `newer` are skipped.
+ */
+export async function* planRevert(
+  {
+    older,
+    newer,
+    current,
+  }: { older: ComparableSource; newer: ComparableSource; current: ComparableSource },
+  ranges: readonly KeyRange[],
+  leases: LeaseRule,
+): AsyncGenerator<readonly PlanItem[], void, undefined> {
+  const rules = { prune: true, onlyNew: false, leases }
+  for (const range of ranges) {
+    for await (const batch of compareSources({ before: newer, after: older }, range)) {
+      const modRevisions: (number | undefined)[] = []
+      const keys = batch.map(({ key }) => key)
+      for await (const kvs of lookUpKeys(current, keys, { keysOnly: true })) {
+        for (const kv of kvs) modRevisions.push(kv?.modRevision)
+      }
+      yield batch.map((difference, index) => {
+        const isUnmodified = modRevisions[index] === difference.before?.modRevision
+        return isUnmodified
+          ? planChange(difference, rules)
+          : { key: difference.key, skipReason: 'newer' }
+      })
+    }
+  }
+}
+
+/** The part of `Source` that a plan needs from the side that holds the desired state. */
+export type DesiredSource = Pick<Source, 'name' | 'timeline' | 'keyValues' | 'get'>
+
+interface Relocation {
+  /** The prefix of the keys in the source. */
+  from: Buffer
+  /** The prefix that replaces it. */
+  to: Buffer
+}
+
+/**
+ * Returns a view of `source` in which the key prefix `from` is replaced by `to`, as `copy` needs.
+ * It can be queried for keys that start with `to`: either a single key or a whole prefix.
+ */
+export function withReplacedPrefix(source: DesiredSource, { from, to }: Relocation): DesiredSource {
+  const toSourceKey = (key: Buffer): Buffer => Buffer.concat([from, key.subarray(to.length)])
+  const toTargetKeyValue = (kv: KeyValueView): KeyValueView => {
+    const key = Buffer.concat([to, kv.key.subarray(from.length)])
+    return createKeyValue({ key, value: kv.value, lease: kv.lease })
+  }
+  return {
+    name: source.name,
+    // Two sources with the same `timeline` are compared by mod revision, but the revisions of the
+    // renamed keys are unrelated to those in the target. A new object differs from every other
+    // timeline, so this view is always compared by value.
+    timeline: {},
+    async *keyValues({ key, range_end: end }: KeyRange, options: ReadOptions = {}) {
+      const { isWanted = () => true, ...rest } = options
+      // The range of all keys starts at a NUL byte. That is not a real key, so its prefix must not
+      // be replaced.
+      const isEverything = key.equals(openEnd) && end.equals(openEnd)
+      const sourceKey = isEverything ? from : toSourceKey(key)
+      const range = end.length === 0 ? { key: sourceKey, range_end: end } : prefixRange(sourceKey)
+      for await (const kvs of source.keyValues(range, rest)) {
+        yield kvs.map(toTargetKeyValue).filter(isWanted)
+      }
+    },
+    async get(keys) {
+      const kvs = await source.get(keys.map(toSourceKey))
+      return kvs.map((kv) => kv && toTargetKeyValue(kv))
+    },
+  }
+}

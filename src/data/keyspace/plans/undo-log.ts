@@ -1,0 +1,272 @@
+// This module keeps a local undo log: the values that keys had before tsctl changed them, which the
+// cluster loses at its next compaction. A command that records its changes writes one file,
+// readable only by its owner. The file name holds the time, the cluster ID, and the first and last
+// revision, as in `undo-1766524800123-cdf818194e3a8c32-26-31.jsonl`. Its lines are:
+//
+//     {"key":"app/a","revision":26,"value":"1"}          changed at 26; the value was 1 before
+//     {"key":"app/b","revision":26}                      created at 26
+//     {"key":"app/c","revision":31,"isDeleted":true,"value":"3","lease":"694d81"}
+//     {"endpoints":["10.0.0.7:2379"]}                    the endpoints of the cluster
+//
+// Clusters that were started with the same settings have the same ID, so a file applies only if an
+// endpoint matches too. If several files contain the same revision, the newest one is used. Files
+// with revisions later than the cluster's are ignored.
+import { isUtf8 } from 'node:buffer'
+import path from 'node:path'
+import type { KeyRange } from '../../../connection/key-range.js'
+import type { Files } from '../../../platform/files.js'
+import { type Row, readJsonRows, rowBytes, rowLease } from '../export/export-file.js'
+import { compareToRange } from '../export/export-source.js'
+import type { RevisionSpan } from '../history/touched-keys.js'
+import { createKeyValue } from '../key-values.js'
+import type { Source } from '../sources/source.js'
+import { type LeaseRule, type PlanItem, planChange } from './plan.js'
+
+/** The directory of the undo files, with the current wall-clock time. */
+export interface UndoFolder {
+  readonly files: Files
+  readonly folder: string
+  readonly wallMs: number
+}
+
+export interface PreviousValue {
+  readonly value: Buffer
+  readonly lease: bigint
+}
+
+/**
+ * A key that was changed, with its previous state; `before` is undefined if the key was created.
+ */
+export interface UndoEntry {
+  readonly key: Buffer
+  readonly before: PreviousValue | undefined
+  readonly isDeleted: boolean
+}
+
+const bytesMax = 100 * 1024 * 1024
+const ageMaxMs = 7 * 24 * 60 * 60 * 1000
+
+interface ClusterIdentity {
+  /** The cluster ID in hexadecimal. */
+  readonly clusterId: string
+  readonly endpoints: readonly string[]
+}
+
+/** Persisted format: the last line of an undo file. */
+interface StoredUndoTrailer {
+  readonly endpoints: readonly string[]
+}
+
+/** Normalizes an endpoint, so that different spellings of the same address compare equal. */
+const normalizeEndpoint = (endpoint: string): string =>
+  endpoint.replace(/^https?:\/\//, '').replace(/^localhost(?=:|$)/, '127.0.0.1')
+
+interface UndoFile {
+  readonly name: string
+  readonly wallMs: number
+  /** The cluster and revisions from the file name, or undefined if the file is unfinished. */
+  readonly coverage: { clusterId: string; first: number; last: number } | undefined
+}
+
+/** Lists the undo files, newest first. */
+async function listUndoFiles({ files, folder }: UndoFolder): Promise<UndoFile[]> {
+  if (!(await files.exists(folder))) return []
+  const undoFiles = (await files.list(folder)).flatMap((name): UndoFile[] => {
+    const match = /^undo-(\d+)-(?:([0-9a-f]+)-(\d+)-(\d+)\.jsonl|.*\.part)$/.exec(name)
+    if (match === null) return []
+    const [, wall, clusterId, first, last] = match
+    const coverage =
+      clusterId === undefined ? undefined : { clusterId, first: Number(first), last: Number(last) }
+    return [{ name, wallMs: Number(wall), coverage }]
+  })
+  return undoFiles.sort((one, other) => other.wallMs - one.wallMs)
+}
+
+/**
+ * Writes one undo file. Its methods fail with file system errors, or when the file grows too large.
+ */
+export class UndoWriter {
+  readonly #undoFolder: UndoFolder
+  readonly #file: string
+  #handle: Awaited<ReturnType<Files['open']>> | undefined
+  #size = 0
+  #writing: Promise<void>
+
+  constructor(undoFolder: UndoFolder, random: number) {
+    this.#undoFolder = undoFolder
+    this.#file = path.join(undoFolder.folder, `undo-${undoFolder.wallMs}-${random}.part`)
+    this.#writing = this.#open()
+    this.#writing.catch(() => undefined)
+  }
+
+  async #open(): Promise<void> {
+    const { files, folder } = this.#undoFolder
+    await files.makeDir(folder)
+    this.#handle = await files.open(this.#file, 'create')
+  }
+
+  /**
+   * Appends the previous state of the keys that one revision changed. After a failure, every later
+   * call fails too.
+   */
+  add(keys: readonly UndoEntry[], revision: number): Promise<void> {
+    const text = Buffer.from(keys.map((key) => `${formatEntry(key, revision)}\n`).join(''))
+    this.#writing = this.#writing.then(async () => {
+      if (this.#size + text.length > bytesMax) throw new Error('they are larger than 100 MB')
+      await this.#handle?.write([text], this.#size)
+      this.#size += text.length
+    })
+    return this.#writing
+  }
+
+  /**
+   * Gives the file its final name, and removes other undo files that exceed the age or total size
+   * limit.
+   */
+  async finish(
+    { clusterId, endpoints }: ClusterIdentity,
+    { first, last }: RevisionSpan,
+  ): Promise<void> {
+    const { files, folder, wallMs } = this.#undoFolder
+    await this.#writing
+    const trailer: StoredUndoTrailer = { endpoints: endpoints.map(normalizeEndpoint) }
+    const end = `${JSON.stringify(trailer)}\n`
+    await this.#handle?.write([Buffer.from(end)], this.#size)
+    await this.#handle?.close()
+    this.#handle = undefined
+    const name = `undo-${wallMs}-${clusterId}-${first}-${last}.jsonl`
+    await files.rename(this.#file, path.join(folder, name))
+    let totalBytes = 0
+    for (const other of await listUndoFiles(this.#undoFolder)) {
+      const file = path.join(folder, other.name)
+      totalBytes += (await files.stat(file))?.size ?? 0
+      const isKept = totalBytes <= bytesMax && wallMs - other.wallMs <= ageMaxMs
+      if (other.name !== name && !isKept) await files.remove(file)
+    }
+  }
+
+  /** Closes and removes the unfinished file. */
+  async abandon(): Promise<void> {
+    await this.#writing.catch(() => undefined)
+    await this.#handle?.close().catch(() => undefined)
+    await this.#undoFolder.files.remove(this.#file).catch(() => undefined)
+  }
+}
+
+/**
+ * Persisted format: the line of one key in an undo file. The line is built by concatenation,
+ * because creating objects for `JSON.stringify()` would account for about a tenth of the running
+ * time of a command that writes many keys.
+ */
+function formatEntry({ key, before, isDeleted }: UndoEntry, revision: number): string {
+  const { value, lease = 0n } = before ?? {}
+  const keyField = formatBytesField('key', key)
+  const deletedField = isDeleted ? ',"isDeleted":true' : ''
+  const valueField = value === undefined ? '' : `,${formatBytesField('value', value)}`
+  const leaseField = lease === 0n ? '' : `,"lease":"${BigInt.asUintN(64, lease).toString(16)}"`
+  return `{${keyField},"revision":${revision}${deletedField}${valueField}${leaseField}}`
+}
+
+const formatBytesField = (name: string, bytes: Buffer): string =>
+  isUtf8(bytes)
+    ? `"${name}":${JSON.stringify(bytes.toString())}`
+    : `"${name}Base64":"${bytes.toString('base64')}"`
+
+/** The undo data for revisions that the cluster itself has compacted. */
+export interface UndoLog {
+  /** Yields the plan that reverts the revisions, for the keys that have not been modified since. */
+  planRevert(
+    currentSource: Pick<Source, 'get'>,
+    ranges: readonly KeyRange[],
+    leases: LeaseRule,
+  ): AsyncIterable<readonly PlanItem[]>
+}
+
+/**
+ * Finds the undo data for `revisions`. Returns undefined unless the undo files cover every one of
+ * them.
+ */
+export async function findUndoLog(
+  undoFolder: UndoFolder,
+  cluster: ClusterIdentity & { revision: number },
+  revisions: readonly RevisionSpan[],
+): Promise<UndoLog | undefined> {
+  const isRequested = (revision: number): boolean =>
+    revisions.some(({ first, last }) => first <= revision && revision <= last)
+  const clusterEndpoints = new Set<unknown>(cluster.endpoints.map(normalizeEndpoint))
+  const coveredRevisions = new Set<number>()
+  const selectedFiles: { name: string; revisions: ReadonlySet<number> }[] = []
+  for (const { name, coverage } of await listUndoFiles(undoFolder)) {
+    if (coverage?.clusterId !== cluster.clusterId || coverage.last > cluster.revision) continue
+    if (!revisions.some(({ first, last }) => coverage.first <= last && first <= coverage.last))
+      continue
+    const fileRevisions = new Set<number>()
+    let hasSameEndpoint = false
+    for await (const rows of readUndoRows(undoFolder, name)) {
+      for (const row of rows) {
+        const { endpoints } = row.fields
+        if (Array.isArray(endpoints))
+          hasSameEndpoint = endpoints.some((endpoint) => clusterEndpoints.has(endpoint))
+        else fileRevisions.add(rowRevision(row))
+      }
+    }
+    if (!hasSameEndpoint) continue
+    const newRevisions = new Set(
+      [...fileRevisions].filter(
+        (revision) => isRequested(revision) && !coveredRevisions.has(revision),
+      ),
+    )
+    for (const revision of newRevisions) coveredRevisions.add(revision)
+    if (newRevisions.size > 0) selectedFiles.push({ name, revisions: newRevisions })
+  }
+  const requestedCount = revisions.reduce((sum, { first, last }) => sum + last - first + 1, 0)
+  if (coveredRevisions.size < requestedCount) return undefined
+  return {
+    async *planRevert(currentSource, ranges, leases) {
+      for (const { name, revisions: fileRevisions } of selectedFiles) {
+        for await (const rows of readUndoRows(undoFolder, name)) {
+          const selectedRows = rows.filter(
+            (row) => fileRevisions.has(rowRevision(row)) && isInRanges(rowKey(row), ranges),
+          )
+          yield await planRevertRows(selectedRows, currentSource, leases)
+        }
+      }
+    },
+  }
+}
+
+const rowRevision = ({ fields }: Row): number => Number(fields.revision)
+const rowKey = ({ fields }: Row): Buffer => rowBytes(fields, 'key') ?? Buffer.alloc(0)
+const isInRanges = (key: Buffer, ranges: readonly KeyRange[]): boolean =>
+  ranges.some((range) => compareToRange(key, range) === 0)
+
+async function* readUndoRows(
+  { files, folder }: UndoFolder,
+  name: string,
+): AsyncGenerator<readonly Row[]> {
+  const file = path.join(folder, name)
+  await using handle = await files.open(file, 'read')
+  const read = handle.read.bind(handle)
+  for await (const { rows } of readJsonRows({ name: file, read }, { offset: 0, line: 1 }))
+    yield rows
+}
+
+async function planRevertRows(
+  rows: readonly Row[],
+  currentSource: Pick<Source, 'get'>,
+  leases: LeaseRule,
+): Promise<PlanItem[]> {
+  const currentKeyValues = await currentSource.get(rows.map(rowKey))
+  return rows.flatMap((row, index): PlanItem[] => {
+    const [key, before, value] = [
+      rowKey(row),
+      currentKeyValues[index],
+      rowBytes(row.fields, 'value'),
+    ]
+    const expectedRevision = row.fields.isDeleted === true ? undefined : rowRevision(row)
+    if (before?.modRevision !== expectedRevision) return [{ key, skipReason: 'newer' }]
+    if (value !== undefined && before?.value.equals(value)) return []
+    const after = value && createKeyValue({ key, value, lease: rowLease(row.fields) })
+    return [planChange({ key, before, after }, { prune: true, onlyNew: false, leases })]
+  })
+}

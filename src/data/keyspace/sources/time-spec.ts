@@ -1,0 +1,136 @@
+// This module parses and formats the times that can follow the `@` in a source argument:
+//
+//     20m, 1h30m, 2d ago      that long ago
+//     14:05, 14:05:30 UTC     the most recent occurrence of that time
+//     yesterday 14:05         a day without a time, also `today`, means its beginning
+//     2026-12-23, 2026-12-23 14:05 UTC, 2026-12-23T14:05:00Z, …+01:00, …+01
+//     20261223T140500Z        as in the names of a backup's files
+//
+// A time without a zone is in this machine's time zone. When daylight saving time ends, one hour
+// occurs twice; a time in that hour is rejected as ambiguous instead of guessed.
+import { parseUnsignedDurationMs } from '../../../protocol/etcd/duration.js'
+import { SourceError } from './source.js'
+
+const clockPattern = String.raw`(?<hour>\d{1,2}):(?<minute>\d\d)(?::(?<second>\d\d(?:\.\d+)?))?`
+const zonePattern = String.raw`\s?(?<zone>Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)`
+const timePatterns = [
+  `${clockPattern}(?:${zonePattern})?`,
+  `(?<dayName>today|yesterday)(?: ${clockPattern})?(?:${zonePattern})?`,
+  String.raw`(?<year>\d{4})-(?<month>\d\d)-(?<day>\d\d)` +
+    `(?:[T ]${clockPattern}(?:${zonePattern})?| (?<utc>UTC))?`,
+  String.raw`(?<year>\d{4})(?<month>\d\d)(?<day>\d\d)T(?<hour>\d\d)(?<minute>\d\d)` +
+    String.raw`(?<second>\d\d)?(?:${zonePattern})?`,
+].map((source) => new RegExp(`^${source}$`, 'i'))
+
+const matchTime = (text: string): Readonly<Record<string, string | undefined>> | undefined =>
+  timePatterns.map((pattern) => pattern.exec(text)?.groups).find(Boolean)
+
+const parseAgeMs = (text: string): number | undefined =>
+  parseUnsignedDurationMs(text.replace(/ ago$/, ''))
+
+export const isTimeSpec = (text: string): boolean =>
+  parseAgeMs(text) !== undefined || matchTime(text) !== undefined
+
+/**
+ * Returns whether a time is given relative to the present, as `20m` and `yesterday` are. A time of
+ * day is not, because it means the same moment for the 24 hours that follow it.
+ */
+export const isRelativeTime = (text: string): boolean =>
+  parseAgeMs(text) !== undefined || matchTime(text)?.dayName !== undefined
+
+/**
+ * Returns the time in milliseconds since the Unix epoch. Throws SourceError if it does not exist or
+ * is ambiguous.
+ */
+export function parseTime(text: string, now: number): number {
+  const ageMs = parseAgeMs(text)
+  if (ageMs !== undefined) return now - Math.round(ageMs)
+  const fields = matchTime(text)
+  if (fields === undefined) throw new SourceError(`${text} is not a valid time`)
+  const { year, month, day, dayName, hour = 0, minute = 0, second = 0, utc, zone = utc } = fields
+  const offsetMs = zone === undefined ? undefined : parseZoneOffsetMs(text, zone)
+  const timeOn = (date: readonly unknown[]): number => {
+    const numbers = [...date, hour, minute, second].map(Number)
+    if (offsetMs === undefined) return localTimestamp(text, numbers)
+    return utcTimestamp(text, numbers) - offsetMs
+  }
+  if (year !== undefined) return timeOn([year, month, day])
+  const daysAgo = (days: number): number => {
+    const date = new Date(now + (offsetMs ?? zoneOffsetAt(now)) - days * dayMs)
+    return timeOn([date.getUTCFullYear(), date.getUTCMonth() + 1, date.getUTCDate()])
+  }
+  if (dayName !== undefined) return daysAgo(dayName.toLowerCase() === 'today' ? 0 : 1)
+  const time = daysAgo(0)
+  return time <= now ? time : daysAgo(1)
+}
+
+function parseZoneOffsetMs(text: string, zone: string): number {
+  const [, sign, hours = 0, minutes = 0] = /^([+-])(\d\d):?(\d\d)?$/.exec(zone) ?? []
+  if (Number(hours) > 23 || Number(minutes) > 59)
+    throw new SourceError(`${text} is not a valid time`)
+  const offsetMs = Number(hours) * 3_600_000 + Number(minutes) * 60_000
+  return sign === '-' ? -offsetMs : offsetMs
+}
+
+/**
+ * Converts date and time fields to a UTC timestamp. Throws SourceError for invalid ones, such as
+ * June 31 or 25:00.
+ */
+function utcTimestamp(text: string, numbers: readonly number[]): number {
+  const [year = 0, month = 1, day = 1, hour = 0, minute = 0, second = 0] = numbers
+  const time = Date.UTC(year, month - 1, day, hour, minute) + Math.round(second * 1000)
+  const isValidTime = hour < 24 && minute < 60 && second < 60
+  const isValidDay = new Date(time).getUTCDate() === day
+  if (isValidTime && isValidDay && month >= 1 && month <= 12) return time
+  throw new SourceError(`${text} is not a valid time`)
+}
+
+const dayMs = 86_400_000
+
+function localTimestamp(text: string, numbers: readonly number[]): number {
+  const wallTime = utcTimestamp(text, numbers)
+  const offsets = [-dayMs, dayMs].map((deltaMs) => zoneOffsetAt(wallTime + deltaMs))
+  const times = [...new Set(offsets.map((offset) => wallTime - offset))]
+    .filter((time) => time + zoneOffsetAt(time) === wallTime)
+    .sort((a, b) => a - b)
+  const [time, secondTime] = times
+  if (time === undefined) {
+    throw new SourceError(`the time ${text} does not exist: daylight saving time skips that hour`)
+  }
+  if (secondTime === undefined) return time
+  const alternatives = times.map((candidate) => formatZonedTime(candidate)).join(' or ')
+  throw new SourceError(
+    `the time ${text} occurs twice, because daylight saving time ends then: ${alternatives}`,
+  )
+}
+
+const zoneOffsetAt = (time: number): number => -new Date(time).getTimezoneOffset() * 60_000
+
+/**
+ * Formats a time with its zone offset, in a form that `parseTime` accepts:
+ * `2026-10-25T02:30:00+02:00`.
+ */
+export function formatZonedTime(time: number): string {
+  const offset = zoneOffsetAt(time)
+  const minutes = Math.abs(offset) / 60_000
+  const twoDigits = (number: number): string => String(Math.floor(number)).padStart(2, '0')
+  const zone = `${offset < 0 ? '-' : '+'}${twoDigits(minutes / 60)}:${twoDigits(minutes % 60)}`
+  return new Date(time + offset).toISOString().replace(/\.\d+Z$/, offset === 0 ? 'Z' : zone)
+}
+
+/**
+ * Formats a time in the local zone, in a readable form that `parseTime` accepts: `2026-12-23
+ * 14:05:01`.
+ */
+export const formatLocalTime = (time: number): string =>
+  new Date(time + zoneOffsetAt(time)).toISOString().slice(0, 19).replace('T', ' ')
+
+/** The time of a change is shown as exact if it is known to within this interval. */
+const exactTimeToleranceMs = 10_000
+
+/**
+ * Formats the time of a change, which a backup records as an interval. The end of the interval is
+ * shown. If the interval is long, as when `backup follow` was not running, the text is "by TIME".
+ */
+export const formatChangeTime = ({ from, to }: { from: number; to: number }): string =>
+  `${to - from > exactTimeToleranceMs ? 'by ' : ''}${formatLocalTime(to)}`
