@@ -4,7 +4,7 @@
 // has a history. Memory use is constant.
 import '../test/support/aws-isolation.mjs'
 import { setImmediate } from 'node:timers/promises'
-import { readDigest } from '../src/data/snapshot/digest.js'
+import { readDigest } from '../src/data/snapshot/file/digest.js'
 import { systemFiles as files } from '../src/platform/files.js'
 import { KeyValue } from '../src/protocol/etcd/gen/kv.js'
 import { type BucketStream, type Item, writeDatabase } from '../src/storage/bbolt/writer.js'

@@ -258,7 +258,7 @@ async function fetchMessages(
   if (snapshot !== undefined) {
     const { parseBackupSpec } = await import('../../data/keyspace/sources/save-source.js')
     const { serveRangeFromRecords, snapshotRangeChunks } = await import(
-      '../../data/snapshot/range.js'
+      '../../data/snapshot/keys/range.js'
     )
     const backupSpec = await parseBackupSpec(snapshot, ctx)
     if (backupSpec === undefined)

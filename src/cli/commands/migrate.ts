@@ -3,7 +3,7 @@
 // etcdctl once had a different command with this name.
 
 import { createEtcdutlLog } from '../../data/snapshot/etcdutl-log.js'
-import { type MigrateOptions, migrateMember } from '../../data/snapshot/migrate.js'
+import { type MigrateOptions, migrateMember } from '../../data/snapshot/member/migrate.js'
 import { parseDecimalInt64, ValueError } from '../framework/arguments/flag-values.js'
 import { defineCommand, UsageError } from '../framework/command.js'
 import {

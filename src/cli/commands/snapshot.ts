@@ -2,11 +2,11 @@
 // the offline subcommands that etcdctl had up to 3.5 and that later releases moved to etcdutl.
 
 import { awaitBoth } from '../../data/snapshot/await-both.js'
-import { withUnpackedSnapshot } from '../../data/snapshot/compressed.js'
-import { findDigestProblem } from '../../data/snapshot/digest.js'
-import { snapshotHashKv } from '../../data/snapshot/hashkv.js'
-import { snapshotStatus } from '../../data/snapshot/status.js'
-import { verifySnapshot } from '../../data/snapshot/verify.js'
+import { snapshotHashKv } from '../../data/snapshot/checks/hashkv.js'
+import { snapshotStatus } from '../../data/snapshot/checks/status.js'
+import { verifySnapshot } from '../../data/snapshot/checks/verify.js'
+import { withUnpackedSnapshot } from '../../data/snapshot/file/compressed.js'
+import { findDigestProblem } from '../../data/snapshot/file/digest.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { parseInt64 } from '../framework/arguments/flag-values.js'
 import { CommandError, defineCommand, defineGroup, UsageError } from '../framework/command.js'

@@ -4,7 +4,7 @@
 // A replay is used only if it also writes the records that the database still has. It is exact only
 // if nothing is lost before it: a transaction that compares a lost key can take the wrong branch.
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
-import { canChangeKeys } from '../snapshot/operations.js'
+import { canChangeKeys } from '../snapshot/wal/operations.js'
 import type { Commit } from './database/commits.js'
 import { compareRecords } from './database/compare-records.js'
 import type { KeyHistory } from './database/fill-gaps.js'

@@ -2,7 +2,7 @@
 // kind of source: a log that may lack its end, or a snapshot that fails its checksum.
 import type { Files } from '../../platform/files.js'
 import { decodeMember, type MemberRecord } from '../../storage/schema.js'
-import { blockSize, hasDigest, readDigest } from '../snapshot/digest.js'
+import { blockSize, hasDigest, readDigest } from '../snapshot/file/digest.js'
 import { chooseRecovery, withLostRange, withUnknownEnd } from './choose.js'
 import { readBucketOrOlder } from './database/commits.js'
 import { SuspectValues } from './database/suspect-values.js'

@@ -4,7 +4,7 @@ import type { User } from '../../protocol/etcd/gen/auth.js'
 import type { Bucket, BucketStream, Item } from '../../storage/bbolt/writer.js'
 import { encodeAuthBuckets, encodeLeaseBucket, sortByKey } from '../../storage/bucket-items.js'
 import * as schema from '../../storage/schema.js'
-import { writeSnapshotFile } from '../snapshot/write-file.js'
+import { writeSnapshotFile } from '../snapshot/file/write-file.js'
 import { readBucketOrOlder } from './database/commits.js'
 import type { Evidence, Recovery } from './evidence.js'
 

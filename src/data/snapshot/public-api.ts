@@ -4,24 +4,24 @@
 import { type Files, systemFiles as files } from '../../platform/files.js'
 import { requireLocalPaths } from '../../platform/url-scheme.js'
 import type { DeepPartial, RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
-import { withUnpackedSnapshot } from './compressed.js'
-import { snapshotHashKv as hashKv, type SnapshotHashKv } from './hashkv.js'
-import type { Progress } from './progress.js'
-import { snapshotRange as range } from './range.js'
-import {
-  type RestoredMember,
-  type RestoreOptions,
-  restoreSnapshot as restore,
-  restoreDefaults,
-} from './restore.js'
+import { snapshotHashKv as hashKv, type SnapshotHashKv } from './checks/hashkv.js'
+import { type SnapshotStatus, snapshotStatus as status } from './checks/status.js'
+import { type SnapshotReport, verifySnapshot as verify } from './checks/verify.js'
+import { withUnpackedSnapshot } from './file/compressed.js'
 import {
   type SavedSnapshot,
   type SnapshotBlob,
   type SnapshotTarget,
   saveSnapshot as save,
-} from './save.js'
-import { type SnapshotStatus, snapshotStatus as status } from './status.js'
-import { type SnapshotReport, verifySnapshot as verify } from './verify.js'
+} from './file/save.js'
+import { snapshotRange as range } from './keys/range.js'
+import {
+  type RestoredMember,
+  type RestoreOptions,
+  restoreSnapshot as restore,
+  restoreDefaults,
+} from './member/restore.js'
+import type { Progress } from './progress.js'
 
 export { CorruptionError } from '../../storage/errors.js'
 export { SnapshotError } from './errors.js'

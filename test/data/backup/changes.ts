@@ -3,7 +3,7 @@
 
 import type { ChainWriter } from '../../../src/data/backup/agent/chain-writer.js'
 import type { AuthState, SnapshotInfo } from '../../../src/data/backup/format/segment-header.js'
-import type { Records } from '../../../src/data/snapshot/records.js'
+import type { Records } from '../../../src/data/snapshot/keys/records.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { type Change, KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 import {

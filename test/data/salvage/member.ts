@@ -8,7 +8,7 @@ import {
   applyLoggedRequest,
   createReplayState,
   loadStateWithoutKeys,
-} from '../../../src/data/snapshot/replay.js'
+} from '../../../src/data/snapshot/wal/replay.js'
 import { systemFiles as files } from '../../../src/platform/files.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'

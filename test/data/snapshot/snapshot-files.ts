@@ -1,7 +1,7 @@
 // Test helpers that build snapshot files, and blob streams as a server sends them.
 import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
-import type { SnapshotBlob } from '../../../src/data/snapshot/save.js'
+import type { SnapshotBlob } from '../../../src/data/snapshot/file/save.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { type Bucket, type Item, planDatabase } from '../../../src/storage/bbolt/writer.js'
 import { bucketNames, encodeRevision } from '../../../src/storage/schema.js'

@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { migrateMember } from '../../../src/data/snapshot/migrate.js'
+import { migrateMember } from '../../../src/data/snapshot/member/migrate.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { systemFiles } from '../../../src/platform/files.js'
 import { connected } from '../../connection/connecting.js'

@@ -6,7 +6,7 @@ import {
   defragmentMember,
   type StoppedMemberDeps,
   UnknownUseError,
-} from '../../../data/snapshot/stopped-member.js'
+} from '../../../data/snapshot/member/stopped-member.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { parseLocalPath } from '../../framework/arguments/flag-values.js'
 import { type ArgsDeclaration, ParseError } from '../../framework/arguments/parse.js'

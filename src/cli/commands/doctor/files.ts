@@ -7,7 +7,11 @@
 import { verifyBackup } from '../../../data/backup/maintenance/verify.js'
 import { fileKindOf } from '../../../data/backup/store/file-names.js'
 import { isBackup } from '../../../data/keyspace/backups/backup-source.js'
-import { type DatabaseInfo, inspectSnapshot, type WalInfo } from '../../../data/snapshot/examine.js'
+import {
+  type DatabaseInfo,
+  inspectSnapshot,
+  type WalInfo,
+} from '../../../data/snapshot/checks/examine.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { withSource } from '../../framework/sources/sources.js'

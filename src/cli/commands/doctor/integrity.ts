@@ -1,6 +1,6 @@
 // This module checks for `doctor --from` whether a snapshot is intact, and whether etcd would start
 // on a data directory.
-import type { SnapshotInspection, WalInfo } from '../../../data/snapshot/examine.js'
+import type { SnapshotInspection, WalInfo } from '../../../data/snapshot/checks/examine.js'
 import type { CommandContext } from '../../framework/command.js'
 import { humanSize } from '../../output/numbers.js'
 import { formatCount } from '../../ui/model/format.js'

@@ -2,7 +2,7 @@
 import { resolve, sep } from 'node:path'
 import { findCluster } from '../../../data/salvage/log/cluster.js'
 import { surveyLog } from '../../../data/salvage/log/survey.js'
-import type { SnapshotInspection } from '../../../data/snapshot/examine.js'
+import type { SnapshotInspection } from '../../../data/snapshot/checks/examine.js'
 import type { CommandContext } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { formatRestoreCommand } from '../snapshot/restore-command.js'

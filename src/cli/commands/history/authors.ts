@@ -4,8 +4,8 @@
 
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { FieldManagerTracker } from '../../../data/kubernetes/field-managers.js'
-import { readAuthors } from '../../../data/snapshot/authors.js'
-import { openMemberRecords } from '../../../data/snapshot/member-records.js'
+import { readAuthors } from '../../../data/snapshot/wal/authors.js'
+import { openMemberRecords } from '../../../data/snapshot/wal/member-records.js'
 import type { CommandContext } from '../../framework/command.js'
 import { type DecodeOptions, loadValueDecoder } from '../../framework/flags/decode-flags.js'
 import type { Column } from '../../output/column.js'

@@ -9,7 +9,7 @@ import {
   type RestoreOptions,
   restoreDefaults,
   restoreSnapshot,
-} from '../../../data/snapshot/restore.js'
+} from '../../../data/snapshot/member/restore.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { parseLocalPath, parseUint64 } from '../../framework/arguments/flag-values.js'
 import {

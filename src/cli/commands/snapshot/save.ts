@@ -11,7 +11,7 @@ import {
   type SaveProgress,
   type SnapshotTarget,
   saveSnapshot,
-} from '../../../data/snapshot/save.js'
+} from '../../../data/snapshot/file/save.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { isFatalError } from '../../framework/cluster/endpoints.js'

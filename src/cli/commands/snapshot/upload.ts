@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { ignoreDenial } from '../../../data/s3/errors.js'
 import { parseS3Location, type S3Location } from '../../../data/s3/location.js'
-import type { SnapshotTarget } from '../../../data/snapshot/save.js'
+import type { SnapshotTarget } from '../../../data/snapshot/file/save.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 

@@ -4,7 +4,7 @@
 // operator to start the member and run a normal `user passwd` against it, which updates all
 // members.
 
-import { setPassword } from '../../../data/snapshot/set-password.js'
+import { setPassword } from '../../../data/snapshot/member/set-password.js'
 import type { CommandContext } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { withStoppedMember } from '../defrag/offline.js'

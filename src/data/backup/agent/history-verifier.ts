@@ -7,8 +7,8 @@
 import { pause } from '../../../connection/retry.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { encodeRevision } from '../../../storage/schema.js'
-import { hashRecords } from '../../snapshot/hashkv.js'
-import { appendRecords } from '../../snapshot/records.js'
+import { hashRecords } from '../../snapshot/checks/hashkv.js'
+import { appendRecords } from '../../snapshot/keys/records.js'
 import { type Chain, verifyFiles } from '../chain/chain.js'
 import {
   type BackupConnection,

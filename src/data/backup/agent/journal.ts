@@ -11,7 +11,7 @@ import type { Log } from '../../../platform/log.js'
 import type { Random } from '../../../platform/random.js'
 import { isDiskFullError } from '../../../platform/system-error.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
-import { hasDigest } from '../../snapshot/digest.js'
+import { hasDigest } from '../../snapshot/file/digest.js'
 import {
   type Chain,
   type FinishedFile,

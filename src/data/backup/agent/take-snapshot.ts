@@ -3,8 +3,8 @@
 // reliably.
 
 import { openDatabase } from '../../../storage/bbolt/reader.js'
-import { openRecords } from '../../snapshot/records.js'
-import { receiveSnapshot } from '../../snapshot/save.js'
+import { receiveSnapshot } from '../../snapshot/file/save.js'
+import { openRecords } from '../../snapshot/keys/records.js'
 import type { BackupConnection } from '../cluster/cluster-queries.js'
 import { readAuthState } from '../format/auth-state.js'
 import type { SnapshotInfo } from '../format/segment-header.js'

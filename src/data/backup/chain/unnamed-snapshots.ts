@@ -1,7 +1,7 @@
 // This module finds, without I/O, the snapshots that no readable segment header names. Such a
 // snapshot is never restored. Either the agent was stopped before it could write the header, or the
 // segment with the header is lost.
-import { hasDigest } from '../../snapshot/digest.js'
+import { hasDigest } from '../../snapshot/file/digest.js'
 import { fileKindOf, indexedFileName, indexFileName } from '../store/file-names.js'
 import type { Inventory } from './inventory.js'
 

@@ -9,7 +9,7 @@ import { type Change, KeyValueView } from '../../../protocol/etcd/key-value-view
 import { keyValueTag, locateField } from '../../../protocol/etcd/wire.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { encodeRevision, revisionKeySize, tombstoneKeySize } from '../../../storage/schema.js'
-import type { RecordBlock } from '../../snapshot/key-bucket.js'
+import type { RecordBlock } from '../../snapshot/keys/key-bucket.js'
 import type { Store } from '../store/store.js'
 import { type Frame, type FrameChunk, frameKind, readFrameChunks } from './frames.js'
 

@@ -2,9 +2,9 @@
 // segment header describes. The size does not show that: successive snapshots of a cluster usually
 // have the same size, and each has a valid digest of its own.
 import type { FileHandle } from '../../../platform/files.js'
-import { digestSize, readDigest } from '../../snapshot/digest.js'
 import { SnapshotError } from '../../snapshot/errors.js'
-import { openRecords, type Records } from '../../snapshot/records.js'
+import { digestSize, readDigest } from '../../snapshot/file/digest.js'
+import { openRecords, type Records } from '../../snapshot/keys/records.js'
 import { isUnreadableError, type Store } from '../store/store.js'
 import type { SnapshotInfo } from './segment-header.js'
 

@@ -5,9 +5,9 @@
 // that of the running cluster.
 import type { Connection } from '../../../connection/connection.js'
 import { CorruptionError } from '../../../storage/errors.js'
+import { hashRecords } from '../../snapshot/checks/hashkv.js'
+import { verifySnapshot } from '../../snapshot/checks/verify.js'
 import { SnapshotError } from '../../snapshot/errors.js'
-import { hashRecords } from '../../snapshot/hashkv.js'
-import { verifySnapshot } from '../../snapshot/verify.js'
 import {
   type Chain,
   type FinishedFile,

@@ -2,9 +2,9 @@
 // of the two revisions needs to read only those keys. Where possible it uses the key index of a
 // segment (a file of changes) instead of reading hours of changes.
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
-import { type Interval, isInInterval } from '../../snapshot/interval.js'
-import { keyAt } from '../../snapshot/key-bucket.js'
-import { BrokenListError } from '../../snapshot/merge-key-lists.js'
+import { type Interval, isInInterval } from '../../snapshot/keys/interval.js'
+import { keyAt } from '../../snapshot/keys/key-bucket.js'
+import { BrokenListError } from '../../snapshot/keys/merge-key-lists.js'
 import type { Run, Segment } from '../chain/runs.js'
 import { openIndex } from '../format/key-index.js'
 import { changeAt, readChangeBlocks, revisionAt } from '../format/records.js'

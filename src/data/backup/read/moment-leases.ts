@@ -2,7 +2,7 @@
 // from the frames that the agent wrote some time after each lease's first change.
 
 import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import type { Records } from '../../snapshot/records.js'
+import type { Records } from '../../snapshot/keys/records.js'
 import type { Segment } from '../chain/runs.js'
 import { type FrameChunk, readFrameChunks, readFrameChunksUntilInvalid } from '../format/frames.js'
 import { decodeLeases } from '../format/leases.js'

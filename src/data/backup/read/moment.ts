@@ -3,8 +3,8 @@
 // snapshot at or after the revision also works, unless it has been compacted past the revision.
 import type { FileHandle } from '../../../platform/files.js'
 import { SnapshotError } from '../../snapshot/errors.js'
-import type { RecordBlock } from '../../snapshot/key-bucket.js'
-import { openRecords, type Records } from '../../snapshot/records.js'
+import type { RecordBlock } from '../../snapshot/keys/key-bucket.js'
+import { openRecords, type Records } from '../../snapshot/keys/records.js'
 import type { Chain } from '../chain/chain.js'
 import { type Coverage, isRestorable } from '../chain/ranges.js'
 import type { Segment } from '../chain/runs.js'

@@ -18,10 +18,10 @@ import {
   encodeRevision,
   metaKey,
 } from '../../../storage/schema.js'
-import { keyAt, type RecordBlock, revisionAt } from '../../snapshot/key-bucket.js'
-import { KeyTable } from '../../snapshot/key-table.js'
-import { type Records, readLeaseTtls } from '../../snapshot/records.js'
-import { writeSnapshotFile } from '../../snapshot/write-file.js'
+import { writeSnapshotFile } from '../../snapshot/file/write-file.js'
+import { keyAt, type RecordBlock, revisionAt } from '../../snapshot/keys/key-bucket.js'
+import { KeyTable } from '../../snapshot/keys/key-table.js'
+import { type Records, readLeaseTtls } from '../../snapshot/keys/records.js'
 
 export interface SnapshotContents {
   records: Records

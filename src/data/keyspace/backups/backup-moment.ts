@@ -19,7 +19,7 @@ import {
 } from '../../backup/read/timeline.js'
 import { openStore, type StoreDeps } from '../../backup/store/open-store.js'
 import type { Store } from '../../backup/store/store.js'
-import type { Records } from '../../snapshot/records.js'
+import type { Records } from '../../snapshot/keys/records.js'
 import { compactedRevisionMessage, futureRevisionMessage, SourceError } from '../sources/source.js'
 import type { MomentSuffix } from '../sources/source-spec.js'
 import { formatLocalTime, parseTime } from '../sources/time-spec.js'

@@ -1,6 +1,6 @@
 // `KeyFilter` is a Bloom filter with one hash and a fixed size. Most changes concern keys that are
 // not deleted, and it rejects those without creating a string or an object for them.
-import { KeyHash } from '../../snapshot/key-table.js'
+import { KeyHash } from '../../snapshot/keys/key-table.js'
 
 /** The filter has 2^23 bits, or 1 MB. With 700,000 keys, 8% of all other keys pass it too. */
 const indexBits = 23

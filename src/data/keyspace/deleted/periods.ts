@@ -1,7 +1,7 @@
 // A `Period` is a part of the past that is searched for deletions: a span of recorded changes, or a
 // gap between two known states. The search first lets every period add its deletions to a window,
 // oldest first. Each period then supplies the last states of the keys that are still deleted.
-import type { ChangeFilter } from '../../snapshot/record.js'
+import type { ChangeFilter } from '../../snapshot/keys/record.js'
 import { mergeByKey } from '../plans/compare.js'
 import { lookUpKeys } from '../sources/key-lookup.js'
 import type { ChangeSpan, PastState, RecordedSpan } from '../sources/source.js'

@@ -3,7 +3,7 @@
 // duplicate or a false positive (about 10,000 in 40 million keys). The false positive rate rises
 // quickly as a table fills, so a new table is started whenever the current one holds `keysMax`
 // keys.
-import { KeyHash } from '../../snapshot/key-table.js'
+import { KeyHash } from '../../snapshot/keys/key-table.js'
 
 /** The width of an index into a table. Each table thus has 2^27 bits, which is 16 MB. */
 const indexBits = 27

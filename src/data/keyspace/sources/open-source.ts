@@ -104,7 +104,7 @@ interface FileSpec {
 }
 
 async function openFileSource(files: Files, spec: FileSpec): Promise<Source> {
-  const { unpackSnapshot } = await import('../../snapshot/compressed.js')
+  const { unpackSnapshot } = await import('../../snapshot/file/compressed.js')
   const unpacked = await unpackSnapshot(spec.path, { files })
   const release = async (): Promise<void> => unpacked[Symbol.asyncDispose]()
   try {

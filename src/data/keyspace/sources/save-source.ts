@@ -8,11 +8,11 @@ import { checkSnapshot } from '../../backup/format/snapshot-checks.js'
 import { compactRevisionAt, openMomentRecords } from '../../backup/read/moment.js'
 import { defaultTtlSeconds, saveRecords } from '../../backup/read/save-records.js'
 import { rejectHiddenBackup } from '../../backup/store/open-store.js'
-import { withUnpackedSnapshot } from '../../snapshot/compressed.js'
-import { findDigestProblem } from '../../snapshot/digest.js'
-import { openSnapshot } from '../../snapshot/key-bucket.js'
-import { openMemberRecords } from '../../snapshot/member-records.js'
-import { openRecords } from '../../snapshot/records.js'
+import { withUnpackedSnapshot } from '../../snapshot/file/compressed.js'
+import { findDigestProblem } from '../../snapshot/file/digest.js'
+import { openSnapshot } from '../../snapshot/keys/key-bucket.js'
+import { openRecords } from '../../snapshot/keys/records.js'
+import { openMemberRecords } from '../../snapshot/wal/member-records.js'
 import {
   type MomentDeps,
   type MomentSpec,

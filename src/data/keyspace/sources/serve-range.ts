@@ -1,8 +1,8 @@
 // This module serves a Range request from any `Source`, as a server with those keys would.
 import { type KeyRange, openEnd } from '../../../connection/key-range.js'
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
-import type { Interval } from '../../snapshot/interval.js'
-import { type RangeSource, serveRange } from '../../snapshot/range.js'
+import type { Interval } from '../../snapshot/keys/interval.js'
+import { type RangeSource, serveRange } from '../../snapshot/keys/range.js'
 import type { Source } from './source.js'
 
 /** Yields the response in chunks, like `snapshotRangeChunks`. The request's revision is ignored. */

@@ -14,10 +14,10 @@
 import type { Connection } from '../../../connection/connection.js'
 import type { KeyRange } from '../../../connection/key-range.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import type { KeyUsage } from '../../snapshot/key-reader.js'
-import type { ChangeFilter } from '../../snapshot/record.js'
+import type { KeyUsage } from '../../snapshot/keys/key-reader.js'
+import type { ChangeFilter } from '../../snapshot/keys/record.js'
 
-export type { KeyUsage } from '../../snapshot/key-reader.js'
+export type { KeyUsage } from '../../snapshot/keys/key-reader.js'
 
 /**
  * What to read for each key besides its name, revisions and version: nothing ('keys'), the value

@@ -14,7 +14,7 @@
 // a slot replace each other, so with millions of keys only a sample of the writes is compared.
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { belongsToKubernetes } from '../../kubernetes/recognize.js'
-import { KeyHash } from '../../snapshot/key-table.js'
+import { KeyHash } from '../../snapshot/keys/key-table.js'
 import { childPrefix, type KeyDirectory, segmentEnd } from '../key-directory.js'
 import { largeValueBytes, type WriteCounts, WriteTally } from './write-tally.js'
 

@@ -9,7 +9,7 @@ import {
   readPageId,
 } from '../../../storage/bbolt/page.js'
 import * as schema from '../../../storage/schema.js'
-import { findMetadataProblem } from '../../snapshot/metadata-checks.js'
+import { findMetadataProblem } from '../../snapshot/checks/metadata-checks.js'
 import type { SalvageBase } from '../report.js'
 import { tryParseLeaf } from './key-leaf.js'
 import { type PageScan, readBlock } from './page-scan.js'

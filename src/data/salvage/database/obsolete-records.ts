@@ -5,9 +5,9 @@ import {
   Compare_CompareResult as CompareResult,
   Compare_CompareTarget as CompareTarget,
 } from '../../../protocol/etcd/gen/rpc.js'
-import { KeyTable } from '../../snapshot/key-table.js'
-import { visitOperations } from '../../snapshot/operations.js'
-import { findUserKey } from '../../snapshot/record.js'
+import { KeyTable } from '../../snapshot/keys/key-table.js'
+import { findUserKey } from '../../snapshot/keys/record.js'
+import { visitOperations } from '../../snapshot/wal/operations.js'
 import type { LogSurvey } from '../log/survey.js'
 import type { KeyLeaf } from './key-leaf.js'
 import { type KeyRecord, revisionOf } from './leaf-store.js'

@@ -5,7 +5,7 @@ import { ConfChange } from '../../../protocol/etcd/gen/raft.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { decodeMember, type MemberRecord } from '../../../storage/schema.js'
 import { decodeSnapFile } from '../../../storage/snap-file.js'
-import { applyConfChanges, type WalMember } from '../../snapshot/wal-members.js'
+import { applyConfChanges, type WalMember } from '../../snapshot/wal/wal-members.js'
 import type { LogSurvey } from './survey.js'
 
 export interface MemberCluster {

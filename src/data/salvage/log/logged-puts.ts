@@ -3,7 +3,7 @@
 // revision, so a match is also the only way to relate a log index to a revision.
 import type { PutRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { crc32c } from '../../../storage/crc32c.js'
-import { KeyHash, KeyTable } from '../../snapshot/key-table.js'
+import { KeyHash, KeyTable } from '../../snapshot/keys/key-table.js'
 
 /** The table's value for a put that several entries have. */
 const severalEntries = 0

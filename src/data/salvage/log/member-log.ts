@@ -8,8 +8,8 @@ import {
   RecordType,
   readFrameHeader,
 } from '../../../storage/wal/record.js'
-import { decodeRequest } from '../../snapshot/operations.js'
-import type { LoggedRequest } from '../../snapshot/replay.js'
+import { decodeRequest } from '../../snapshot/wal/operations.js'
+import type { LoggedRequest } from '../../snapshot/wal/replay.js'
 
 /** Verified frames that are adjacent in one segment, and whose entries have consecutive indexes. */
 export interface LogChunk {

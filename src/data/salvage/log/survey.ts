@@ -12,7 +12,7 @@ import {
   canChangeKeys,
   decodeRequest,
   visitOperations,
-} from '../../snapshot/operations.js'
+} from '../../snapshot/wal/operations.js'
 import { LoggedPuts } from './logged-puts.js'
 import { type LogChunk, MemberLog } from './member-log.js'
 import { scanDamagedSegment } from './segment-scan.js'

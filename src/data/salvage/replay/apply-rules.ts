@@ -6,7 +6,7 @@ import type { RequestOp, TxnRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { checkRequest, proposerIdentity } from '../../../storage/apply/request.js'
 import type { AppliedState } from '../../../storage/apply/state.js'
-import { applyLoggedRequest, type LoggedRequest } from '../../snapshot/replay.js'
+import { applyLoggedRequest, type LoggedRequest } from '../../snapshot/wal/replay.js'
 
 export const disputeNotice =
   'the WAL has a request that some etcd releases reject and others apply, ' +

@@ -6,9 +6,9 @@ import { countWhile } from '../../../platform/count-while.js'
 import type { DeleteRangeRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { Compare_CompareTarget as CompareTarget } from '../../../protocol/etcd/gen/rpc.js'
 import { endText, keyText } from '../../../storage/mvcc/range.js'
-import { visitOperations } from '../../snapshot/operations.js'
-import type { KeySpan } from '../../snapshot/record.js'
-import type { LoggedRequest } from '../../snapshot/replay.js'
+import type { KeySpan } from '../../snapshot/keys/record.js'
+import { visitOperations } from '../../snapshot/wal/operations.js'
+import type { LoggedRequest } from '../../snapshot/wal/replay.js'
 import type { IndexRange, MemberLog } from '../log/member-log.js'
 
 /** A half-open range of keys, which are Latin-1 strings as in the store. */

@@ -1,7 +1,7 @@
 // `LiveKeys` follows a history of records, and knows where the newest record of each key is.
 import type { Leaf } from '../../../storage/bbolt/leaf.js'
 import { parseKeyValue } from '../../../storage/mvcc/key-value.js'
-import { KeyTable } from '../../snapshot/key-table.js'
+import { KeyTable } from '../../snapshot/keys/key-table.js'
 import type { KeyLeaf } from '../database/key-leaf.js'
 import { type LeafStore, locationOf, revisionOf } from '../database/leaf-store.js'
 import type { KeyCandidates } from './key-candidates.js'

@@ -3,7 +3,7 @@
 
 import { countWhile } from '../../../platform/count-while.js'
 import type { Item } from '../../../storage/bbolt/page.js'
-import { visitOperations } from '../../snapshot/operations.js'
+import { visitOperations } from '../../snapshot/wal/operations.js'
 import type { KeyHistory } from '../database/fill-gaps.js'
 import { type KeyRecord, type LeafStore, viewOf, withValue } from '../database/leaf-store.js'
 import type { PageScan } from '../database/page-scan.js'

@@ -3,7 +3,7 @@ import type { Random } from '../../../platform/random.js'
 import type { AppliedState } from '../../../storage/apply/state.js'
 import type { AuthRecords } from '../../../storage/auth/store.js'
 import type { AlarmRecord, LeaseRecord } from '../../../storage/schema.js'
-import { createReplayState } from '../../snapshot/replay.js'
+import { createReplayState } from '../../snapshot/wal/replay.js'
 
 export interface Settings {
   readonly auth: AuthRecords

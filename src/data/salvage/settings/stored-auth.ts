@@ -3,7 +3,7 @@
 import type { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js'
 import type { AuthRecords } from '../../../storage/auth/store.js'
 import * as schema from '../../../storage/schema.js'
-import { applyLoggedRequest } from '../../snapshot/replay.js'
+import { applyLoggedRequest } from '../../snapshot/wal/replay.js'
 import { type Commit, findValue, locateBucket, readBucketOrOlder } from '../database/commits.js'
 import type { Evidence } from '../evidence.js'
 import { emptySettings, toState } from './settings.js'

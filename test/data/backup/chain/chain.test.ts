@@ -21,7 +21,7 @@ import {
   type Store,
 } from '../../../../src/data/backup/store/store.js'
 import { openBackupSource } from '../../../../src/data/keyspace/backups/backup-source.js'
-import { KeyReader } from '../../../../src/data/snapshot/key-reader.js'
+import { KeyReader } from '../../../../src/data/snapshot/keys/key-reader.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { FakeBucket } from '../../../support/fake-bucket.js'

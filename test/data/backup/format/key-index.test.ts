@@ -15,7 +15,7 @@ import {
 } from '../../../../src/data/backup/read/moment.js'
 import { fileKindOf, indexFileName } from '../../../../src/data/backup/store/file-names.js'
 import { createFolderStore, type Store } from '../../../../src/data/backup/store/store.js'
-import { KeyReader } from '../../../../src/data/snapshot/key-reader.js'
+import { KeyReader } from '../../../../src/data/snapshot/keys/key-reader.js'
 import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import { type Change, KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { pageFlag, readPageHeader } from '../../../../src/storage/bbolt/page.js'

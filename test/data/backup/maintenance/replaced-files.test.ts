@@ -15,7 +15,7 @@ import { verifyBackup } from '../../../../src/data/backup/maintenance/verify.js'
 import { indexFileName } from '../../../../src/data/backup/store/file-names.js'
 import { createFolderStore, type Store } from '../../../../src/data/backup/store/store.js'
 import { openMoment } from '../../../../src/data/keyspace/backups/backup-moment.js'
-import { KeyReader } from '../../../../src/data/snapshot/key-reader.js'
+import { KeyReader } from '../../../../src/data/snapshot/keys/key-reader.js'
 import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
 import { addSnapshot, changesFrom } from '../changes.js'
 

@@ -1,5 +1,5 @@
 // This module has the checks that start a real etcd. Each returns its failures.
-import { setPassword } from '../../../../src/data/snapshot/set-password.js'
+import { setPassword } from '../../../../src/data/snapshot/member/set-password.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'

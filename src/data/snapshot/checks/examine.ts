@@ -1,0 +1,168 @@
+// This module inspects a snapshot file or the data directory of a stopped member: whether the files
+// are intact, which etcd version they are from, and who the members are. It changes nothing, not
+// even damage that a member would repair at startup.
+
+import type { Files } from '../../../platform/files.js'
+import { silentLog } from '../../../platform/log.js'
+import { type Entry, EntryType } from '../../../protocol/etcd/gen/raft.js'
+import { decodeBucket } from '../../../storage/apply/restore.js'
+import type { Database } from '../../../storage/bbolt/reader.js'
+import { segmentPaths } from '../../../storage/data-dir.js'
+import { CorruptionError } from '../../../storage/errors.js'
+import * as schema from '../../../storage/schema.js'
+import { snapFileName } from '../../../storage/snap-file.js'
+import { decodeV2Request } from '../../../storage/v2-request.js'
+import { readWal, readWalSnapshots, type SnapshotPosition } from '../../../storage/wal/reader.js'
+import { unpackSnapshot } from '../file/compressed.js'
+import { openSnapshot } from '../keys/key-bucket.js'
+import type { Progress } from '../progress.js'
+import { findStoppedDatabase } from '../wal/member-records.js'
+import {
+  applyConfChanges,
+  membersAtSnapshot,
+  readSnapFile,
+  type WalMember,
+} from '../wal/wal-members.js'
+import { type SnapshotReport, verifySnapshot } from './verify.js'
+
+export interface SnapshotInspection {
+  /** The path of the snapshot, or of the member's database. */
+  readonly file: string
+  /** The size of that file without compression. */
+  readonly sizeBytes: number
+  /** Undefined if the member has no database. */
+  readonly report: SnapshotReport | undefined
+  /** Undefined if the database is too damaged to read. */
+  readonly database: DatabaseInfo | undefined
+  /**
+   * Information about the WAL, or the reason why it cannot be read. Undefined for a snapshot, which
+   * has no WAL.
+   */
+  readonly wal: WalInfo | { readonly problem: string } | undefined
+}
+
+export interface DatabaseInfo {
+  /**
+   * The consistent index: the last log entry applied to the database. It is 0 for a restored
+   * snapshot.
+   */
+  readonly consistentIndex: number
+  /** The storage version, such as 3.6.0. Undefined for etcd 3.5 and earlier. */
+  readonly storageVersion: string | undefined
+  /** Undefined for etcd 3.4 and earlier, or if the members have not agreed on a version yet. */
+  readonly clusterVersion: string | undefined
+  readonly members: readonly schema.MemberRecord[]
+}
+
+export interface WalInfo {
+  readonly lastIndex: number
+  readonly commitIndex: number
+  /** The index of the newest Raft snapshot, which the database must have reached. */
+  readonly snapshotIndex: number
+  /** The newest .snap file, if neither it nor an older one lets the member read its log. */
+  readonly unusableSnapFile: string | undefined
+  /** Whether the last write is incomplete. A member truncates it at startup. */
+  readonly isTorn: boolean
+  /** Whether that write claims 10 MiB or more. etcd 3.4 does not truncate such a write. */
+  readonly endsInInvalidLength: boolean
+  /**
+   * The members according to the WAL, as etcd 3.5 and earlier see them, or undefined if they cannot
+   * be determined.
+   */
+  readonly members: ReadonlyMap<bigint, WalMember> | undefined
+  /** The number of v2 API requests that the member replays at startup. */
+  readonly v2RequestCount: number
+}
+
+/**
+ * Inspects a snapshot file or a data directory. Throws SnapshotError if `path` is not etcd data or
+ * the member is running.
+ */
+export async function inspectSnapshot(
+  path: string,
+  options: { files: Files; progress?: Progress; walDir?: string | undefined },
+): Promise<SnapshotInspection> {
+  const { files, walDir = `${path}/member/wal` } = options
+  const isDirectory = (await files.stat(path))?.isDirectory === true
+  const file = isDirectory ? await findStoppedDatabase(path, files) : path
+  await using unpacked = await unpackSnapshot(file, options)
+  const isMissing = isDirectory && !(await files.exists(file))
+  const report = isMissing
+    ? undefined
+    : await verifySnapshot(file, { ...options, files: unpacked.files })
+  const database = report && (await unlessDamaged(() => readDatabaseInfo(file, unpacked.files)))
+  const sizeBytes = (await unpacked.files.stat(file))?.size ?? 0
+  const inspection = { file, sizeBytes, report, database }
+  if (!isDirectory) return { ...inspection, wal: undefined }
+  if ((await segmentPaths(walDir, files)).length === 0) {
+    const problem = `there is no WAL in ${walDir}; if it is in another directory, add --wal-dir`
+    return { ...inspection, wal: { problem } }
+  }
+  try {
+    const dirs = { snapDir: `${path}/member/snap`, walDir }
+    return { ...inspection, wal: await readWalInfo(dirs, database?.consistentIndex, files) }
+  } catch (error) {
+    if (!(error instanceof CorruptionError)) throw error
+    return { ...inspection, wal: { problem: error.message } }
+  }
+}
+
+async function unlessDamaged<T>(read: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return await read()
+  } catch (error) {
+    if (error instanceof CorruptionError) return undefined
+    throw error
+  }
+}
+
+async function readDatabaseInfo(file: string, files: Files): Promise<DatabaseInfo> {
+  await using database = await openSnapshot(file, { files })
+  const index = await database.get('meta', schema.metaKey.consistentIndex)
+  return {
+    consistentIndex: index === undefined ? 0 : (schema.decodeUint64(index) ?? 0),
+    storageVersion: (await database.get('meta', schema.metaKey.storageVersion))?.toString(),
+    clusterVersion: (await database.get('cluster', schema.clusterKey.clusterVersion))?.toString(),
+    members: await readMembers(database),
+  }
+}
+
+const readMembers = (database: Database): Promise<schema.MemberRecord[]> =>
+  decodeBucket(database, 'members', ({ value }) => schema.decodeMember(value.toString()))
+
+async function readWalInfo(
+  { snapDir, walDir }: { snapDir: string; walDir: string },
+  consistentIndex = 0,
+  files: Files,
+): Promise<WalInfo> {
+  const options = { files, log: silentLog }
+  const records = await readWalSnapshots(walDir, options)
+  const newest = records.at(-1) ?? { index: 0, term: 0 }
+  const snapshotMembers = await membersAtSnapshot(snapDir, newest, files)
+  const { entries, hardState, lastIndex, end } = await readWal(walDir, newest, options)
+  // Up to etcd 3.6, a member starts from the newest snapshot whose .snap file is intact.
+  let start: SnapshotPosition = { index: 0, term: 0 }
+  for (const record of records) if (await readSnapFile(snapDir, record, files)) start = record
+  const canStart =
+    start.index === newest.index || (await unlessDamaged(() => readWal(walDir, start, options)))
+  return {
+    snapshotIndex: newest.index,
+    unusableSnapFile: canStart ? undefined : `${snapDir}/${snapFileName(newest)}`,
+    lastIndex,
+    commitIndex: hardState.commit,
+    endsInInvalidLength: (end.claimedBytes ?? 0) >= 10 * 1024 * 1024,
+    isTorn: end.torn !== undefined,
+    // Ignore the entries after the consistent index, so that the result can be compared with the
+    // members in the database.
+    members:
+      snapshotMembers &&
+      applyConfChanges(
+        snapshotMembers,
+        entries.filter(({ Index }) => Index <= consistentIndex),
+      ),
+    v2RequestCount: entries.filter(isV2Request).length,
+  }
+}
+
+const isV2Request = ({ Type, Data }: Entry): boolean =>
+  Type === EntryType.EntryNormal && Data !== undefined && decodeV2Request(Data) !== undefined

@@ -1,0 +1,39 @@
+// This module writes buckets as a snapshot file: a database, followed by its digest.
+import path from 'node:path'
+import type { Files } from '../../../platform/files.js'
+import { type Bucket, type BucketStream, createDatabase } from '../../../storage/bbolt/writer.js'
+import { awaitBoth } from '../await-both.js'
+import { readDigest } from './digest.js'
+
+interface WriteDeps {
+  readonly files: Files
+  /** Checks the source while the snapshot is written. If it throws, nothing is saved. */
+  readonly checkSource?: () => Promise<void>
+}
+
+/** Writes the snapshot atomically: `target` appears only after all of it is on disk. */
+export async function writeSnapshotFile(
+  target: string,
+  buckets: readonly (Bucket | BucketStream)[],
+  { files, checkSource }: WriteDeps,
+): Promise<void> {
+  const tempPath = `${target}.part`
+  await files.remove(tempPath)
+  try {
+    const checking = checkSource?.() ?? Promise.resolve()
+    await awaitBoth(checking, createDatabase(tempPath, buckets, { files }))
+    await appendDigest(tempPath, files)
+    await files.rename(tempPath, target)
+    await files.syncDir(path.dirname(target))
+  } catch (error) {
+    await files.remove(tempPath)
+    throw error
+  }
+}
+
+async function appendDigest(file: string, files: Files): Promise<void> {
+  await using handle = await files.open(file, 'write')
+  const { computed, contentBytes } = await readDigest(handle)
+  await handle.write([computed], contentBytes)
+  await handle.sync()
+}

@@ -1,0 +1,287 @@
+// This module creates the data directory of a new member from a snapshot file. Running it for every
+// member, with the same snapshot and the same --initial-cluster, creates a new cluster that has the
+// old data and none of the old membership.
+//
+//     DATA/member/snap/db                    rebuilt from the snapshot, defragmented
+//     DATA/member/snap/TERM-INDEX.snap       the membership, for etcd 3.4 to 3.6
+//     DATA/member/wal/0-0.wal                one entry per member, all committed
+//
+// The snapshot's digest is computed concurrently on another thread. The new file does not become a
+// valid database until the digest has been verified. On any failure, everything that was created is
+// removed.
+
+import path from 'node:path'
+import type { FileHandle, Files } from '../../../platform/files.js'
+import { type Log, silentLog } from '../../../platform/log.js'
+import { formatSystemError, originalError } from '../../../platform/system-error.js'
+import { ConfState } from '../../../protocol/etcd/gen/raft.js'
+import {
+  type BootstrapConfig,
+  bootstrapEntries,
+  clusterId,
+  InitialClusterError,
+  initialMembers,
+} from '../../../storage/initial-cluster.js'
+import { formatMemberHex, type MemberRecord } from '../../../storage/schema.js'
+import { writeSnapFile } from '../../../storage/snap-file.js'
+import { createWal } from '../../../storage/wal/open.js'
+import { awaitBoth } from '../await-both.js'
+import { SnapshotError } from '../errors.js'
+import { unpackSnapshot } from '../file/compressed.js'
+import { diagnoseFile } from '../file/diagnose-file.js'
+import { digestMismatchMessage, hasDigest, readDigest } from '../file/digest.js'
+import { rebuildDatabase } from './rebuild.js'
+
+export interface RestoreOptions extends BootstrapConfig {
+  /** The default is NAME.etcd. */
+  dataDir?: string | undefined
+  /** The default is DATA/member/wal. */
+  walDir?: string | undefined
+  /** Skips the digest check, for a file that was copied from a data directory and has no digest. */
+  skipHashCheck: boolean
+  /**
+   * The amount to add to the last revision, so that the new cluster's revisions are above all that
+   * clients have seen.
+   */
+  bumpRevision: number
+  /**
+   * Marks everything up to the new revision as compacted. It must be used together with
+   * `bumpRevision`.
+   */
+  markCompacted: boolean
+}
+
+/** The default values of the restore flags. */
+export const restoreDefaults: RestoreOptions = {
+  name: 'default',
+  initialCluster: 'default=http://localhost:2380',
+  initialClusterToken: 'etcd-cluster',
+  initialAdvertisePeerUrls: 'http://localhost:2380',
+  skipHashCheck: false,
+  bumpRevision: 0,
+  markCompacted: false,
+}
+
+interface RestoreDeps {
+  files: Files
+  /** By default nothing is logged. */
+  log?: Log
+  /** Reports how many bytes of the database have been read, and its total size. */
+  progress?: (done: { readBytes: number; totalBytes: number }) => void
+  /** Aborts the restore, which removes what it created and rejects with the signal's reason. */
+  signal?: AbortSignal
+}
+
+export interface RestoredMember {
+  dataDir: string
+  walDir: string
+  memberId: bigint
+  clusterId: bigint
+  members: readonly MemberRecord[]
+}
+
+/**
+ * Returns an error message unless `bumpRevision` and `markCompacted` are both set or both unset.
+ * The text is etcd's, including its misspelling of --bump-revision. This is the only flag check
+ * that is a usage error (exit code 128).
+ */
+export function findBumpProblem(options: RestoreOptions): string | undefined {
+  const { bumpRevision, markCompacted } = options
+  const isComplete = bumpRevision > 0 === markCompacted
+  return isComplete ? undefined : '--mark-compacted required if --revision-bump > 0'
+}
+
+/** Restores one member. Throws SnapshotError, or CorruptionError for a damaged database. */
+export async function restoreSnapshot(
+  file: string,
+  options: RestoreOptions,
+  deps: RestoreDeps,
+): Promise<RestoredMember> {
+  const problem = findBumpProblem(options)
+  if (problem !== undefined) throw new SnapshotError(problem)
+  const members = parseInitialMembers(options)
+  const localMember = members.find(({ name }) => name === options.name)
+  if (localMember === undefined) throw new SnapshotError(`no member ${options.name}`)
+  const paths = await resolveTargetPaths(options, deps.files)
+  await using unpacked = await unpackSnapshot(file, deps)
+  const { files } = unpacked
+  await using source = await openSource(file, files)
+  await checkHasDigest(file, source, options)
+  const restored: RestoredMember = {
+    dataDir: paths.dataDir,
+    walDir: paths.walDir,
+    memberId: localMember.id,
+    clusterId: clusterId(members.map(({ id }) => id)),
+    members,
+  }
+  const { log = silentLog } = deps
+  log.info('restoring snapshot', logFields(file, paths))
+  const verified = checkDigest(source, options, deps)
+  try {
+    const written = writeDataDir(
+      file,
+      restored,
+      paths,
+      { ...options, verified },
+      { ...deps, files },
+    )
+    await awaitBoth(verified, written)
+  } catch (thrown) {
+    const error = originalError(thrown)
+    await removeUnfinished(paths, deps.files)
+    // For a damaged file, report the digest mismatch as etcd's tools do, even if a damaged page was
+    // noticed first.
+    await verified
+    const isSystemError =
+      error instanceof Error && 'code' in error && typeof error.code === 'string'
+    if (!isSystemError || error instanceof SnapshotError) throw error
+    const reason = formatSystemError('write', paths.dataDir, error)
+    throw new SnapshotError(`could not restore ${file} (${reason})`, { cause: error })
+  }
+  for (const { id, peerUrls } of members) {
+    log.info('added member', {
+      'cluster-id': formatMemberHex(restored.clusterId),
+      'added-peer-id': formatMemberHex(id),
+      'added-peer-peer-urls': peerUrls,
+    })
+  }
+  log.info('restored snapshot', logFields(file, paths))
+  return restored
+}
+
+interface RestorePaths {
+  readonly dataDir: string
+  readonly snapDir: string
+  readonly walDir: string
+  /** Whether the data directory already existed (empty). If so, it is kept after a failure. */
+  readonly hadDataDir: boolean
+}
+
+export function parseInitialMembers(options: RestoreOptions): MemberRecord[] {
+  try {
+    return initialMembers(options)
+  } catch (error) {
+    if (!(error instanceof InitialClusterError)) throw error
+    throw new SnapshotError(error.message, { cause: error })
+  }
+}
+
+async function resolveTargetPaths(options: RestoreOptions, files: Files): Promise<RestorePaths> {
+  const dataDir = options.dataDir || `${options.name}.etcd`
+  const walDir = options.walDir || path.join(dataDir, 'member', 'wal')
+  const names = await listIfExists(dataDir, files)
+  if (names !== undefined && names.length > 0)
+    throw new SnapshotError(dataDirNotEmptyMessage(dataDir))
+  if (options.walDir && (await files.exists(walDir))) {
+    throw new SnapshotError(`wal-dir "${walDir}" exists`)
+  }
+  const snapDir = path.join(dataDir, 'member', 'snap')
+  return { dataDir, snapDir, walDir, hadDataDir: names !== undefined }
+}
+
+/** Public format: the fields of the log lines about a restore. */
+type RestoreLogJson = {
+  path: string
+  dataDir: string
+  snapDir: string
+  walDir: string
+  hadDataDir: boolean
+}
+
+const logFields = (file: string, paths: RestorePaths): RestoreLogJson => ({
+  path: file,
+  dataDir: paths.dataDir,
+  snapDir: paths.snapDir,
+  walDir: paths.walDir,
+  hadDataDir: paths.hadDataDir,
+})
+
+/** Lists a directory, or returns undefined if it does not exist. */
+async function listIfExists(dir: string, files: Files): Promise<string[] | undefined> {
+  try {
+    return (await files.exists(dir)) ? await files.list(dir) : undefined
+  } catch (error) {
+    throw new SnapshotError(dataDirNotEmptyMessage(dir), { cause: error })
+  }
+}
+
+const dataDirNotEmptyMessage = (dataDir: string): string =>
+  `data-dir "${dataDir}" not empty or could not be read`
+
+async function checkHasDigest(
+  file: string,
+  source: FileHandle,
+  { skipHashCheck }: RestoreOptions,
+): Promise<void> {
+  if (skipHashCheck || hasDigest(await source.size())) return
+  const problem = `${file} has no SHA-256 digest, like a file copied from a data directory`
+  const hint =
+    (await diagnoseFile(file, source)) ?? `${problem}; use --skip-hash-check to accept it`
+  throw new SnapshotError('snapshot missing hash but --skip-hash-check=false', { hint })
+}
+
+async function checkDigest(
+  source: FileHandle,
+  { skipHashCheck }: RestoreOptions,
+  { signal }: RestoreDeps,
+): Promise<void> {
+  if (skipHashCheck) return
+  const { stored, computed } = await readDigest(source, { signal })
+  if (stored !== undefined && !stored.equals(computed)) {
+    throw new SnapshotError(digestMismatchMessage(stored, computed))
+  }
+}
+
+async function openSource(file: string, files: Files): Promise<FileHandle> {
+  try {
+    return await files.open(file, 'read')
+  } catch (error) {
+    throw new SnapshotError(formatSystemError('open', file, error), { cause: error })
+  }
+}
+
+async function writeDataDir(
+  file: string,
+  { memberId, clusterId: cluster, members }: RestoredMember,
+  { dataDir, snapDir, walDir }: RestorePaths,
+  { bumpRevision, verified }: RestoreOptions & { verified: Promise<void> },
+  { files, log = silentLog, progress, signal }: RestoreDeps,
+): Promise<void> {
+  await files.makeDir(snapDir)
+  const raft = { index: members.length, term: 1 }
+  const dbFile = path.join(snapDir, 'db')
+  await rebuildDatabase(
+    file,
+    dbFile,
+    { members, raft, bumpRevision, verified, progress, signal },
+    files,
+  )
+  const wal = await createWal(walDir, { nodeId: memberId, clusterId: cluster }, { files, log })
+  try {
+    const [first] = members
+    const vote = first?.id ?? memberId
+    await wal.save({ term: raft.term, vote, commit: raft.index }, bootstrapEntries(members), true)
+    const confState = confStateOfVoters(members)
+    const tree = { members: members.map(withoutName), removedIds: [] }
+    await writeSnapFile(snapDir, { ...raft, confState, tree }, { files })
+    await wal.saveSnapshot({ ...raft, confState })
+  } finally {
+    await wal.close()
+  }
+  const dirs = [snapDir, walDir, path.dirname(walDir), path.join(dataDir, 'member'), dataDir]
+  for (const dir of [...dirs, path.dirname(path.resolve(dataDir))]) await files.syncDir(dir)
+}
+
+const confStateOfVoters = (members: readonly MemberRecord[]): ConfState =>
+  ConfState.fromPartial({ voters: members.map(({ id }) => id) })
+
+/** Omits the name and the client URLs, because each member publishes its own when it starts. */
+const withoutName = ({ id, peerUrls, isLearner }: MemberRecord) => ({ id, peerUrls, isLearner })
+
+async function removeUnfinished(paths: RestorePaths, files: Files): Promise<void> {
+  const { dataDir, walDir, hadDataDir } = paths
+  await files.remove(hadDataDir ? path.join(dataDir, 'member') : dataDir)
+  // This cannot remove existing data: `resolveTargetPaths` has checked that the WAL directory did
+  // not exist.
+  await files.remove(walDir)
+}

@@ -1,0 +1,173 @@
+// This module modifies the database of a stopped member. It writes a new, defragmented database
+// next to the old one, and renames it into place once it is on disk. The WAL is not touched.
+//
+//     DATA/member/tsctl.lock     keeps other processes out in the meantime
+//     DATA/member/snap/db        the file that is rewritten
+import path from 'node:path'
+import type { Clock } from '../../../platform/clock.js'
+import type { Files } from '../../../platform/files.js'
+import { formatSystemError } from '../../../platform/system-error.js'
+import { type Database, openDatabase } from '../../../storage/bbolt/reader.js'
+import { type BucketStream, createDatabase, type Item } from '../../../storage/bbolt/writer.js'
+import { segmentPaths } from '../../../storage/data-dir.js'
+import { acquireLock, currentProcessOwner } from '../../../storage/dir-lock.js'
+import { DataDirError } from '../../../storage/errors.js'
+import { describeHolder, findFileLockedByEtcd } from '../../../storage/etcd-lock.js'
+import { SnapshotError } from '../errors.js'
+
+export interface StoppedMemberDeps {
+  files: Files
+  clock: Clock
+  /** How long to wait for another process to release the directory. The default is not to wait. */
+  timeoutMs?: number
+  /** Whether to continue if the system cannot tell whether etcd is using the directory. */
+  assumesStopped?: boolean
+  progress?: (amount: { doneBytes: number; totalBytes: number }) => void
+  /** Aborts the operation and leaves everything unchanged. */
+  signal?: AbortSignal
+}
+
+/** Thrown before anything is changed if the system cannot tell whether the member is running. */
+export class UnknownUseError extends Error {
+  override readonly name = 'UnknownUseError'
+}
+
+/** The interval between attempts to lock a directory that is in use. */
+const lockRetryMs = 100
+
+const databasePath = (dataDir: string): string => `${dataDir}/member/snap/db`
+
+/**
+ * Defragments the database, and returns its size in bytes before and after. Throws SnapshotError,
+ * CorruptionError, or DataDirError if the member is running.
+ */
+export async function defragmentMember(
+  dataDir: string,
+  deps: StoppedMemberDeps,
+): Promise<{ before: number; after: number }> {
+  const { files } = deps
+  const databaseSize = async (): Promise<number> =>
+    (await files.stat(databasePath(dataDir)))?.size ?? 0
+  return withLockedDatabase(dataDir, deps, async (database) => {
+    const before = await databaseSize()
+    await rewriteDatabase(database, deps)
+    return { before, after: await databaseSize() }
+  })
+}
+
+/**
+ * Calls `action` with the member's database, holding a lock that keeps the member from starting.
+ */
+export async function withLockedDatabase<T>(
+  dataDir: string,
+  deps: StoppedMemberDeps,
+  action: (database: Database) => Promise<T>,
+): Promise<T> {
+  const { files } = deps
+  const file = databasePath(dataDir)
+  if (!(await files.exists(file))) {
+    throw new SnapshotError(`stat ${file}: no such file or directory`)
+  }
+  const unlock = await lockDataDir(dataDir, deps)
+  try {
+    await using database = await openDatabase(file, { files })
+    return await action(database)
+  } finally {
+    await unlock()
+  }
+}
+
+/**
+ * Functions that replace the items of a bucket, by bucket name. Each bucket that has such a
+ * function is loaded completely, so it must fit in memory.
+ */
+export type BucketChanges = Readonly<Record<string, (items: readonly Item[]) => readonly Item[]>>
+
+/** Rewrites the database, applying `changes`, and closes `database`. */
+export async function rewriteDatabase(
+  database: Database,
+  { files, progress, signal }: StoppedMemberDeps,
+  changes: BucketChanges = {},
+): Promise<void> {
+  const totalBytes = database.sizeBytes
+  let doneBytes = 0
+  async function* copyBucket(name: string): BucketStream['batches'] {
+    for await (const leaves of database.scanLeaves(name)) {
+      signal?.throwIfAborted()
+      yield leaves
+      for (const { bytes } of leaves) doneBytes += bytes.length
+      progress?.({ doneBytes, totalBytes })
+    }
+  }
+  async function* changeBucket(
+    name: string,
+    change: BucketChanges[string],
+  ): AsyncGenerator<Iterable<Item>> {
+    const items: Item[] = []
+    for await (const leaf of database.leaves(name)) items.push(...leaf)
+    yield change(items)
+  }
+  const buckets = database.bucketNames.map((name): BucketStream => {
+    const change = changes[name]
+    return { name, batches: change === undefined ? copyBucket(name) : changeBucket(name, change) }
+  })
+  await replaceDatabase(database, buckets, files)
+}
+
+async function replaceDatabase(database: Database, buckets: readonly BucketStream[], files: Files) {
+  const { file } = database
+  // etcd removes files with this name at startup, so a crash leaves nothing behind permanently.
+  const tempFile = `${file}.tmp.1`
+  await files.remove(tempFile)
+  try {
+    await createDatabase(tempFile, buckets, { files })
+    // Keep the file's owner, because the member usually runs as a different user than this command.
+    await files.copyOwner?.(file, tempFile)
+    await database.close() // Windows cannot replace an open file.
+    await files.rename(tempFile, file)
+    await files.syncDir(path.dirname(file))
+  } catch (error) {
+    await files.remove(tempFile)
+    if (!(error instanceof Error && 'syscall' in error)) throw error
+    throw new SnapshotError(formatSystemError('write', tempFile, error), { cause: error })
+  }
+}
+
+/** Locks the data directory, and returns a function that unlocks it. */
+async function lockDataDir(
+  dataDir: string,
+  { files, clock, timeoutMs = 0, signal, assumesStopped = false }: StoppedMemberDeps,
+): Promise<() => Promise<void>> {
+  const owner = await currentProcessOwner(files)
+  const startedMs = clock.now()
+  for (;;) {
+    try {
+      const unlock = await acquireLock(`${dataDir}/member/tsctl.lock`, owner, files)
+      await checkNotUsedByEtcd(dataDir, { files, assumesStopped }).catch(async (error) => {
+        await unlock()
+        throw error
+      })
+      return unlock
+    } catch (error) {
+      const hasTimedOut = clock.now() - startedMs >= timeoutMs
+      if (!(error instanceof DataDirError) || hasTimedOut) throw error
+    }
+    signal?.throwIfAborted()
+    await new Promise<void>((resolve) => clock.after(lockRetryMs, resolve).hold?.())
+  }
+}
+
+async function checkNotUsedByEtcd(
+  dataDir: string,
+  { files, assumesStopped }: { files: Files; assumesStopped: boolean },
+): Promise<void> {
+  // Check the WAL too, because Linux hides the database lock of an etcd in another container.
+  const segments = await segmentPaths(`${dataDir}/member/wal`, files)
+  const locked = await findFileLockedByEtcd([databasePath(dataDir), ...segments], files)
+  if (typeof locked === 'object') {
+    throw new DataDirError(`data-dir "${dataDir}" is in use by ${describeHolder(locked)}`)
+  }
+  if (locked === 'unknown' && !assumesStopped) {
+    throw new UnknownUseError(`this system cannot tell whether etcd is using data-dir "${dataDir}"`)
+  }
+}

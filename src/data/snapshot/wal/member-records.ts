@@ -1,0 +1,166 @@
+// This module reads the MVCC records of a stopped member from its data directory. The database
+// holds what the member had flushed when it stopped; later requests are only in the WAL, and are
+// replayed in memory. Nothing in the directory is modified, so it may be on a read-only disk.
+
+import type { Files } from '../../../platform/files.js'
+import type { Log } from '../../../platform/log.js'
+import { readTrimmedFile } from '../../../platform/process-state.js'
+import {
+  ConfChange,
+  ConfChangeType,
+  type Entry,
+  EntryType,
+} from '../../../protocol/etcd/gen/raft.js'
+import { decodeBucket } from '../../../storage/apply/restore.js'
+import type { Database } from '../../../storage/bbolt/reader.js'
+import { segmentPaths } from '../../../storage/data-dir.js'
+import { currentProcessOwner, pidFromIdentity } from '../../../storage/dir-lock.js'
+import { CorruptionError } from '../../../storage/errors.js'
+import { describeHolder, findFileLockedByEtcd } from '../../../storage/etcd-lock.js'
+import { decodeMember, decodeUint64, metaKey } from '../../../storage/schema.js'
+import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
+import { SnapshotError } from '../errors.js'
+import { openSnapshot } from '../keys/key-bucket.js'
+import { openRecords, type Records } from '../keys/records.js'
+import { decodeRequest } from './operations.js'
+import { type LoggedRequest, replayRequests } from './replay.js'
+
+/**
+ * Opens the records of a stopped member. Throws SnapshotError if the member is running, and
+ * CorruptionError or SnapshotError if its files cannot be read.
+ */
+export async function openMemberRecords(
+  dataDir: string,
+  options: { files: Files },
+): Promise<Records> {
+  const { files } = options
+  const file = await findStoppedDatabase(dataDir, files)
+  const records = await openRecords(file, options)
+  try {
+    await using database = await openSnapshot(file, options)
+    const requests = await readUnappliedRequests(`${dataDir}/member/wal`, database, files)
+    return requests.length === 0 ? records : await replayRequests(records, database, requests)
+  } catch (error) {
+    await records.close()
+    throw error
+  }
+}
+
+/**
+ * Returns the path of a stopped member's database. Throws SnapshotError if there is none or the
+ * member is running.
+ */
+export async function findStoppedDatabase(dataDir: string, files: Files): Promise<string> {
+  if (!(await files.exists(`${dataDir}/member`))) {
+    throw new SnapshotError(`${dataDir} is not an etcd data directory: it has no "member" folder`)
+  }
+  const file = await findNewestDatabase(`${dataDir}/member/snap`, files)
+  await checkStopped(dataDir, file, files)
+  return file
+}
+
+/**
+ * Returns the path of the newest database. A member that stopped while installing a snapshot from
+ * its leader has two: its own `db`, and the received `INDEX.snap.db`.
+ */
+async function findNewestDatabase(snapDir: string, files: Files): Promise<string> {
+  const names = (await files.exists(snapDir)) ? await files.list(snapDir) : []
+  const receivedName = names.filter((name) => /^[0-9a-f]{16}\.snap\.db$/.test(name)).at(-1)
+  const isComplete =
+    receivedName && names.some((name) => name.endsWith(`-${receivedName.slice(0, 16)}.snap`))
+  const ownFile = `${snapDir}/db`
+  if (!isComplete) return ownFile
+  const index = names.includes('db') ? await readFileIndex(ownFile, files) : -1
+  return Number.parseInt(receivedName, 16) > index ? `${snapDir}/${receivedName}` : ownFile
+}
+
+/** Returns the consistent index of a database, or -1 if the file is too damaged to tell. */
+async function readFileIndex(file: string, files: Files): Promise<number> {
+  try {
+    await using database = await openSnapshot(file, { files })
+    return await readConsistentIndex(database)
+  } catch (error) {
+    if (error instanceof CorruptionError) return -1
+    throw error
+  }
+}
+
+async function readConsistentIndex(database: Database): Promise<number> {
+  const value = await database.get('meta', metaKey.consistentIndex)
+  return value === undefined ? 0 : (decodeUint64(value) ?? 0)
+}
+
+/** Throws if the member is running, because its database would change while it is read. */
+async function checkStopped(dataDir: string, file: string, files: Files): Promise<void> {
+  const inUseError = (holder: string): SnapshotError =>
+    new SnapshotError(`${dataDir} is in use by ${holder}: stop it, or read from its endpoint`)
+  const lockFile = `${dataDir}/member/tsctl.lock`
+  const owner = (await readTrimmedFile(lockFile, files)) ?? ''
+  if (owner !== '' && (await (await currentProcessOwner(files)).isAlive(owner, lockFile))) {
+    throw inUseError(`process ${pidFromIdentity(owner)}`)
+  }
+  const segments = await segmentPaths(`${dataDir}/member/wal`, files)
+  // On Windows an open file counts as locked, and other readers keep the database open.
+  const skipsDatabase = process.platform === 'win32' && segments.length > 0
+  const locked = await findFileLockedByEtcd(skipsDatabase ? segments : [file, ...segments], files)
+  // Reading changes nothing, so it is allowed if the system cannot tell.
+  if (typeof locked === 'object') throw inUseError(describeHolder(locked))
+}
+
+const noopLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
+
+/**
+ * Returns the requests in the WAL that are known to be committed but are not yet in the database.
+ */
+export async function readUnappliedRequests(
+  walDir: string,
+  database: Database,
+  files: Files,
+): Promise<LoggedRequest[]> {
+  if (!(await files.exists(walDir))) {
+    const hint = `to read without those changes, specify ${database.file} instead of the directory`
+    throw new SnapshotError(
+      `the WAL, which holds the newest changes, was not found at ${walDir}; ${hint}`,
+    )
+  }
+  const options = { files, log: noopLog }
+  const index = await readConsistentIndex(database)
+  const from = (await readWalSnapshots(walDir, options)).findLast(
+    (snapshot) => snapshot.index <= index,
+  )
+  const { entries, hardState } = await readWal(walDir, from ?? { index: 0, term: 0 }, options)
+  const unapplied = entries.filter(({ Index }) => Index > index)
+  // The only voter of a cluster commits its whole log at startup. With several voters, entries
+  // after the commit index are excluded, because the others may have committed different ones.
+  const isOnlyVoter = hasSingleVoter(await readVoters(database), unapplied)
+  const committed = isOnlyVoter
+    ? unapplied
+    : unapplied.filter(({ Index }) => Index <= hardState.commit)
+  return committed.flatMap((entry) => {
+    const request = decodeRequest(entry)
+    return request === undefined ? [] : [{ request, index: entry.Index }]
+  })
+}
+
+/**
+ * Returns whether `voters` and the configuration changes in `entries` amount to exactly one voter.
+ * Any change other than adding a voter makes the result false. The entries matter because a new
+ * member's log begins by adding all initial members.
+ */
+function hasSingleVoter(voters: readonly bigint[], entries: readonly Entry[]): boolean {
+  const ids = new Set(voters)
+  for (const { Type, Data } of entries) {
+    if (Type === EntryType.EntryNormal || Data === undefined) continue
+    const { type, node_id: id } = ConfChange.decode(Data)
+    if (type !== ConfChangeType.ConfChangeAddNode) return false
+    ids.add(id)
+  }
+  return ids.size === 1
+}
+
+async function readVoters(database: Database): Promise<bigint[]> {
+  const members = await decodeBucket(database, 'members', ({ value }) =>
+    decodeMember(value.toString()),
+  )
+  return members.filter(({ isLearner }) => !isLearner).map(({ id }) => id)
+}
