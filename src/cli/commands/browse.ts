@@ -10,7 +10,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { fromFlagHelp, parseSourceFlag } from '../framework/sources/sources.js'
-import { UndoSummary } from '../ui/model/undo-summary.js'
+import { UndoSummary } from '../ui/model/editing/undo-summary.js'
 import { screenDeps } from '../ui/terminal/screen-deps.js'
 import {
   type FromFlag,

@@ -20,8 +20,8 @@ import { ExitCode } from '../../../platform/exit-codes.js'
 import { ownValue } from '../../../platform/own-value.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { ScreenError } from '../../ui/model/screen-error.js'
-import type { SessionPool } from '../../ui/model/session-pool.js'
-import type { SourceSession } from '../../ui/model/source-session.js'
+import type { SessionPool } from '../../ui/model/session/session-pool.js'
+import type { SourceSession } from '../../ui/model/session/source-session.js'
 import type { WebAssets } from '../../ui/web/assets.js'
 
 export interface WebUiServer {

@@ -1,15 +1,15 @@
 // This module implements the two views of the terminal UI from which keys are restored: the deleted
 // keys of a directory, and the keys that differ between a past moment and now.
 import { fitColumns, shortenKey } from '../../output/fitting.js'
+import { formatCount } from '../model/format.js'
 import {
   describeDeletedList,
   formatDeletionMoment,
   selectedDeletedKeys,
   toggleKey,
-} from '../model/deleted-view.js'
-import { formatCount } from '../model/format.js'
+} from '../model/history/deleted-view.js'
+import { formatMoment } from '../model/history/timeline-scale.js'
 import type { ChangeIntent, Preview } from '../model/protocol.js'
-import { formatMoment } from '../model/timeline-scale.js'
 import { computeLayout } from './layout.js'
 import { formatPreview } from './list-pane.js'
 import { renderBackupLosses, renderParagraph, renderResult } from './other-views.js'

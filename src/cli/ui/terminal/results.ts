@@ -1,8 +1,8 @@
 // This module merges query results, failures and live updates into the state of the terminal UI.
 // Entries are inserted and removed in place and the cursor stays on its entry, so the list does not
 // jump while the user reads it.
-import { affectsDeletedList } from '../model/deleted-view.js'
-import { compareKeys } from '../model/listing.js'
+import { affectsDeletedList } from '../model/history/deleted-view.js'
+import { compareKeys } from '../model/keys/listing.js'
 import type {
   DeletedList,
   DirectoryEntry,

@@ -5,8 +5,8 @@
 
 import type { SessionInfo } from '../model/protocol.js'
 import { ScreenError } from '../model/screen-error.js'
-import type { SessionPool } from '../model/session-pool.js'
-import type { SourceSession } from '../model/source-session.js'
+import type { SessionPool } from '../model/session/session-pool.js'
+import type { SourceSession } from '../model/session/source-session.js'
 import type { Effect } from './actions.js'
 import { createInputDecoder } from './input-decoder.js'
 import { pendingQueries } from './queries.js'

@@ -2,7 +2,7 @@
 // with their keys.
 import type { JSX } from 'preact'
 import { escapeInvisible, formatDuration, splitKey } from '../model/format.js'
-import { compareKeys } from '../model/listing.js'
+import { compareKeys } from '../model/keys/listing.js'
 import type { AccessOverview as AccessResult, Grant, LeaseSummary } from '../model/protocol.js'
 import { ErrorMessage, Icon, ScrollArea } from './components.js'
 import { useApp, useQuery } from './hooks.js'

@@ -2,13 +2,13 @@
 // selects keys and restores them.
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { escapeInvisible, formatNumber } from '../model/format.js'
 import {
   describeDeletedList,
   formatDeletionMoment,
   selectedDeletedKeys,
   toggleKey,
-} from '../model/deleted-view.js'
-import { escapeInvisible, formatNumber } from '../model/format.js'
+} from '../model/history/deleted-view.js'
 import { ErrorMessage } from './components.js'
 import { useApp } from './hooks.js'
 import { useShortKeys } from './use-short-keys.js'

@@ -2,11 +2,11 @@
 // pane is wide enough, and unified otherwise.
 import type { JSX } from 'preact'
 import { useRef } from 'preact/hooks'
-import { toDiffLines, toSideBySide } from '../model/diff-lines.js'
 import { escapeInvisible } from '../model/format.js'
+import { toDiffLines, toSideBySide } from '../model/history/diff-lines.js'
+import { revisionTime } from '../model/history/revision-times.js'
+import { formatRevisionTime } from '../model/history/timeline-scale.js'
 import type { ValueComparison } from '../model/protocol.js'
-import { revisionTime } from '../model/revision-times.js'
-import { formatRevisionTime } from '../model/timeline-scale.js'
 import { highlightChange } from './highlight.js'
 import { useApp, useWidth } from './hooks.js'
 

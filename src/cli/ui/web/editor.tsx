@@ -2,9 +2,9 @@
 // without a question, and a concurrent change is shown before the user decides what to keep.
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { indentForEditing, isJsonContainer } from '../model/editing/json-layout.js'
+import { normalizeLineEndings, restoreLineEndings } from '../model/editing/line-endings.js'
 import { escapeInvisible, splitKey } from '../model/format.js'
-import { indentForEditing, isJsonContainer } from '../model/json-layout.js'
-import { normalizeLineEndings, restoreLineEndings } from '../model/line-endings.js'
 import type { ChangeIntent, ValueDetails } from '../model/protocol.js'
 import { focusRows, Icon } from './components.js'
 import { useApp, useQuery } from './hooks.js'

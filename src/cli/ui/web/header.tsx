@@ -4,7 +4,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { escapeInvisible, formatCount, formatTime } from '../model/format.js'
-import { formatRevisionTime, listMomentShortcuts } from '../model/timeline-scale.js'
+import { formatRevisionTime, listMomentShortcuts } from '../model/history/timeline-scale.js'
 import { callMethod } from './api-client.js'
 import { BackupLosses, BackupWarning } from './backup-status.js'
 import { CopyableCommand, focusRows, Icon, Popover } from './components.js'

@@ -1,7 +1,7 @@
 // This module highlights single lines in the web UI: the field names and literals in JSON and YAML,
 // and the changed part of a line in a diff.
 import type { JSX } from 'preact'
-import type { DiffLine } from '../model/diff-lines.js'
+import type { DiffLine } from '../model/history/diff-lines.js'
 
 /**
  * Matches a field name before a colon, together with the indentation and YAML list dashes that

@@ -3,9 +3,9 @@
 import type { JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { escapeInvisible, formatNumber, formatTime, splitKey } from '../model/format.js'
-import { isFullyLoaded, type Listing, loadedRows, rowCount } from '../model/listing.js'
-import { revisionTime } from '../model/revision-times.js'
-import { formatMoment } from '../model/timeline-scale.js'
+import { revisionTime } from '../model/history/revision-times.js'
+import { formatMoment } from '../model/history/timeline-scale.js'
+import { isFullyLoaded, type Listing, loadedRows, rowCount } from '../model/keys/listing.js'
 import { callMethod, isRetryable } from './api-client.js'
 import {
   Breadcrumbs,

@@ -5,7 +5,8 @@ import { type JSX, render } from 'preact'
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { equivalentCommand } from '../model/equivalent-command.js'
 import { escapeInvisible, formatCount } from '../model/format.js'
-import { loadedRows } from '../model/listing.js'
+import { addObservation } from '../model/history/revision-times.js'
+import { loadedRows } from '../model/keys/listing.js'
 import type {
   ChangeIntent,
   LiveUpdate,
@@ -13,7 +14,6 @@ import type {
   Timeline,
   WriteResult,
 } from '../model/protocol.js'
-import { addObservation } from '../model/revision-times.js'
 import { AccessView } from './access.js'
 import { callStream, retryDelayMs, setRequestSource } from './api-client.js'
 import { ClusterView } from './cluster.js'

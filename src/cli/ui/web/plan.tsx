@@ -4,8 +4,8 @@
 // then written, and they can be undone.
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { toDiffLines } from '../model/diff-lines.js'
 import { escapeInvisible, formatCount, splitKey } from '../model/format.js'
+import { toDiffLines } from '../model/history/diff-lines.js'
 import type { ChangeKind, Plan } from '../model/protocol.js'
 import { callMethod } from './api-client.js'
 import { Icon } from './components.js'

@@ -5,9 +5,7 @@
 import type { JSX } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
 import { formatTime } from '../model/format.js'
-import { loadedRows } from '../model/listing.js'
-import type { Timeline } from '../model/protocol.js'
-import { revisionTime } from '../model/revision-times.js'
+import { revisionTime } from '../model/history/revision-times.js'
 import {
   chooseTimelineLabels,
   distinctPositions,
@@ -16,7 +14,9 @@ import {
   positionOfRevision,
   revisionAt,
   type TimelineScale,
-} from '../model/timeline-scale.js'
+} from '../model/history/timeline-scale.js'
+import { loadedRows } from '../model/keys/listing.js'
+import type { Timeline } from '../model/protocol.js'
 import { useApp, useWidth } from './hooks.js'
 
 const height = 32

@@ -1,7 +1,7 @@
 // The `useDeletedKeys` hook loads the deleted keys of the current directory, and reloads them after
 // a live update that affects them and after each of the user's own writes.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { affectsDeletedList } from '../model/deleted-view.js'
+import { affectsDeletedList } from '../model/history/deleted-view.js'
 import { type AppState, isJsonEqual, type QueryState, useQuery } from './hooks.js'
 
 export function useDeletedKeys({

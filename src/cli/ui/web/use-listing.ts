@@ -14,7 +14,7 @@ import {
   withChanges,
   withCount,
   withPage,
-} from '../model/listing.js'
+} from '../model/keys/listing.js'
 import type {
   LiveUpdate,
   Row,

@@ -1,14 +1,14 @@
 // These tests cover the pure functions of the web UI: URL fragments, the equivalent CLI command,
 // the escaping of user text, the treemap layout, JSON formatting and diffs.
 import { describe, expect, test } from 'vitest'
-import { toDiffLines, toSideBySide } from '../../../../src/cli/ui/model/diff-lines.js'
+import { indentForEditing } from '../../../../src/cli/ui/model/editing/json-layout.js'
 import {
   equivalentCommand,
   type ViewLocation,
 } from '../../../../src/cli/ui/model/equivalent-command.js'
 import { escapeInvisible, formatSize } from '../../../../src/cli/ui/model/format.js'
-import { indentForEditing } from '../../../../src/cli/ui/model/json-layout.js'
-import { formatRevisionAge } from '../../../../src/cli/ui/model/revision-times.js'
+import { toDiffLines, toSideBySide } from '../../../../src/cli/ui/model/history/diff-lines.js'
+import { formatRevisionAge } from '../../../../src/cli/ui/model/history/revision-times.js'
 import { formatRoute, parseRoute, type Route } from '../../../../src/cli/ui/web/route.js'
 import { layOutTreemap } from '../../../../src/cli/ui/web/treemap.js'
 

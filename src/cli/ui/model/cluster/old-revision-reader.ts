@@ -1,0 +1,79 @@
+// `OldRevisionReader` downloads a copy of the database from one member of a running cluster, so
+// that a UI can show how much space old revisions use. etcd's API does not report that for
+// individual keys. The copy is downloaded only at the user's request, and preferably from a
+// follower, which has less work than the leader.
+
+import type { Source } from '../../../../data/keyspace/sources/source.js'
+import type { CommandContext } from '../../../framework/command.js'
+import type { DatabaseCopy, MemberHealth } from '../protocol.js'
+import { ScreenError } from '../screen-error.js'
+
+export class OldRevisionReader {
+  readonly #ctx: CommandContext
+  readonly #members: () => Promise<readonly MemberHealth[]>
+  readonly #abortController = new AbortController()
+  #source: Promise<Source> | undefined
+
+  constructor(ctx: CommandContext, members: () => Promise<readonly MemberHealth[]>) {
+    this.#ctx = ctx
+    this.#members = members
+  }
+
+  /** The downloaded copy, or undefined if none was requested. */
+  get source(): Promise<Source> | undefined {
+    return this.#source
+  }
+
+  /**
+   * Describes the copy that `download()` would fetch or has fetched. Returns undefined if no member
+   * can provide one.
+   */
+  async describeCopy(): Promise<DatabaseCopy | undefined> {
+    const member = chooseMember(await this.#members())
+    const { name, size, role = '' } = member ?? {}
+    const revision = await (await this.#source?.catch(() => undefined))?.revision()
+    return name === undefined || size === undefined
+      ? undefined
+      : { memberName: name, role, size, revision }
+  }
+
+  /** Downloads a new copy and closes the previous one. */
+  async download(): Promise<void> {
+    const previousCopy = this.#source
+    const copy = this.#fetchCopy()
+    this.#source = copy
+    copy.catch(() => (this.#source = undefined))
+    await (await previousCopy?.catch(() => undefined))?.close()
+    await copy
+  }
+
+  async close(): Promise<void> {
+    this.#abortController.abort()
+    await (await this.#source?.catch(() => undefined))?.close()
+  }
+
+  async #fetchCopy(): Promise<Source> {
+    const member = chooseMember(await this.#members())
+    if (member === undefined)
+      throw new ScreenError('cannot copy the database: no member is responding')
+    const { files, random } = this.#ctx
+    const { signal } = this.#abortController
+    const { openMemberCopy } = await import(
+      '../../../../data/keyspace/sources/member-copy-source.js'
+    )
+    const connection = await this.#ctx.connect({ endpoints: [member.url] })
+    try {
+      return await openMemberCopy({ connection, files, random, signal })
+    } finally {
+      await connection.close()
+    }
+  }
+}
+
+/**
+ * Chooses the member to download from. Learners are excluded because they do not serve snapshots.
+ */
+const chooseMember = (members: readonly MemberHealth[]): MemberHealth | undefined => {
+  const candidates = members.filter(({ size, role }) => size !== undefined && role !== 'learner')
+  return candidates.find(({ role }) => role === 'follower') ?? candidates[0]
+}

@@ -1,0 +1,462 @@
+// `Planner` makes the changes that a user requests in a UI. Each change first becomes a plan: a
+// list of steps that each write or delete one key. The plan is checked against the user's
+// permissions and the context's guards (configured write restrictions), previewed, and then
+// executed exactly as previewed. It can be undone afterward. A key is written only if it has not
+// changed since the plan was made, so concurrent changes are never overwritten.
+
+import type { Connection } from '../../../../connection/connect.js'
+import type { GuardError } from '../../../../connection/guard.js'
+import { type KeyRange, prefixRange } from '../../../../connection/key-range.js'
+import { directoryRanges, type KeyDirectory } from '../../../../data/keyspace/key-directory.js'
+import { applyChanges, findDeniedKey } from '../../../../data/keyspace/plans/apply.js'
+import { isSkipped, type PlannedChange, planSync } from '../../../../data/keyspace/plans/plan.js'
+import type { Source } from '../../../../data/keyspace/sources/source.js'
+import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
+import {
+  formatRevisionRanges,
+  hadLeases,
+  keepLeasesArgs,
+  type UndoRecorder,
+} from '../../../framework/plans/undo.js'
+import { kubectlEditHint, type ValueDecoder } from '../../../output/decode.js'
+import { commandArgs } from '../equivalent-command.js'
+import { formatCount } from '../format.js'
+import { type ChangeSummarizer, createChangeSummarizer } from '../history/change-summary.js'
+import { diffValues } from '../keys/value.js'
+import type { ChangeIntent, Plan, PlanItem, WriteResult } from '../protocol.js'
+import { ScreenError } from '../screen-error.js'
+import { collectUndeleteSteps } from './undelete-plan.js'
+import type { UndoableWrite } from './undo-summary.js'
+
+interface PlannerDeps {
+  readonly decoder: ValueDecoder
+  connect(): Promise<Connection>
+  /** Opens the latest state of the cluster. It is never served from a cache. */
+  openLatest(): Promise<Source>
+  /** Calls `read` with the latest state, which stays open until `read` has finished. */
+  withLatest<T>(read: (source: Source) => Promise<T>): Promise<T>
+  /** Opens the state at a past revision or time. */
+  openAt(at: string): Promise<Source>
+  /**
+   * Creates a recorder of old values, so that a write can still be undone after the next
+   * compaction. `report` receives the command that does so.
+   */
+  createUndoRecorder(report: (command: string) => void): UndoRecorder
+  onUndoableWrite(write: UndoableWrite): void
+  formatCommand(args: readonly string[]): string
+  /** The deadline of each RPC. */
+  deadlineMs: number
+}
+
+interface PreparedPlan {
+  readonly title: string
+  readonly steps: readonly PlannedChange[]
+  readonly notes: readonly string[]
+  /** The equivalent tsctl command. For an executed plan, it is the command that undoes it. */
+  readonly command: string
+  /** The ID of the write that this plan undoes completely, if any. */
+  readonly undoneId?: number | undefined
+}
+
+/**
+ * The maximum number of previewed plans that are kept for `write`. The same limit applies to the
+ * executed plans that are kept for undo.
+ */
+const maxRetained = 20
+
+/** The maximum number of steps in a plan. Larger changes must be made on the command line. */
+const maxSteps = 20_000
+/** The maximum total size of the keys, old values and new values in a plan. */
+const maxPlanBytes = 64 * 1024 * 1024
+
+const maxPreviewItems = 500
+
+const separator = Buffer.from('/')
+
+export class Planner {
+  readonly #deps: PlannerDeps
+  readonly #plans = new Map<number, PreparedPlan>()
+  readonly #writes = new Map<number, PreparedPlan & { result: WriteResult }>()
+  #lastId = 0
+
+  constructor(deps: PlannerDeps) {
+    this.#deps = deps
+  }
+
+  async plan(intent: ChangeIntent): Promise<Plan> {
+    const prepared = await this.#prepare(intent)
+    const { title, steps, notes, command } = prepared
+    const id = ++this.#lastId
+    storeBounded(this.#plans, id, prepared)
+    const rejection = await this.#findRejection(steps)
+    const { decoder } = this.#deps
+    const summarize = await createChangeSummarizer(decoder)
+    const [firstStep, ...others] = steps
+    const isSingleKey = firstStep !== undefined && others.length === 0
+    const deleted = steps.filter(({ value }) => value === undefined).length
+    return {
+      id,
+      title,
+      items: steps.slice(0, maxPreviewItems).map((step) => toPlanItem(step, summarize)),
+      lines: isSingleKey
+        ? await diffValues(
+            { key: firstStep.key, before: firstStep.before?.value, after: firstStep.value },
+            decoder,
+          )
+        : [],
+      writtenCount: steps.length - deleted,
+      addedCount: steps.filter(({ before }) => before === undefined).length,
+      deletedCount: deleted,
+      notes: [...notes],
+      refusal: rejection,
+      command,
+    }
+  }
+
+  /**
+   * Executes the plan with the given ID. Keys that have changed since it was made, or that the user
+   * may not write, are skipped and reported.
+   */
+  async write(id: number): Promise<WriteResult> {
+    const prepared = this.#plans.get(id)
+    if (prepared === undefined)
+      throw new ScreenError('this preview has expired: preview the change again')
+    this.#plans.delete(id)
+    const connection = await this.#deps.connect()
+    const callOptions = { deadlineMs: this.#deps.deadlineMs }
+    async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
+      yield prepared?.steps ?? []
+    }
+    const writeId = ++this.#lastId
+    let changedCount = 0
+    const undo = this.#deps.createUndoRecorder((undoCommand) => {
+      const undoneId = changedCount === prepared.steps.length ? prepared.undoneId : undefined
+      const { title } = prepared
+      this.#deps.onUndoableWrite({ id: writeId, title, command: undoCommand, undoneId })
+    })
+    const revisions = new Set<number>()
+    const { writtenCount, deletedCount, conflictingKeys, deniedKeys } = await applyChanges(
+      connection,
+      changes(),
+      {
+        call: callOptions,
+        leaseFor: async (lease) => String(lease),
+        onProgress: () => undefined,
+        onUnconfirmed: (batch) => undo.addUnconfirmed(batch),
+        async onWritten(batch, writeInfo) {
+          revisions.add(writeInfo.revision)
+          changedCount += batch.length
+          await undo.add(
+            batch.map((change) => ({ ...change, isDeleted: change.value === undefined })),
+            writeInfo,
+          )
+        },
+      },
+    ).finally(() => undo.finish())
+    const skippedKeys = [
+      ...conflictingKeys.map((key) => ({ key: bytesToArg(key), reason: 'changed' as const })),
+      ...deniedKeys.map((key) => ({ key: bytesToArg(key), reason: 'denied' as const })),
+    ]
+    const skippedKeySet = new Set(skippedKeys.map(({ key }) => key))
+    const steps = prepared.steps.filter(({ key }) => !skippedKeySet.has(bytesToArg(key)))
+    const command = this.#deps.formatCommand([
+      'rollback',
+      '--changes',
+      formatRevisionRanges([...revisions]),
+      ...(hadLeases(steps) ? keepLeasesArgs : []),
+    ])
+    const revision = Math.max(0, ...revisions)
+    const result = {
+      id: writeId,
+      title: prepared.title,
+      writtenCount,
+      deletedCount,
+      revision,
+      skippedKeys,
+    }
+    storeBounded(this.#writes, writeId, { ...prepared, steps, command, result })
+    return result
+  }
+
+  /** Returns the writes that can be undone, newest first. */
+  undoableWrites(): WriteResult[] {
+    return [...this.#writes.values()].map(({ result }) => result).reverse()
+  }
+
+  async #findRejection(steps: readonly PlannedChange[]): Promise<string | undefined> {
+    const connection = await this.#deps.connect()
+    let rejection: GuardError | undefined
+    for (const { key, value } of steps) {
+      const deleted = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
+      rejection = connection.guard?.refusal(deleted, rejection)
+    }
+    if (rejection !== undefined) return `${rejection.message}; ${rejection.hint}`
+    async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
+      yield steps
+    }
+    const callOptions = { deadlineMs: this.#deps.deadlineMs }
+    const denied = await findDeniedKey(connection, changes(), callOptions)
+    return denied && `this user may not write ${bytesToArg(denied)}`
+  }
+
+  async #prepare(intent: ChangeIntent): Promise<PreparedPlan> {
+    const { formatCommand } = this.#deps
+    switch (intent.what) {
+      case 'put':
+        return this.#preparePut(intent)
+      case 'delete': {
+        const steps = await this.#deletionSteps({
+          key: argToBytes(intent.key),
+          range_end: Buffer.alloc(0),
+        })
+        if (steps.length === 0) throw new ScreenError('this key has already been deleted')
+        const title = `Delete ${intent.key}`
+        return {
+          title,
+          steps,
+          notes: [],
+          command: formatCommand(commandArgs(['del'], [intent.key])),
+        }
+      }
+      case 'deleteLevel': {
+        const { prefix } = intent
+        // Delete only the keys inside the directory, never a sibling whose name starts with the
+        // same characters.
+        const [range] = directoryRanges({ prefix: argToBytes(prefix), separator }).slice(-1)
+        const steps = range === undefined ? [] : await this.#deletionSteps(range)
+        const title = `Delete everything below ${prefix}`
+        return {
+          title,
+          steps,
+          notes: [],
+          command: formatCommand(commandArgs(['del'], [prefix], ['--prefix'])),
+        }
+      }
+      case 'restore':
+        return this.#prepareRestore(intent)
+      case 'undelete':
+        return this.#prepareUndelete(intent)
+      case 'undo':
+        return this.#prepareUndo(intent.write)
+    }
+  }
+
+  async #preparePut({
+    key: name,
+    value,
+    revision,
+  }: ChangeIntent & { what: 'put' }): Promise<PreparedPlan> {
+    const key = argToBytes(name)
+    const [kv] = await (await this.#deps.openLatest()).get([key])
+    if ((kv?.modRevision ?? 0) !== revision) {
+      throw new ScreenError(
+        revision === 0
+          ? 'this key already exists'
+          : 'another client has changed this key since it was loaded',
+      )
+    }
+    const lease = kv?.lease ?? 0n
+    const step = {
+      key,
+      expectedModRevision: revision,
+      value: argToBytes(value),
+      lease,
+      before: copyContent(kv),
+    }
+    rejectKubernetesObjects([step])
+    const title = revision === 0 ? `New key ${name}` : `Change ${name}`
+    const args = commandArgs(['put', ...(lease === 0n ? [] : ['--ignore-lease'])], [name, value])
+    return { title, steps: [step], notes: [], command: this.#deps.formatCommand(args) }
+  }
+
+  async #deletionSteps(range: KeyRange): Promise<PlannedChange[]> {
+    const steps = new StepCollector()
+    for await (const kvs of (await this.#deps.openLatest()).keyValues(range, {
+      detail: 'values',
+    })) {
+      for (const kv of kvs) {
+        const { modRevision: expected } = kv
+        const before = copyContent(kv)
+        steps.add({
+          key: Buffer.from(kv.key),
+          before,
+          expectedModRevision: expected,
+          value: undefined,
+          lease: 0n,
+        })
+      }
+    }
+    rejectKubernetesObjects(steps.steps)
+    return steps.steps
+  }
+
+  async #prepareRestore({
+    key,
+    prefix,
+    at,
+  }: ChangeIntent & { what: 'restore' }): Promise<PreparedPlan> {
+    const [latest, desired] = [await this.#deps.openLatest(), await this.#deps.openAt(at)]
+    // The command names the revision, because a time such as `20m` means another one later.
+    const revision = String(await desired.revision())
+    const directory: KeyDirectory = { prefix: argToBytes(key ?? prefix), separator }
+    const ranges =
+      key === undefined
+        ? directoryRanges(directory).slice(-1)
+        : [{ key: directory.prefix, range_end: Buffer.alloc(0) }]
+    const rules = { prune: key !== undefined, onlyNew: false, leases: 'skip' } as const
+    const steps = new StepCollector()
+    const skippedCounts = { extra: 0, leased: 0 }
+    for await (const batch of planSync({ current: latest, desired }, ranges, rules)) {
+      for (const change of batch) {
+        if (!isSkipped(change)) steps.add(copyChange(change))
+        else if (change.skipReason === 'extra' || change.skipReason === 'leased')
+          skippedCounts[change.skipReason]++
+      }
+    }
+    rejectKubernetesObjects(steps.steps)
+    const notes = [
+      ...skippedKeysNote(skippedCounts.extra, [
+        'was created later and is kept',
+        'were created later and are kept',
+      ]),
+      ...skippedKeysNote(skippedCounts.leased, [
+        'has a lease and is skipped',
+        'have a lease and are skipped',
+      ]),
+    ]
+    // If the key did not exist at `at`, the equivalent command is `del`. `rollback` would delete
+    // the key only with `--prune`, which would also affect the keys below it.
+    const deletesKey = key !== undefined && steps.steps.some(({ value }) => value === undefined)
+    const childRanges = key === undefined ? [] : [prefixRange(argToBytes(`${key}/`))]
+    const counts = await Promise.all(
+      [latest, desired].map((source) => source.countKeys(childRanges)),
+    )
+    // `rollback KEY` also restores the keys below `KEY/`. If there are any, `--separator //`
+    // excludes them, so that the command restores only the key itself.
+    const separatorFlags = counts.flat().some(Boolean) ? ['--separator', '//'] : []
+    const args = deletesKey
+      ? commandArgs(['del'], [key])
+      : commandArgs(['rollback'], [key ?? prefix], ['--from', revision, ...separatorFlags])
+    const title = `Restore ${key ?? (prefix || 'all keys')} to revision ${revision}`
+    return { title, steps: steps.steps, notes, command: this.#deps.formatCommand(args) }
+  }
+
+  async #prepareUndelete(intent: ChangeIntent & { what: 'undelete' }): Promise<PreparedPlan> {
+    const collector = new StepCollector()
+    const { leasedCount, warnings, commands } = await this.#deps.withLatest((source) =>
+      collectUndeleteSteps(source, intent, (step) => collector.add(copyChange(step))),
+    )
+    const { steps } = collector
+    rejectKubernetesObjects(steps)
+    const [first, second] = steps
+    const subject =
+      first !== undefined && second === undefined
+        ? bytesToArg(first.key)
+        : formatCount(steps.length, 'deleted key')
+    const leaseNote = skippedKeysNote(leasedCount, [
+      'had a lease and is not restored',
+      'had a lease and are not restored',
+    ])
+    const command = commands.map((args) => this.#deps.formatCommand(args)).join(' && ')
+    return { title: `Restore ${subject}`, steps, notes: [...leaseNote, ...warnings], command }
+  }
+
+  async #prepareUndo(writeId: number): Promise<PreparedPlan> {
+    const executedPlan = this.#writes.get(writeId)
+    if (executedPlan === undefined)
+      throw new ScreenError('this change is too old to be undone here')
+    const latest = await (await this.#deps.openLatest()).get(
+      executedPlan.steps.map(({ key }) => key),
+    )
+    let changedSinceCount = 0
+    const steps = executedPlan.steps.flatMap((step, index): PlannedChange[] => {
+      const kv = latest[index]
+      const isUnchangedSinceWrite =
+        step.value === undefined ? kv === undefined : kv?.value.equals(step.value) === true
+      if (!isUnchangedSinceWrite) {
+        changedSinceCount++
+        return []
+      }
+      const { value, lease = 0n } = step.before ?? {}
+      const expected = kv?.modRevision ?? 0
+      return [
+        { key: step.key, before: copyContent(kv), expectedModRevision: expected, value, lease },
+      ]
+    })
+    const notes = skippedKeysNote(changedSinceCount, [
+      'was changed again and is skipped',
+      'were changed again and are skipped',
+    ])
+    const { title, command } = executedPlan
+    const undoneId = changedSinceCount === 0 ? writeId : undefined
+    return { title: `Undo: ${title}`, steps, notes, command, undoneId }
+  }
+}
+
+function storeBounded<T>(entries: Map<number, T>, id: number, entry: T): void {
+  entries.set(id, entry)
+  const [oldest] = entries.keys()
+  if (entries.size > maxRetained && oldest !== undefined) entries.delete(oldest)
+}
+
+/**
+ * Returns a note about `count` keys that stay unchanged, in the singular or plural, or no note if
+ * `count` is 0.
+ */
+function skippedKeysNote(count: number, [singular, plural]: readonly [string, string]): string[] {
+  if (count === 0) return []
+  return [count === 1 ? `1 key ${singular}` : `${count} keys ${plural}`]
+}
+
+/**
+ * Copies the buffers of a change, because those from a source are valid only until its next batch.
+ */
+const copyChange = ({ key, value, before, ...change }: PlannedChange): PlannedChange => ({
+  ...change,
+  key: Buffer.from(key),
+  before: copyContent(before),
+  value: value && Buffer.from(value),
+})
+
+const copyContent = (kv: PlannedChange['before']): PlannedChange['before'] =>
+  kv && { value: Buffer.from(kv.value), lease: kv.lease }
+
+/** Collects the changes of a plan, and throws once they exceed the size limits. */
+class StepCollector {
+  readonly steps: PlannedChange[] = []
+  #sizeBytes = 0
+
+  add(step: PlannedChange): void {
+    const { key, value, before } = step
+    this.steps.push(step)
+    this.#sizeBytes += key.length + (value?.length ?? 0) + (before?.value.length ?? 0)
+    if (this.steps.length <= maxSteps && this.#sizeBytes <= maxPlanBytes) return
+    throw new ScreenError(
+      `this change exceeds the UI's limit of ${maxSteps} keys or 64 MB; use the command line`,
+    )
+  }
+}
+
+/**
+ * Rejects changes to Kubernetes objects. The API server validates and converts what it stores, so
+ * bypassing it can do damage.
+ */
+function rejectKubernetesObjects(steps: readonly PlannedChange[]): void {
+  for (const { key, before, value } of steps) {
+    for (const content of [before?.value, value]) {
+      const kubectlHint = content && kubectlEditHint({ key, value: content })
+      if (kubectlHint !== undefined) {
+        throw new ScreenError(`${bytesToArg(key)} is a Kubernetes object: ${kubectlHint}`)
+      }
+    }
+  }
+}
+
+function toPlanItem({ key, before, value }: PlannedChange, summarize: ChangeSummarizer): PlanItem {
+  const mark = before === undefined ? 'added' : value === undefined ? 'deleted' : 'changed'
+  return {
+    key: bytesToArg(key),
+    mark,
+    summary: summarize({ key, before: before?.value, after: value }),
+  }
+}

@@ -1,0 +1,56 @@
+// This module holds the rules and texts that the "Deleted" views of both UIs share. It is pure and
+// uses no Node APIs, because the web UI also runs it in the browser.
+import { formatAge, formatCount, formatNumber } from '../format.js'
+import type { DeletedList, DeletedRow, LiveUpdate } from '../protocol.js'
+import { isApproximate } from './revision-times.js'
+
+/**
+ * Returns the selected keys that are still listed. Until the user has made a `choice`, the keys of
+ * the newest deletion are selected.
+ */
+export function selectedDeletedKeys(
+  rows: readonly DeletedRow[],
+  choice: ReadonlySet<string> | undefined,
+): string[] {
+  const isSelected = ({ key, revisionBefore }: DeletedRow): boolean =>
+    choice?.has(key) ?? revisionBefore === rows[0]?.revisionBefore
+  return rows.filter(isSelected).map(({ key }) => key)
+}
+
+/** Returns the selection with `key` added, or removed if it was selected. */
+export function toggleKey(selected: readonly string[], key: string): ReadonlySet<string> {
+  const choice = new Set(selected)
+  if (!choice.delete(key)) choice.add(key)
+  return choice
+}
+
+/** Formats when a key was deleted: as an age if that is known, and otherwise as a revision. */
+export function formatDeletionMoment(
+  { time, revision, revisionBefore }: DeletedRow,
+  now: number,
+): string {
+  if (time !== undefined && !isApproximate(time)) return formatAge(time.to, now)
+  return revision === undefined ? `after rev ${revisionBefore}` : `revision ${revision}`
+}
+
+/** Returns the sentences that say what was searched, and what the list omits. */
+export function describeDeletedList(list: DeletedList): string[] {
+  const { rows, count, leasedCount, fromRevision, warnings } = list
+  const limitNote = rows.length < count ? `; the newest ${formatNumber(rows.length)} are shown` : ''
+  const leaseNote =
+    leasedCount > 0 ? `; ${formatNumber(leasedCount)} more had a lease and are not listed` : ''
+  const total = `${formatCount(count, 'key')} deleted since revision ${fromRevision}`
+  return [total + limitNote + leaseNote, ...warnings]
+}
+
+/** Returns whether a live update deletes a key below `prefix`, or creates a listed key again. */
+export function affectsDeletedList(
+  { rows }: Pick<LiveUpdate, 'rows'>,
+  { prefix, list }: { prefix: string; list: DeletedList | undefined },
+): boolean {
+  if (rows === undefined) return true
+  const listedKeys = new Set(list?.rows.map(({ key }) => key))
+  return rows.some(({ key, value }) =>
+    value === undefined ? key.startsWith(prefix) : listedKeys.has(key),
+  )
+}

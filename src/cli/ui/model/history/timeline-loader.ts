@@ -1,0 +1,174 @@
+// `TimelineLoader` combines the revisions that a cluster still has, those in its backup, and their
+// known times into one timeline. It rereads the backup periodically, because the backup keeps
+// growing.
+
+import { CompactedError } from '../../../../connection/errors.js'
+import { openEnd } from '../../../../connection/key-range.js'
+import {
+  type BackupRange,
+  formatRevisions,
+  isRestorable,
+} from '../../../../data/backup/chain/ranges.js'
+import type { BackupTimes } from '../../../../data/keyspace/backups/backup-times.js'
+import type { Source } from '../../../../data/keyspace/sources/source.js'
+import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
+import { argToBytes } from '../../../framework/arguments/argument.js'
+import type { CommandContext } from '../../../framework/command.js'
+import type { BackupLoss, Timeline as TimelineResult } from '../protocol.js'
+import type { LiveFeed } from '../session/live-feed.js'
+import {
+  addObservation,
+  downsample,
+  type Interval,
+  type RevisionObservation,
+  revisionTime,
+} from './revision-times.js'
+
+/**
+ * The maximum number of observations (records of when a revision was current) in a timeline. More
+ * would not be visible, because no timeline is that many pixels wide.
+ */
+const maxObservations = 2000
+
+const backupCacheMs = 10_000
+
+interface TimelineDeps {
+  readonly isCluster: boolean
+  /** The path that may hold a backup, or undefined if there is no such path. */
+  readonly folder: string | undefined
+  readonly live: Pick<LiveFeed, 'observations'>
+  /** A key or prefix that the user may read. */
+  readonly path: string
+}
+
+interface BackupInfo {
+  readonly times: BackupTimes
+  readonly observations: readonly RevisionObservation[]
+  readonly problem: string | undefined
+}
+
+const noBackupTimes: BackupTimes = { ranges: [], snapshotRevisions: [], samples: [] }
+
+export class TimelineLoader {
+  readonly #ctx: CommandContext
+  readonly #deps: TimelineDeps
+  #cachedBackup: { loadedAtMs: number; info: Promise<BackupInfo> } | undefined
+
+  constructor(ctx: CommandContext, deps: TimelineDeps) {
+    this.#ctx = ctx
+    this.#deps = deps
+  }
+
+  async load(source: Source): Promise<TimelineResult> {
+    const { times, problem } = await this.#backupInfo()
+    const newest = await source.revision()
+    const sourceRange = { from: await this.#oldestRevision(source), to: newest }
+    const ranges = mergeRanges([...times.ranges.filter(isRestorable), sourceRange])
+    const gaps = ranges
+      .slice(1)
+      .map(({ from }, index) => ({ from: ranges[index]?.to ?? 0, to: from }))
+    return {
+      oldest: Math.max(1, ranges[0]?.from ?? newest),
+      newest,
+      gaps: gaps.map(({ from, to }) => ({ from: from + 1, to: to - 1 })),
+      backupLosses: times.ranges
+        .filter((range) => !isRestorable(range))
+        .map((range) => toBackupLoss(range, newest)),
+      snapshots: [...times.snapshotRevisions],
+      observations: [...downsample(await this.observations(), maxObservations)],
+      problem,
+    }
+  }
+
+  /** Returns the oldest revision that the source itself has, not counting its backup. */
+  async #oldestRevision(source: Source): Promise<number> {
+    if (!this.#deps.isCluster) return (await source.oldestRevision?.()) ?? source.revision()
+    const connection = await this.#ctx.connect()
+    const callOptions = { deadlineMs: this.#ctx.globals.commandTimeoutMs }
+    const { path } = this.#deps
+    const key = path === '' ? openEnd : argToBytes(path)
+    try {
+      // First check whether revision 1 can still be read, which is cheap. The watch below reports
+      // the compaction revision, but on a cluster that was never compacted it may read the whole
+      // history.
+      await connection.kv.range({ key, count_only: true, revision: '1' }, callOptions)
+      return 1
+    } catch (error) {
+      if (!(error instanceof EtcdError && error.code === 'compacted')) throw error
+    }
+    const range = { key, range_end: Buffer.alloc(0) }
+    try {
+      for await (const _ of connection.pastEvents({ range, from: 1, to: 1 }, callOptions)) break
+    } catch (error) {
+      if (error instanceof CompactedError) return error.compactRevision
+      throw error
+    }
+    return source.revision()
+  }
+
+  async timeOfRevision(revision: number): Promise<Interval | undefined> {
+    return revisionTime(await this.observations(), revision)
+  }
+
+  /** Returns the known times of revisions, from the backup and from this session's watch. */
+  async observations(): Promise<readonly RevisionObservation[]> {
+    const { observations } = await this.#backupInfo()
+    const merged = observations.map((observation) => ({ ...observation }))
+    for (const { revision, from, to } of this.#deps.live.observations) {
+      addObservation(merged, revision, from)
+      addObservation(merged, revision, to)
+    }
+    return merged
+  }
+
+  #backupInfo(): Promise<BackupInfo> {
+    const nowMs = this.#ctx.clock.now()
+    if (this.#cachedBackup === undefined || nowMs - this.#cachedBackup.loadedAtMs > backupCacheMs) {
+      this.#cachedBackup = { loadedAtMs: nowMs, info: this.#readBackup() }
+    }
+    return this.#cachedBackup.info
+  }
+
+  async #readBackup(): Promise<BackupInfo> {
+    const observations: RevisionObservation[] = []
+    const { folder, isCluster } = this.#deps
+    const noBackup = { times: noBackupTimes, observations, problem: undefined }
+    if (folder === undefined) return noBackup
+    // These modules are loaded lazily, because most clusters have no backup and loading them would
+    // delay showing the first keys.
+    const [{ isBackup }, { readBackupTimes }] = await Promise.all([
+      import('../../../../data/keyspace/backups/backup-source.js'),
+      import('../../../../data/keyspace/backups/backup-times.js'),
+    ])
+    try {
+      if (!(await isBackup(folder, this.#ctx.files))) {
+        // A snapshot file or a data directory is not a backup and does not need one, so this is not
+        // an error.
+        if (!isCluster) return noBackup
+        throw new Error('no backup was found there')
+      }
+      const times = await readBackupTimes(folder, this.#ctx)
+      for (const { revision, time } of times.samples) addObservation(observations, revision, time)
+      return { times, observations, problem: undefined }
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error)
+      return { times: noBackupTimes, observations, problem: `${folder} cannot be read: ${reason}` }
+    }
+  }
+}
+
+function toBackupLoss(range: BackupRange, newest: number): BackupLoss {
+  const { from, to = Math.max(from, newest), cause } = range
+  return { from, to, description: `the backup lacks ${formatRevisions(range)}: ${cause}` }
+}
+
+/** Sorts ranges of revisions and merges those that overlap or are adjacent. */
+function mergeRanges(ranges: readonly Interval[]): Interval[] {
+  const merged: Interval[] = []
+  for (const range of [...ranges].sort((a, b) => a.from - b.from)) {
+    const last = merged.at(-1)
+    if (last === undefined || range.from > last.to + 1) merged.push(range)
+    else merged.splice(-1, 1, { from: last.from, to: Math.max(last.to, range.to) })
+  }
+  return merged
+}

@@ -1,0 +1,223 @@
+// This module reads the rows of a key list, each a key with a preview of its value. It lists the
+// keys below a prefix a page at a time, optionally compared with a past revision, and it searches
+// them for a text.
+
+import { type KeyRange, openEnd, prefixRange } from '../../../../connection/key-range.js'
+import {
+  compareSources,
+  type Difference,
+  mergeByKey,
+} from '../../../../data/keyspace/plans/compare.js'
+import type { ComparableSource, Source } from '../../../../data/keyspace/sources/source.js'
+import { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
+import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
+import type { Row, RowPage, RowsParams, SearchBatch, StreamMethods } from '../protocol.js'
+import { maxPageRows } from './listing.js'
+import { previewValue } from './preview.js'
+import { seekToOffset } from './seek.js'
+
+/**
+ * The maximum total size of the values read for one page. A page of large values therefore has
+ * fewer rows.
+ */
+const maxPageBytes = 16 * 1024 * 1024
+
+/**
+ * Returns a page of the keys in `now`, the latest state. If the past state `older` is given, each
+ * row also has the value in that state, and keys deleted since then are included.
+ */
+export async function listRows(
+  { older, now }: { older: Source | undefined; now: Source },
+  params: RowsParams,
+): Promise<RowPage> {
+  const { max = maxPageRows } = params
+  const requestedRange = requestedKeyRange(params)
+  const sources = older === undefined ? [now] : [now, older]
+  const { range, skip, skipped } = await findPageStart(sources, requestedRange, params)
+  const options = { detail: 'values', firstBatchMax: skip + max + 1 } as const
+  const batches =
+    older === undefined
+      ? now.keyValues(range, options)
+      : mergeByKey(older.keyValues(range, options), now.keyValues(range, options))
+  const rows: Row[] = []
+  let remainingSkip = skip
+  let sizeBytes = 0
+  let { after } = params
+  const buildPage = async (hasMore: boolean): Promise<RowPage> => {
+    return { rows, hasMore, revision: await now.revision(), skipped, after }
+  }
+  for await (const batch of batches) {
+    for (const entry of batch) {
+      if (remainingSkip > 0) {
+        after = bytesToArg(entry.key)
+        remainingSkip--
+        continue
+      }
+      if (rows.length >= max || sizeBytes > maxPageBytes) return buildPage(true)
+      if (entry instanceof KeyValueView) {
+        sizeBytes += entry.sizeBytes
+        rows.push(toRow(entry))
+      } else {
+        sizeBytes += differenceSizeBytes(entry)
+        rows.push(toComparedRow(entry))
+      }
+    }
+  }
+  return buildPage(false)
+}
+
+const differenceSizeBytes = ({ before, after }: Difference): number =>
+  (before?.sizeBytes ?? 0) + (after?.sizeBytes ?? 0)
+
+/**
+ * Streams a page of the keys that differ between two sources. Comparing many keys is slow, so the
+ * rows found so far are yielded periodically.
+ */
+export async function* streamChangedRows(
+  { older, now }: { older: ComparableSource; now: ComparableSource & Pick<Source, 'revision'> },
+  params: RowsParams,
+  clock: { now(): number },
+): AsyncGenerator<StreamMethods['changes']['result'], void, undefined> {
+  const rows: Row[] = []
+  let [scannedCount, sizeBytes, reportedAtMs] = [0, 0, clock.now()]
+  const buildPage = async (hasMore: boolean) => {
+    reportedAtMs = clock.now()
+    const revision = await now.revision()
+    return { rows, hasMore, revision, skipped: 0, after: params.after, scannedCount }
+  }
+  const onCompared = (count: number): void => {
+    scannedCount += count
+  }
+  const batches = compareSources({ before: older, after: now }, requestedKeyRange(params), {
+    onCompared,
+  })
+  for await (const batch of batches) {
+    for (const entry of batch) {
+      if (rows.length >= maxPageRows || sizeBytes > maxPageBytes) return yield buildPage(true)
+      sizeBytes += differenceSizeBytes(entry)
+      rows.push(toComparedRow(entry))
+    }
+    if (clock.now() - reportedAtMs >= progressIntervalMs) yield buildPage(true)
+  }
+  yield buildPage(false)
+}
+
+/**
+ * Finds the position at which the page starts. Offsets refer to whichever source has more keys in
+ * the range.
+ */
+async function findPageStart(sources: readonly Source[], range: KeyRange, params: RowsParams) {
+  const { near, skip = 0, max = maxPageRows } = params
+  if (near === undefined && skip === 0) return { range, skip: 0, skipped: 0 }
+  const precedingRange = near === undefined ? range : { ...range, range_end: argToBytes(near) }
+  const counts = await Promise.all(
+    sources.map(async (source) => (await source.countKeys([precedingRange]))[0] ?? 0),
+  )
+  const count = Math.max(...counts)
+  // Center the page on `near`. If `skip` is past the end because keys were deleted, use the last
+  // page.
+  const centeredSkip = count < max ? 0 : count - max / 2
+  const clampedSkip = skip < count ? skip : Math.max(0, count - max)
+  const skipped = near === undefined ? clampedSkip : centeredSkip
+  const source = sources[counts.indexOf(count)] as Source
+  return { ...(await seekToOffset(source, { range, skip: skipped })), skipped }
+}
+
+/** Returns the range of the keys below `prefix`, narrowed by `after` and `until`. */
+function requestedKeyRange({ prefix, after, until }: Omit<RowsParams, 'at'>): KeyRange {
+  const { key, range_end: end } = prefixRange(argToBytes(prefix))
+  const keyAfter = (name: string): Buffer => Buffer.concat([argToBytes(name), openEnd])
+  return {
+    key: after === undefined ? key : keyAfter(after),
+    range_end: until === undefined ? end : keyAfter(until),
+  }
+}
+
+export function toRow(kv: KeyValueView): Row {
+  const { key, value, modRevision, lease } = kv
+  return {
+    key: bytesToArg(key),
+    size: value.length,
+    revision: modRevision,
+    ...(lease !== 0n && { isLeased: true }),
+    value: previewValue(key, value),
+  }
+}
+
+function toComparedRow({ key, before, after }: Difference): Row {
+  const oldValue = before && previewValue(key, before.value)
+  const latestKv = after ?? before
+  const isSame = before !== undefined && after !== undefined && before.value.equals(after.value)
+  return {
+    key: bytesToArg(key),
+    size: latestKv?.value.length ?? 0,
+    revision: latestKv?.modRevision ?? 0,
+    oldValue,
+    value: after && previewValue(key, after.value),
+    mark: isSame ? undefined : changeKindOf({ before, after }),
+  }
+}
+
+export function changeKindOf({ before, after }: Pick<Difference, 'before' | 'after'>) {
+  if (before === undefined) return 'added'
+  return after === undefined ? 'deleted' : 'changed'
+}
+
+/** The maximum number of matches. A search with more matches than this should be refined. */
+export const maxMatches = 500
+
+/** The interval between progress reports. */
+const progressIntervalMs = 250
+
+/**
+ * Streams the keys below `prefix` whose name or value contains `text`. The match ignores case if
+ * `text` is ASCII.
+ */
+export async function* searchRows(
+  source: Pick<Source, 'keyValues'>,
+  { prefix, text }: { prefix: string; text: string },
+  { now }: { now(): number },
+): AsyncGenerator<SearchBatch, void, undefined> {
+  const matches = createTextMatcher({ prefix, text })
+  let scannedCount = 0
+  let count = 0
+  let rows: Row[] = []
+  let reportedAtMs = now()
+  const countAndMatch = (kv: KeyValueView): boolean => {
+    scannedCount++
+    return matches(kv)
+  }
+  const range = prefixRange(argToBytes(prefix))
+  for await (const kvs of source.keyValues(range, { detail: 'values', isWanted: countAndMatch })) {
+    const newMatches = kvs.slice(0, maxMatches - count)
+    rows.push(...newMatches.map(toRow))
+    count += newMatches.length
+    if (count >= maxMatches) break
+    if (now() - reportedAtMs < progressIntervalMs) continue
+    yield { rows, scannedCount, isDone: false }
+    rows = []
+    reportedAtMs = now()
+  }
+  yield { rows, scannedCount, isDone: true }
+}
+
+/**
+ * Returns a matcher for `text` in a value, or in a name after `prefix`. Bytes are compared as
+ * latin1, so that text is also found inside binary values.
+ */
+export function createTextMatcher({
+  prefix,
+  text,
+}: {
+  prefix: string
+  text: string
+}): (kv: KeyValueView) => boolean {
+  const nameOffset = argToBytes(prefix).length
+  const needle = argToBytes(text)
+  const pattern = needle.toString('latin1').replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
+  // A non-ASCII letter consists of several bytes, which the `i` flag cannot fold correctly.
+  const isAscii = needle.every((byte) => byte < 0x80)
+  const regex = new RegExp(pattern, isAscii ? 'i' : '')
+  const containsText = (data: Buffer): boolean => regex.test(data.toString('latin1'))
+  return ({ key, value }) => containsText(key.subarray(nameOffset)) || containsText(value)
+}

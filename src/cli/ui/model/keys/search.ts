@@ -1,0 +1,44 @@
+// This module runs the search of both UIs: first in the keys that exist, and then in deleted keys.
+import { pause } from '../../../../connection/retry.js'
+import type { Clock } from '../../../../platform/clock.js'
+import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
+import { listDeletedKeys, toSearchRow } from '../history/deleted-rows.js'
+import type { SearchBatch, StreamMethods } from '../protocol.js'
+import type { SourceCache } from '../session/source-cache.js'
+import { createTextMatcher, maxMatches, searchRows } from './rows.js'
+
+/**
+ * The delay before the history is searched. The web UI starts a search at each keystroke, and the
+ * next keystroke should cancel it before this expensive part begins.
+ */
+const deletedSearchDelayMs = 250
+
+export async function* searchKeys(
+  cache: SourceCache,
+  { at, ...query }: StreamMethods['find']['params'],
+  { clock, signal }: { clock: Clock; signal: AbortSignal },
+): AsyncGenerator<SearchBatch, void, undefined> {
+  let [scannedCount, remainingCount] = [0, maxMatches]
+  for await (const batch of searchRows(await cache.at(at), query, clock)) {
+    scannedCount = batch.scannedCount
+    remainingCount -= batch.rows.length
+    yield { ...batch, isDone: batch.isDone && (at !== undefined || remainingCount === 0) }
+  }
+  if (at !== undefined || remainingCount === 0) return
+  await pause({ clock }, deletedSearchDelayMs)
+  if (signal.aborted) return
+  const containsText = createTextMatcher(query)
+  const matches = (kv: KeyValueView): boolean => {
+    scannedCount++
+    return containsText(kv)
+  }
+  const deletedQuery = { prefix: query.prefix, isRecent: false, timeOf: () => undefined, matches }
+  // A failure must not take away the matches among the existing keys.
+  const outcome = await cache
+    .withLatest((source) => listDeletedKeys(source, deletedQuery))
+    .then(
+      ({ rows }) => ({ rows: rows.slice(0, remainingCount).map(toSearchRow) }),
+      (error: Error) => ({ rows: [], warning: `deleted keys were not searched: ${error.message}` }),
+    )
+  yield { ...outcome, scannedCount, isDone: true }
+}

@@ -1,0 +1,162 @@
+// This module loads what the UIs show about a single key: its decoded and stored value with
+// metadata, its history, and the diff between two of its versions.
+
+import type { Source } from '../../../../data/keyspace/sources/source.js'
+import { isSecret } from '../../../../data/kubernetes/recognize.js'
+import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
+import { bytesToArg } from '../../../framework/arguments/argument.js'
+import type { ValueDecoder } from '../../../output/decode.js'
+import { hexId } from '../../../output/numbers.js'
+import {
+  createChangeSummarizer,
+  decryptUnlessSecret,
+  type ValueVersions,
+} from '../history/change-summary.js'
+import { type Interval, isApproximate } from '../history/revision-times.js'
+import type { KeyChange, KeyHistory, ValueComparison, ValueDetails } from '../protocol.js'
+import { describeBinary, detectImageFormat, isText } from './preview.js'
+
+/**
+ * The maximum number of bytes of a value that are dumped or compared as bytes. An object is always
+ * decoded in full, because a part of it would look damaged.
+ */
+const maxDisplayedBytes = 256 * 1024
+
+/**
+ * The maximum size of a value that is sent in full, as an image or for editing. etcd accepts
+ * requests of up to 1.5 MiB.
+ */
+const maxCompleteBytes = 1.5 * 1024 * 1024
+
+export async function loadValueDetails(
+  kv: KeyValueView,
+  { source, decoder, isRevealed }: { source: Source; decoder: ValueDecoder; isRevealed: boolean },
+): Promise<ValueDetails> {
+  const { renderBytes, kubectlEditHint } = await import('../../../output/decode.js')
+  const { key, value } = kv
+  const plaintext = decoder.decrypt(value, key)
+  const isMasked = isSecret(key, plaintext) && !isRevealed
+  const metadata = {
+    key: bytesToArg(key),
+    size: value.length,
+    createRevision: kv.createRevision,
+    revision: kv.modRevision,
+    version: kv.version,
+    lease: await loadLease(kv, source),
+    kubectlHint: kubectlEditHint({ key, value: plaintext }),
+    isMasked,
+  }
+  const kind = describeBinary(plaintext)
+  if (isMasked) {
+    const noContent = { decoded: undefined, stored: '', imageUrl: undefined }
+    return { ...metadata, ...noContent, kind: kind ?? 'text', isText: false, isTruncated: false }
+  }
+  const isCompleteText = isText(value) && value.length <= maxCompleteBytes
+  const stored = isCompleteText
+    ? value.toString()
+    : renderBytes(value.subarray(0, maxDisplayedBytes))
+  const object = decoder.decode(value, key)
+  const isObject = typeof object === 'object' && object !== null
+  const imageFormat = value.length <= maxCompleteBytes ? detectImageFormat(value) : undefined
+  return {
+    ...metadata,
+    kind: kind ?? (isObject ? 'JSON' : 'text'),
+    decoded: object === undefined ? undefined : decoder.renderText(value, key),
+    stored,
+    isText: isCompleteText,
+    isTruncated: value.length > maxDisplayedBytes && !isCompleteText,
+    imageUrl: imageFormat && `data:${imageFormat[0]};base64,${value.toString('base64')}`,
+  }
+}
+
+async function loadLease({ lease }: KeyValueView, source: Source): Promise<ValueDetails['lease']> {
+  if (lease === 0n) return undefined
+  const seconds = await source.ttlOf(lease).catch(() => undefined)
+  return { id: hexId(String(lease)), seconds }
+}
+
+/** The maximum number of changes in the history of a key. `tsctl history` shows older ones. */
+const maxChanges = 200
+
+/**
+ * Returns the latest changes of `key`, newest first. `oldest` is the oldest revision that can be
+ * read, and `timeOf` supplies the time of a change if the source does not record it.
+ */
+export async function loadKeyHistory(
+  key: Buffer,
+  source: Source,
+  {
+    oldest,
+    decoder,
+    timeOf,
+  }: {
+    oldest: number
+    decoder: ValueDecoder
+    timeOf(revision: number): Promise<Interval | undefined>
+  },
+): Promise<KeyHistory> {
+  const summarize = await createChangeSummarizer(decoder)
+  const changes: Omit<KeyChange, 'from' | 'to'>[] = []
+  let before: Buffer | undefined
+  let count = 0
+  let isCompacted = false
+  for await (const batch of source.changes({ key, range_end: Buffer.alloc(0) })) {
+    for (const { revision, isDeletion, pair: kv, time } of batch) {
+      const after = isDeletion ? undefined : Buffer.from(kv.value)
+      if (count++ === 0) isCompacted = !isDeletion && kv.version > 1
+      const summary = summarize({ key, before, after })
+      changes.push({ revision, ...timeFields(time), isDeletion, summary })
+      if (changes.length > 2 * maxChanges) changes.splice(0, maxChanges)
+      before = after
+    }
+  }
+  const latestChanges = changes.slice(-maxChanges).reverse()
+  for (const change of latestChanges) {
+    if (change.time === undefined) Object.assign(change, timeFields(await timeOf(change.revision)))
+  }
+  const newest = await source.revision()
+  const changesWithBounds = latestChanges.map((change, index): KeyChange => {
+    const { revision } = change
+    if (revision > oldest) return { ...change, from: Math.max(1, revision - 1), to: revision }
+    // The state before this change is unavailable, but its result can be read at the last revision
+    // before the next change.
+    const lastRevision = (latestChanges[index - 1]?.revision ?? newest + 1) - 1
+    return { ...change, from: lastRevision, to: lastRevision }
+  })
+  return { changes: changesWithBounds, isTruncated: count > maxChanges, isCompacted }
+}
+
+const timeFields = (interval: Interval | undefined): Pick<KeyChange, 'time' | 'isApproximate'> => {
+  return { time: interval?.to, ...(interval && isApproximate(interval) && { isApproximate: true }) }
+}
+
+/**
+ * Returns the line diff of two values, decoding structured values first. It is empty for a secret.
+ */
+export async function diffValues(
+  storedVersions: ValueVersions,
+  decoder: ValueDecoder,
+): Promise<ValueComparison['lines']> {
+  const versions = decryptUnlessSecret(storedVersions, decoder)
+  if (versions === undefined) return []
+  const { key, before, after } = versions
+  const { diffLines } = await import('../../../output/changed-lines.js')
+  const toText = (value: Buffer | undefined): string => {
+    if (value === undefined) return ''
+    const isCut = value.length > maxDisplayedBytes && decoder.decode(value, key) === undefined
+    return decoder.renderText(isCut ? value.subarray(0, maxDisplayedBytes) : value, key)
+  }
+  return [...diffLines(toText(before), toText(after))]
+}
+
+export async function compareVersions(
+  key: Buffer,
+  { before, after }: Record<'before' | 'after', KeyValueView | undefined>,
+  decoder: ValueDecoder,
+): Promise<ValueComparison> {
+  return {
+    lines: await diffValues({ key, before: before?.value, after: after?.value }, decoder),
+    from: before?.modRevision ?? 0,
+    to: after?.modRevision ?? 0,
+  }
+}

@@ -1,0 +1,188 @@
+// `LiveFeed` runs one watch on a cluster and broadcasts the changes in batches to every open UI. It
+// also records when each revision was observed, because etcd stores no timestamps.
+
+import type { Connection } from '../../../../connection/connect.js'
+import { isHistoryChanged, needsReread } from '../../../../connection/errors.js'
+import type { KeyRange } from '../../../../connection/key-range.js'
+import type { Clock } from '../../../../platform/clock.js'
+import type { Change } from '../../../../protocol/etcd/key-value-view.js'
+import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
+import { LazyEvent } from '../../../../protocol/etcd/watch-response.js'
+import { bytesToArg } from '../../../framework/arguments/argument.js'
+import { addObservation, downsample, type RevisionObservation } from '../history/revision-times.js'
+import { toRow } from '../keys/rows.js'
+import type { LiveUpdate, Row } from '../protocol.js'
+
+/**
+ * The maximum number of observations (records of when a revision was current) to keep. Beyond that
+ * they are thinned out to half as many.
+ */
+const maxObservations = 100_000
+
+/**
+ * Changes within this interval are sent as one update, because a user cannot follow faster updates.
+ */
+const batchIntervalMs = 100
+
+/**
+ * The maximum number of rows in one update. Beyond that the update has no rows, and the UI reloads
+ * its list.
+ */
+const maxRowsPerUpdate = 500
+
+interface WatchOptions {
+  readonly range: KeyRange
+  readonly revision: number
+  /** Discards what was read from the cluster so far, and returns its current revision. */
+  reopen(): Promise<number>
+}
+
+export class LiveFeed {
+  readonly #clock: Clock
+  readonly #listeners = new Set<(liveUpdate: LiveUpdate) => void>()
+  readonly #abortController = new AbortController()
+  /** The latest change of each key since the last update, or undefined if there were too many. */
+  #pendingChanges: Map<string, Change> | undefined = new Map()
+  #observations: RevisionObservation[] = []
+  #revision = 0
+  #restoreCount = 0
+  #isWatching = false
+  #isFlushScheduled = false
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** The times at which revisions were observed since the watch started. */
+  get observations(): RevisionObservation[] {
+    return this.#observations
+  }
+
+  /** The newest revision that was observed. */
+  get revision(): number {
+    return this.#revision
+  }
+
+  /** Whether the watch is established, so that every change is observed. */
+  get isWatching(): boolean {
+    return this.#isWatching
+  }
+
+  /**
+   * Watches `range` for changes after `revision` until `close()` is called or the server rejects
+   * the watch. If changes were compacted or the cluster was restored, it calls `reopen` for the
+   * current revision, makes the UIs reload, and continues from there.
+   */
+  async watch(
+    connection: Pick<Connection, 'watch'>,
+    { range, revision, reopen }: WatchOptions,
+  ): Promise<void> {
+    this.#revision = revision
+    for (;;) {
+      addObservation(this.#observations, this.#revision, this.#clock.wall())
+      const end = await this.#receiveChanges(connection, range)
+      if (end === 'closed') return
+      this.#revision = await reopen()
+      if (end === 'restored') {
+        this.#restoreCount++
+        this.#observations = []
+      }
+      this.#pendingChanges = undefined
+      this.#flush()
+    }
+  }
+
+  /** Runs one watch, and returns why it has ended. */
+  async #receiveChanges(
+    connection: Pick<Connection, 'watch'>,
+    range: KeyRange,
+  ): Promise<'closed' | 'compacted' | 'restored'> {
+    const createRequest = { ...range, start_revision: String(this.#revision + 1) }
+    const options = {
+      signal: this.#abortController.signal,
+      waitsForLeader: true,
+      decodesLate: true,
+      baseline: { revision: BigInt(this.#revision) },
+    }
+    try {
+      for await (const response of connection.watch(createRequest, options)) {
+        if (needsReread(response)) return isHistoryChanged(response) ? 'restored' : 'compacted'
+        this.#isWatching = true
+        for (const event of response.events) {
+          if (event instanceof LazyEvent) this.#recordChange(event.change)
+        }
+      }
+      return 'closed'
+    } catch (error) {
+      if (error instanceof EtcdError && error.code === 'historyChanged') return 'restored'
+      throw error
+    } finally {
+      this.#isWatching = false
+    }
+  }
+
+  /**
+   * Yields updates until `signal` is aborted. The first one is yielded immediately and has only the
+   * current revision.
+   */
+  async *subscribe(signal: AbortSignal): AsyncGenerator<LiveUpdate, void, undefined> {
+    const queue: LiveUpdate[] = [this.#createUpdate([])]
+    let wake = (): void => undefined
+    const listener = (liveUpdate: LiveUpdate): void => {
+      // Bound the queue of a slow subscriber by replacing it with one update that requests a full
+      // reload.
+      if (queue.length > 10) queue.splice(0, queue.length, { ...liveUpdate, rows: undefined })
+      else queue.push(liveUpdate)
+      wake()
+    }
+    this.#listeners.add(listener)
+    signal.addEventListener('abort', () => wake())
+    try {
+      while (!signal.aborted) {
+        const next = queue.shift()
+        if (next !== undefined) yield next
+        else await new Promise<void>((resolve) => (wake = resolve))
+      }
+    } finally {
+      this.#listeners.delete(listener)
+    }
+  }
+
+  close(): void {
+    this.#abortController.abort()
+  }
+
+  #recordChange(change: Change): void {
+    const { revision, pair: kv } = change
+    const time = this.#clock.wall()
+    // The previous revision was current until now.
+    addObservation(this.#observations, this.#revision, time)
+    addObservation(this.#observations, revision, time)
+    if (this.#observations.length > maxObservations) {
+      this.#observations = [...downsample(this.#observations, maxObservations / 2)]
+    }
+    this.#revision = revision
+    this.#pendingChanges?.set(bytesToArg(kv.key), change)
+    if ((this.#pendingChanges?.size ?? 0) > maxRowsPerUpdate) this.#pendingChanges = undefined
+    if (this.#isFlushScheduled) return
+    this.#isFlushScheduled = true
+    this.#clock.after(batchIntervalMs, () => this.#flush())
+  }
+
+  #createUpdate(rows: LiveUpdate['rows']): LiveUpdate {
+    const restoreCount = this.#restoreCount
+    return { revision: this.#revision, rows, ...(restoreCount > 0 && { restoreCount }) }
+  }
+
+  #flush(): void {
+    const rows =
+      this.#pendingChanges &&
+      Array.from(this.#pendingChanges, ([key, { revision, isDeletion, pair: kv }]): Row => {
+        return isDeletion ? { key, size: 0, revision, value: undefined } : toRow(kv)
+      })
+    const liveUpdate = this.#createUpdate(rows)
+    this.#pendingChanges = new Map()
+    this.#isFlushScheduled = false
+    for (const listener of this.#listeners) listener(liveUpdate)
+  }
+}

@@ -1,0 +1,160 @@
+// `SourceCache` opens one source (a cluster, a file or a backup) at any moment, that is, at a past
+// revision or time or in its latest state. Recently used moments stay open, so a file is opened
+// once for each revision. The latest state of a cluster is reopened after a write.
+import path from 'node:path'
+import type { Source } from '../../../../data/keyspace/sources/source.js'
+import {
+  notAMomentMessage,
+  parseMoment,
+  type SourceSpec,
+} from '../../../../data/keyspace/sources/source-spec.js'
+import { argToBytes } from '../../../framework/arguments/argument.js'
+import type { CommandContext } from '../../../framework/command.js'
+import { openCommandSource } from '../../../framework/sources/sources.js'
+import type { Moment } from '../protocol.js'
+import { ScreenError } from '../screen-error.js'
+import type { LiveFeed } from './live-feed.js'
+import { withSerializableReads } from './serializable-reads.js'
+
+/**
+ * The maximum number of moments at which the source stays open: the latest state, one past moment,
+ * and the two sides of a comparison.
+ */
+const maxOpenSources = 4
+
+interface SourceCacheDeps {
+  readonly ctx: CommandContext
+  /**
+   * The source, without a revision or time. If it is undefined, the source is the cluster of `ctx`.
+   */
+  readonly spec: SourceSpec | undefined
+  readonly live: Pick<LiveFeed, 'revision' | 'isWatching'>
+  /** A key or prefix that the user may read. The user may have no permission for other keys. */
+  readonly path: string
+  /** Returns whether the cluster has lost its quorum. */
+  hasNoQuorum(): boolean
+}
+
+export class SourceCache {
+  readonly #deps: SourceCacheDeps
+  /** The open sources, with the most recently used one last. */
+  readonly #sources = new Map<Moment, Promise<Source>>()
+  #usesSerializableReads = false
+  /**
+   * The names of a backup's first and last files and the size of the last one. This string changes
+   * whenever the backup grows or is pruned.
+   */
+  #backupFingerprint: string | undefined
+
+  constructor(deps: SourceCacheDeps) {
+    this.#deps = deps
+  }
+
+  /**
+   * Returns the source at `moment`. The latest state is at least as new as the last revision that
+   * the live feed observed.
+   */
+  async at(moment: Moment): Promise<Source> {
+    const { spec, live, hasNoQuorum } = this.#deps
+    if (hasNoQuorum() !== this.#usesSerializableReads) {
+      this.#usesSerializableReads = hasNoQuorum()
+      await this.clear()
+    }
+    const source = await this.#getOrOpen(moment)
+    if (moment !== undefined || spec !== undefined) return source
+    const isCurrent = live.isWatching && (await source.revision()) >= live.revision
+    return isCurrent ? source : this.reopenLatest()
+  }
+
+  /**
+   * Calls `read` with the latest state. A cluster is opened for this call alone, because the next
+   * write closes the cached one, and a slow read would then fail.
+   */
+  async withLatest<T>(read: (source: Source) => Promise<T>): Promise<T> {
+    if (this.#deps.spec !== undefined) return read(await this.at(undefined))
+    const source = await this.#open(undefined)
+    try {
+      return await read(source)
+    } finally {
+      await source.close()
+    }
+  }
+
+  /** Reopens the latest state, even if the cached one seems current. */
+  async reopenLatest(): Promise<Source> {
+    await this.#evict([undefined])
+    return this.#getOrOpen(undefined)
+  }
+
+  /**
+   * Clears the cache if the backup has changed, since a backup keeps growing while it is viewed. A
+   * snapshot file never changes.
+   */
+  async refreshIfBackupChanged(): Promise<void> {
+    const { spec, ctx } = this.#deps
+    if (spec?.kind !== 'path') return
+    const names = await ctx.files.list(spec.path).catch(() => [])
+    const lastFileStats = await ctx.files.stat(path.join(spec.path, names.at(-1) ?? ''))
+    const fingerprint = `${names[0]} ${names.at(-1)} ${lastFileStats?.size}`
+    if (this.#backupFingerprint !== undefined && this.#backupFingerprint !== fingerprint)
+      await this.clear()
+    this.#backupFingerprint = fingerprint
+  }
+
+  /**
+   * Closes all sources so that they are reopened on demand. A revision that the cluster has
+   * compacted may then be found in its backup.
+   */
+  async clear(): Promise<void> {
+    await this.#evict([...this.#sources.keys()])
+  }
+
+  close(): Promise<void> {
+    return this.clear()
+  }
+
+  #getOrOpen(moment: Moment): Promise<Source> {
+    const source = this.#sources.get(moment) ?? this.#open(moment)
+    this.#sources.delete(moment)
+    this.#sources.set(moment, source)
+    source.catch(() => this.#sources.delete(moment))
+    for (const oldest of this.#sources.keys()) {
+      if (this.#sources.size <= maxOpenSources) break
+      // A request may still be reading the evicted source. That request then fails, and the UI
+      // retries it.
+      this.#evict([oldest]).catch(() => undefined)
+    }
+    return source
+  }
+
+  async #open(moment: Moment): Promise<Source> {
+    const ctx = this.#usesSerializableReads ? withSerializableReads(this.#deps.ctx) : this.#deps.ctx
+    const { spec, path: readablePath } = this.#deps
+    const source = await openCommandSource(ctx, specAtMoment(spec, moment))
+    // A cluster source takes its revision from the first response that it receives. Left to itself,
+    // it would request a key that the user may not be allowed to read, so a permitted key is read
+    // first.
+    if (spec === undefined && readablePath !== '') await source.get([argToBytes(readablePath)])
+    return source
+  }
+
+  async #evict(moments: readonly Moment[]): Promise<void> {
+    const sources = moments.map((moment) => this.#sources.get(moment))
+    for (const moment of moments) this.#sources.delete(moment)
+    for (const source of sources) await (await source?.catch(() => undefined))?.close()
+  }
+}
+
+function specAtMoment(spec: SourceSpec | undefined, at: Moment): SourceSpec | undefined {
+  if (at === undefined) return spec
+  const text = at.trim().replace(/^@/, '')
+  const moment = /^0+$|^\d{16,}$/.test(text) ? undefined : parseMoment(text)
+  if (moment === undefined) throw new ScreenError(notAMomentMessage(text))
+  if (moment.history !== undefined) throw new ScreenError(earlierHistoryMessage)
+  return { ...(spec ?? { kind: 'cluster' }), ...moment }
+}
+
+/** The timeline of the UIs has the revisions of one history only, the newest. */
+export const earlierHistoryMessage =
+  'to browse a backup from before the cluster was restored, first save it as a snapshot: ' +
+  'snapshot save FILE --from FOLDER@h1'

@@ -1,0 +1,536 @@
+// A `SourceSession` implements the UI protocol (`Methods` and `StreamMethods`) for one source,
+// which is a cluster, a snapshot file, a data directory or a backup. The web UI (`tsctl ui`) and
+// the terminal UI (`tsctl browse`) both render its results; this module knows nothing about their
+// presentation.
+
+import assert from 'node:assert'
+import { prefixRange } from '../../../../connection/key-range.js'
+import type { Source } from '../../../../data/keyspace/sources/source.js'
+import type { SourceSpec } from '../../../../data/keyspace/sources/source-spec.js'
+import type { Clock } from '../../../../platform/clock.js'
+import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
+import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
+import { argToBytes } from '../../../framework/arguments/argument.js'
+import type { CommandContext } from '../../../framework/command.js'
+import { formatSuggestedCommand, localShell } from '../../../framework/hints/suggested-command.js'
+import type { ValueDecoder } from '../../../output/decode.js'
+import { loadAccessOverview } from '../cluster/access.js'
+import { createBackupMonitor } from '../cluster/backup-monitor.js'
+import { HealthMonitor, type HealthPoll } from '../cluster/health-monitor.js'
+import { OldRevisionReader } from '../cluster/old-revision-reader.js'
+import { loadSpaceUsage } from '../cluster/space.js'
+import type { Planner } from '../editing/planner.js'
+import type { UndoableWrite } from '../editing/undo-summary.js'
+import { countChangesBelow } from '../history/change-counts.js'
+import { listDeletedKeys } from '../history/deleted-rows.js'
+import { findRecentChanges } from '../history/recent-changes.js'
+import { revisionTime } from '../history/revision-times.js'
+import { TimelineLoader } from '../history/timeline-loader.js'
+import { listEntries, listSubdirectories } from '../keys/directory-entries.js'
+import { listRows, streamChangedRows, toRow } from '../keys/rows.js'
+import { searchKeys } from '../keys/search.js'
+import { compareVersions, loadKeyHistory, loadValueDetails } from '../keys/value.js'
+import type {
+  ClusterActivity,
+  Finding,
+  Methods,
+  Moment,
+  ReloadHint,
+  RowPage,
+  SessionInfo,
+  SourceList,
+  StreamMethods,
+} from '../protocol.js'
+import { ScreenError } from '../screen-error.js'
+import { LiveFeed } from './live-feed.js'
+import { SourceCache } from './source-cache.js'
+
+export interface SessionDeps {
+  /** The command context. If the source is a cluster, the context targets that cluster. */
+  readonly ctx: CommandContext
+  /**
+   * The file or directory to read, without a revision or time. If it is undefined, the source is
+   * the cluster.
+   */
+  readonly file: (SourceSpec & { kind: 'path' }) | undefined
+  /** The key or prefix to show first. */
+  readonly path: string
+  /** The moment (a revision or a time) to show first. */
+  readonly at: Moment
+  readonly version: string
+  readonly canWrite: boolean
+  /** Returns the decoder for values, which is loaded when the first value is shown. */
+  loadDecoder(): Promise<ValueDecoder>
+  /** Receives each write, with the command that undoes it. */
+  onUndoableWrite(write: UndoableWrite): void
+  /** Creates a function that polls the status of the members each time it is called. */
+  createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll>
+  /** Creates the source of the figures of `tsctl top`. */
+  createActivityFeed(ctx: CommandContext): Promise<ActivitySource>
+  /** Runs the checks of `tsctl doctor`. */
+  runDoctorChecks(ctx: CommandContext): Promise<readonly Finding[]>
+  /** Lists the other sources that the UI can switch to. */
+  listSources(): Promise<SourceList>
+}
+
+interface ActivitySource {
+  read(): Promise<ClusterActivity>
+  close(): void
+}
+
+/** One handler for each request/response method of the UI protocol. */
+export type MethodHandlers = {
+  /** `signal` is aborted when the caller no longer needs the result. */
+  readonly [Q in keyof Methods]: (
+    params: Methods[Q]['params'],
+    signal?: AbortSignal,
+  ) => Promise<Methods[Q]['result']>
+}
+
+/** One handler for each streaming method of the UI protocol. */
+export type StreamHandlers = {
+  readonly [S in keyof StreamMethods]: (
+    params: StreamMethods[S]['params'],
+    signal: AbortSignal,
+  ) => AsyncIterable<StreamMethods[S]['result']>
+}
+
+export interface SourceSession {
+  readonly methods: MethodHandlers
+  readonly streams: StreamHandlers
+  close(): Promise<void>
+}
+
+/**
+ * The number of rows that `start` returns, which is more than most windows show. The rest is loaded
+ * after the first render.
+ */
+const initialRowCount = 100
+
+/**
+ * Creates a session without waiting for the source, because a cluster that is unreachable now may
+ * respond later.
+ */
+export function createSourceSession(deps: SessionDeps): SourceSession {
+  const { ctx, file } = deps
+  const isCluster = file === undefined
+  const live = new LiveFeed(ctx.clock)
+  const health = isCluster ? new HealthMonitor(deps.createHealthPoller(ctx), ctx.clock) : undefined
+  const hasNoQuorum = (): boolean => health?.hasNoQuorum ?? false
+  const cache = new SourceCache({ ctx, spec: file, live, path: deps.path, hasNoQuorum })
+  const folder = isCluster ? ctx.settings.context?.backupLocation : file.path
+  const timeline = new TimelineLoader(ctx, { isCluster, folder, live, path: deps.path })
+  const oldRevisionReader =
+    health && new OldRevisionReader(ctx, async () => (await health.getHealth()).members)
+  let planner: Promise<Planner> | undefined
+  let activityFeed: Promise<ActivitySource> | undefined
+  const openActivityFeed = () => (activityFeed ??= deps.createActivityFeed(ctx))
+  let initialInfo: Promise<InitialInfo> | undefined
+  const start = async (): Promise<SessionInfo> => {
+    const isFirst = initialInfo === undefined
+    await cache.refreshIfBackupChanged()
+    initialInfo ??= loadInitialInfo(deps, cache).then((info) => {
+      if (isCluster) startWatching({ live, ctx, cache }, info)
+      return info
+    })
+    const info = await initialInfo.catch((error) => {
+      initialInfo = undefined
+      throw error
+    })
+    // The first call to `start` reuses the revision that `loadInitialInfo` has just read, because
+    // the UI shows nothing until that call returns.
+    const revision = isFirst ? info.revision : await (await cache.at(undefined)).revision()
+    return { ...info, revision, writes: (await planner)?.undoableWrites() ?? [] }
+  }
+  const keyMethods = withReopenRetry(cache, keyHandlers(cache, timeline, deps))
+  const keyStreams = keyStreamHandlers(ctx, cache, keyMethods)
+  return {
+    methods: withDiagnosis(ctx, {
+      async start({ includeRows = false }) {
+        const info = await start()
+        const { prefix, key: near, at } = info
+        const params = { prefix, near, after: undefined, at, max: initialRowCount }
+        // A failure to read the rows is ignored. The UI then requests the rows separately, and that
+        // request reports the error.
+        const rows = includeRows && keyMethods.rows(params).catch(() => undefined)
+        return { ...info, rows: (await rows) || undefined }
+      },
+      sources: () => deps.listSources(),
+      ...keyMethods,
+      changedRows: (params, signal = new AbortController().signal) =>
+        withReloadHint(ctx.clock, async () => {
+          let page: RowPage | undefined
+          for await (page of keyStreams.changes({ ...params, after: undefined }, signal)) {
+            signal.throwIfAborted()
+          }
+          assert(page !== undefined, 'the stream of changes ends with a complete page')
+          return page
+        }),
+      async space({ prefix, at }) {
+        // Prefer the database copy if there is one: unlike the cluster's API, it shows the size of
+        // old revisions.
+        const copy = at === undefined ? await oldRevisionReader?.source : undefined
+        return loadSpaceUsage(copy ?? (await cache.at(at)), prefix)
+      },
+      ...(health && oldRevisionReader
+        ? clusterHandlers(deps, { health, oldRevisionReader, openActivityFeed })
+        : fileHandlers),
+      ...(deps.canWrite && isCluster
+        ? writeHandlers(() => (planner ??= loadPlanner(deps, cache)), { start, cache })
+        : readOnlyHandlers),
+    }),
+    streams: {
+      ...keyStreams,
+      live: (_, signal) => live.subscribe(signal),
+    },
+    async close() {
+      health?.close()
+      await activityFeed?.then((feed) => feed.close())
+      live.close()
+      await oldRevisionReader?.close()
+      await cache.close()
+    },
+  }
+}
+
+/** Returns the handlers of slow queries, which stream their results incrementally. */
+function keyStreamHandlers(
+  ctx: CommandContext,
+  cache: SourceCache,
+  keyMethods: Pick<MethodHandlers, 'rows'>,
+): Omit<StreamHandlers, 'live'> {
+  return {
+    find: (params, signal) =>
+      streamWithDiagnosis(ctx, () => searchKeys(cache, params, { clock: ctx.clock, signal })),
+    changes: (params) =>
+      streamWithDiagnosis(ctx, async function* () {
+        // Reading one row first makes the cache switch to the backup if the cluster has compacted
+        // this moment.
+        const { prefix, after, at } = params
+        await keyMethods.rows({ prefix, after, at, max: 1 })
+        const sources = { older: await cache.at(params.at), now: await cache.at(undefined) }
+        yield* streamChangedRows(sources, params, ctx.clock)
+      }),
+  }
+}
+
+type HandlersFor<Q extends keyof Methods> = Pick<MethodHandlers, Q>
+
+function keyHandlers(
+  cache: SourceCache,
+  timeline: TimelineLoader,
+  { ctx: { clock }, loadDecoder }: SessionDeps,
+): Omit<
+  MethodHandlers,
+  | 'start'
+  | 'sources'
+  | 'space'
+  | 'changedRows'
+  | keyof typeof fileHandlers
+  | keyof typeof readOnlyHandlers
+> {
+  const openLatest = (): Promise<Source> => cache.at(undefined)
+  return {
+    timeline: async () => timeline.load(await openLatest()),
+    async moment({ at }) {
+      const revision = await (await cache.at(at)).revision()
+      return { revision, time: await timeline.timeOfRevision(revision) }
+    },
+    async levels({ prefix, at }) {
+      // List both states, so that directories created or deleted since the moment appear with their
+      // changes.
+      const sources =
+        at === undefined ? [await openLatest()] : [await cache.at(at), await openLatest()]
+      return listSubdirectories(sources, prefix)
+    },
+    names: async (params) => listEntries(await cache.at(params.at), params),
+    async counts({ prefixes, at }) {
+      const ranges = prefixes.map((prefix) => prefixRange(argToBytes(prefix)))
+      return { counts: await (await cache.at(at)).countKeys(ranges) }
+    },
+    async rows(params) {
+      const older = params.at === undefined ? undefined : await cache.at(params.at)
+      return listRows({ older, now: await openLatest() }, params)
+    },
+    async previews({ keys, at }) {
+      const kvs = await (await cache.at(at)).get(keys.map(argToBytes))
+      return { rows: kvs.map((kv) => (kv === undefined ? null : toRow(kv))) }
+    },
+    async recent({ prefix }) {
+      const source = await openLatest()
+      return findRecentChanges(source, prefix, (await timeline.load(source)).oldest)
+    },
+    async deleted(params) {
+      const observations = await timeline.observations()
+      const timeOf = (revision: number) => revisionTime(observations, revision)
+      return withReloadHint(clock, () =>
+        cache.withLatest((source) => listDeletedKeys(source, { ...params, timeOf })),
+      )
+    },
+    async marks({ prefixes, at }, signal) {
+      const sides = { older: await cache.at(at), now: await openLatest() }
+      return { marks: await countChangesBelow(sides, prefixes, signal) }
+    },
+    async value({ key, at, isRevealed = false }) {
+      const source = await cache.at(at)
+      const [kv] = await source.get([argToBytes(key)])
+      return kv && loadValueDetails(kv, { source, decoder: await loadDecoder(), isRevealed })
+    },
+    async history({ key }) {
+      const source = await openLatest()
+      const { oldest } = await timeline.load(source)
+      const timeOf = (revision: number) => timeline.timeOfRevision(revision)
+      return loadKeyHistory(argToBytes(key), source, {
+        oldest,
+        decoder: await loadDecoder(),
+        timeOf,
+      })
+    },
+    async difference({ key, from, to }) {
+      const lookupKeys = [argToBytes(key)]
+      const [[older], [newer]] = (await Promise.all(
+        [from, to].map(async (at) => (await cache.at(at)).get(lookupKeys)),
+      )) as [(KeyValueView | undefined)[], (KeyValueView | undefined)[]]
+      return compareVersions(argToBytes(key), { before: older, after: newer }, await loadDecoder())
+    },
+  }
+}
+
+const minReloadDelayMs = 1000
+
+/** A reload waits this many times as long as the previous request took. */
+const reloadBackoffFactor = 10
+
+async function withReloadHint<T>(clock: Clock, load: () => Promise<T>): Promise<T & ReloadHint> {
+  const startMs = clock.now()
+  const result = await load()
+  const backoffMs = reloadBackoffFactor * (clock.now() - startMs)
+  return { ...result, reloadDelayMs: Math.max(minReloadDelayMs, backoffMs) }
+}
+
+/**
+ * Wraps handlers so that each retries once with reopened sources if the cluster has just compacted
+ * the revision or the backup has just removed a file.
+ */
+function withReopenRetry<A extends Partial<MethodHandlers>>(cache: SourceCache, handlers: A): A {
+  return wrapHandlers(handlers, async (invoke) => {
+    try {
+      return await invoke()
+    } catch (error) {
+      const codes = [error, (error as Error).cause].map(
+        (failure) => (failure as { code?: unknown })?.code,
+      )
+      if (!codes.includes('compacted') && !codes.includes('ENOENT')) throw error
+      await cache.clear()
+      return invoke()
+    }
+  })
+}
+
+/** Wraps handlers so that their errors carry the same diagnosis as on the command line. */
+function withDiagnosis(ctx: CommandContext, handlers: MethodHandlers): MethodHandlers {
+  return wrapHandlers(handlers, (invoke) =>
+    invoke().catch((error) => throwWithDiagnosis(error, ctx)),
+  )
+}
+
+async function* streamWithDiagnosis<T>(
+  ctx: CommandContext,
+  openStream: () => AsyncIterable<T>,
+): AsyncGenerator<T, void, undefined> {
+  try {
+    yield* openStream()
+  } catch (error) {
+    await throwWithDiagnosis(error, ctx)
+  }
+}
+
+async function throwWithDiagnosis(error: unknown, ctx: CommandContext): Promise<never> {
+  if (error instanceof ScreenError) throw error
+  const { explainError } = await import('../../../framework/hints/explain-error.js')
+  const diagnosis = (await explainError(error, ctx).catch(() => '')).trim()
+  // The message of an `EtcdError` is clear enough when there is no diagnosis.
+  const etcdMessage = error instanceof EtcdError ? error.message : ''
+  throw diagnosis + etcdMessage === ''
+    ? error
+    : new ScreenError(diagnosis || etcdMessage, { cause: error })
+}
+
+/** Returns the same handlers, with each call passed through `wrapper`. */
+function wrapHandlers<A extends Partial<MethodHandlers>>(
+  handlers: A,
+  wrapper: (invoke: () => Promise<unknown>) => Promise<unknown>,
+): A {
+  const entries = Object.entries(handlers).map(([name, handler]) => {
+    const invoke = handler as (...args: unknown[]) => Promise<unknown>
+    return [name, (...args: unknown[]) => wrapper(() => invoke(...args))]
+  })
+  // The cast is safe because wrapping does not change the signature of a handler.
+  return Object.fromEntries(entries) as A
+}
+
+interface ClusterReaders {
+  readonly health: HealthMonitor
+  readonly oldRevisionReader: OldRevisionReader
+  openActivityFeed(): Promise<ActivitySource>
+}
+
+function clusterHandlers(
+  { ctx, runDoctorChecks }: SessionDeps,
+  { health, oldRevisionReader, openActivityFeed }: ClusterReaders,
+): HandlersFor<keyof typeof fileHandlers> {
+  const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
+  return {
+    cluster: () => health.getHealth(),
+    activity: async () => (await openActivityFeed()).read(),
+    backup: createBackupMonitor(ctx),
+    findings: async () => ({ findings: [...(await runDoctorChecks(ctx))] }),
+    access: async () => loadAccessOverview(await ctx.connect(), callOptions),
+    async file() {
+      const { maintenance } = await ctx.connect()
+      const { dbSize, dbSizeInUse, dbSizeQuota } = await maintenance.status(callOptions)
+      const quota = Number(dbSizeQuota)
+      return {
+        size: Number(dbSize),
+        inUse: Number(dbSizeInUse),
+        quota: quota > 0 ? quota : undefined,
+        copy: await oldRevisionReader.describeCopy(),
+      }
+    },
+    async oldRevisions() {
+      await oldRevisionReader.download()
+      return { revision: (await oldRevisionReader.describeCopy())?.revision ?? 0 }
+    },
+  }
+}
+
+const fileHandlers = {
+  cluster: async () => rejectRequest('a file has no members'),
+  activity: async () => rejectRequest('only a cluster has metrics'),
+  backup: async () => undefined,
+  findings: async () => ({ findings: [] }),
+  access: async () => rejectRequest('only a cluster has users and permissions'),
+  file: async () => undefined,
+  oldRevisions: async () =>
+    rejectRequest('the sizes shown for a file already include old revisions'),
+}
+
+/** A read-only session gets these handlers, so it has no code path that writes. */
+const readOnlyHandlers = {
+  plan: async () => rejectRequest('this session is read-only'),
+  write: async () => rejectRequest('this session is read-only'),
+}
+
+/**
+ * Loads the planner, which previews and executes writes. It is loaded only when the user makes the
+ * first change, so that it does not delay showing the first keys.
+ */
+async function loadPlanner(
+  { ctx, onUndoableWrite, loadDecoder }: SessionDeps,
+  cache: SourceCache,
+): Promise<Planner> {
+  const [{ Planner: PlannerClass }, { createUndoRecorder }] = await Promise.all([
+    import('../editing/planner.js'),
+    import('../../../framework/plans/undo.js'),
+  ])
+  return new PlannerClass({
+    decoder: await loadDecoder(),
+    connect: () => ctx.connect(),
+    openLatest: () => cache.reopenLatest(),
+    openAt: (at) => cache.at(at),
+    withLatest: (read) => cache.withLatest(read),
+    createUndoRecorder: (report) => createUndoRecorder(ctx, { report }),
+    onUndoableWrite,
+    formatCommand: (args) => formatSuggestedCommand(args, ctx),
+    deadlineMs: ctx.globals.commandTimeoutMs,
+  })
+}
+
+function writeHandlers(
+  planner: () => Promise<Planner>,
+  { start, cache }: { start(): Promise<SessionInfo>; cache: SourceCache },
+): HandlersFor<'plan' | 'write'> {
+  return {
+    async plan(intent) {
+      const { canWrite, refusal } = await start()
+      return canWrite
+        ? (await planner()).plan(intent)
+        : rejectRequest(refusal ?? 'this session is read-only')
+    },
+    async write({ plan }) {
+      const writeResult = await (await planner()).write(plan)
+      await cache.reopenLatest()
+      return writeResult
+    },
+  }
+}
+
+function rejectRequest(problem: string): never {
+  throw new ScreenError(problem)
+}
+
+type InitialInfo = Omit<SessionInfo, 'writes' | 'rows'>
+
+async function loadInitialInfo(
+  { ctx, file, path, ...deps }: SessionDeps,
+  cache: SourceCache,
+): Promise<InitialInfo> {
+  const source = await cache.at(undefined)
+  const isCluster = file === undefined
+  const isDirectory = path === '' || path.endsWith('/') || !(await isKey(source, path))
+  const prefix = isDirectory ? withTrailingSlash(path) : path.slice(0, path.lastIndexOf('/') + 1)
+  const connection = isCluster ? await ctx.connect() : undefined
+  const refusal = connection?.guard?.refusal()
+  const protectedKeys = isCluster ? (ctx.settings.context?.guard?.protected ?? []) : []
+  const revision = await source.revision()
+  const initialRevision =
+    deps.at === undefined ? revision : await (await cache.at(deps.at)).revision()
+  return {
+    version: deps.version,
+    name: source.name.replace(/https?:\/\//g, ''),
+    kind: isCluster ? 'cluster' : 'file',
+    command: isCluster ? formatSuggestedCommand([], ctx) : 'tsctl',
+    shell: localShell(),
+    from: file?.path,
+    prefix,
+    key: isDirectory ? undefined : path,
+    at: initialRevision < revision ? String(initialRevision) : undefined,
+    canWrite: deps.canWrite && isCluster && refusal === undefined,
+    refusal: refusal?.message,
+    protected: protectedKeys.map(({ prefix }) => prefix),
+    revision,
+  }
+}
+
+const isKey = async (source: Source, path: string): Promise<boolean> =>
+  (await source.get([argToBytes(path)]))[0] !== undefined
+
+const withTrailingSlash = (path: string): string =>
+  path === '' || path.endsWith('/') ? path : `${path}/`
+
+/**
+ * Starts watching all keys. If that watch ends, as it does for a user who may not read all keys,
+ * the initial prefix is watched instead.
+ */
+function startWatching(
+  { live, ctx, cache }: { live: LiveFeed; ctx: CommandContext; cache: SourceCache },
+  initialInfo: Pick<SessionInfo, 'revision' | 'prefix'>,
+): void {
+  const reopen = async (): Promise<number> => {
+    await cache.clear()
+    return (await cache.at(undefined)).revision()
+  }
+  const watch = async (): Promise<void> => {
+    const connection = await ctx.connect()
+    for (const prefix of ['', initialInfo.prefix]) {
+      const range = prefixRange(argToBytes(prefix))
+      await live.watch(connection, {
+        range,
+        revision: live.revision || initialInfo.revision,
+        reopen,
+      })
+    }
+  }
+  // A failed watch is not fatal: without live updates the UI may be stale, but it is still correct.
+  watch().catch(() => undefined)
+}

@@ -1,0 +1,65 @@
+// These tests check that the changes in a large directory are reported incrementally, and that the
+// scan stops when the consumer does.
+import { expect, test } from 'vitest'
+import { searchRows, streamChangedRows } from '../../../../../src/cli/ui/model/keys/rows.js'
+import { createKeyValue } from '../../../../../src/data/keyspace/key-values.js'
+import type { Source } from '../../../../../src/data/keyspace/sources/source.js'
+import type { KeyValueView } from '../../../../../src/protocol/etcd/key-value-view.js'
+import { createManualClock } from '../../../../support/manual-clock.js'
+
+/** Creates a source with ten batches of 100 keys. Each batch takes one second on a manual clock. */
+function slowSource(valueAt: (index: number) => string) {
+  const clock = createManualClock()
+  const seen = { batches: 0 }
+  const source: Pick<Source, 'timeline' | 'keyValues' | 'get' | 'revision'> = {
+    timeline: {},
+    async *keyValues() {
+      for (; seen.batches < 10; seen.batches++) {
+        clock.advance(1000)
+        yield Array.from({ length: 100 }, (_, at): KeyValueView => {
+          const index = 100 * seen.batches + at
+          const key = Buffer.from(`/a/${String(index).padStart(4, '0')}`)
+          return createKeyValue({ key, value: Buffer.from(valueAt(index)) })
+        })
+      }
+    },
+    get: async () => [],
+    revision: async () => 7,
+  }
+  return { source, seen, clock }
+}
+
+const params = { prefix: '/a/', at: '5', after: undefined }
+
+test('reports sparse changes as they are found, with the number of keys scanned', async () => {
+  const [older, now] = [slowSource(() => 'x'), slowSource((at) => (at % 600 === 50 ? 'y' : 'x'))]
+  const reports: [scannedCount: number, keys: string[], hasMore: boolean][] = []
+  const sources = { older: older.source, now: now.source }
+  for await (const { scannedCount, rows, hasMore } of streamChangedRows(
+    sources,
+    params,
+    now.clock,
+  )) {
+    reports.push([scannedCount, rows.map(({ key }) => key), hasMore])
+  }
+  expect(reports[0]).toEqual([100, ['/a/0050'], true])
+  expect(reports[5]).toEqual([600, ['/a/0050'], true])
+  expect(reports.at(-1)).toEqual([1000, ['/a/0050', '/a/0650'], false])
+})
+
+test('stops reading when the consumer stops iterating', async () => {
+  const [older, now] = [slowSource(() => 'x'), slowSource(() => 'x')]
+  const sources = { older: older.source, now: now.source }
+  for await (const { scannedCount } of streamChangedRows(sources, params, now.clock)) {
+    if (scannedCount >= 300) break
+  }
+  expect(now.seen.batches).toBeLessThan(5)
+})
+
+test('a search that reports no progress still returns 500 matches', async () => {
+  const { source } = slowSource(() => 'match')
+  const query = { prefix: '/a/', text: 'match' }
+  const counts: number[] = []
+  for await (const { rows } of searchRows(source, query, { now: () => 0 })) counts.push(rows.length)
+  expect(counts).toEqual([500])
+})

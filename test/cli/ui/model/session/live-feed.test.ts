@@ -1,0 +1,31 @@
+// These tests check that the live feed continues after its watch can no longer deliver all changes.
+import { expect, test } from 'vitest'
+import { LiveFeed } from '../../../../../src/cli/ui/model/session/live-feed.js'
+import type { Connection } from '../../../../../src/connection/connect.js'
+import { prefixRange } from '../../../../../src/connection/key-range.js'
+import { WatchResponse } from '../../../../../src/protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../../../../src/protocol/etcd/rpc-errors.js'
+import { createManualClock } from '../../../../support/manual-clock.js'
+
+test('watches again and makes the UIs reload after a compaction and after a restore', async () => {
+  const startRevisions: unknown[] = []
+  async function* respond(): AsyncGenerator<WatchResponse, void, undefined> {
+    if (startRevisions.length === 1) {
+      yield WatchResponse.fromPartial({ canceled: true, compact_revision: '60' })
+    } else if (startRevisions.length === 2) throw new EtcdError('historyChanged')
+  }
+  const watch: Connection['watch'] = ({ start_revision }) => {
+    startRevisions.push(start_revision)
+    return Object.assign(respond(), { requestProgress: async () => undefined })
+  }
+  const feed = new LiveFeed(createManualClock())
+  const updates = feed.subscribe(new AbortController().signal)
+  await updates.next()
+  const revisions = [70, 7]
+  const reopen = async (): Promise<number> => revisions.shift() ?? 0
+  await feed.watch({ watch }, { range: prefixRange(Buffer.alloc(0)), revision: 50, reopen })
+  expect(startRevisions).toEqual(['51', '71', '8'])
+  expect((await updates.next()).value).toEqual({ revision: 70, rows: undefined })
+  expect((await updates.next()).value).toEqual({ revision: 7, rows: undefined, restoreCount: 1 })
+  expect(feed.observations.map(({ revision }) => revision)).toEqual([7])
+})
