@@ -6,10 +6,8 @@ import { once } from 'node:events'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { budgets } from './budgets.js'
-import { compareSamples, type Goal, median, type Print } from './comparison.js'
-import { loadDataset } from './dataset.js'
-import type { LoadKind, LoadResult } from './load.js'
-import type { MixedLoadOptions } from './mixed-load.js'
+import { compareSamples, type Goal, median, type Print } from './harness/comparison.js'
+import { loadDataset } from './harness/dataset.js'
 import {
   clientEnv,
   cpuSeconds,
@@ -19,8 +17,16 @@ import {
   runTimeoutMs,
   startProgram,
   tsctl,
-} from './processes.js'
-import { baselineServer, bundledServer, etcd, type MeasuredServer, startServer } from './servers.js'
+} from './harness/processes.js'
+import {
+  baselineServer,
+  bundledServer,
+  etcd,
+  type MeasuredServer,
+  startServer,
+} from './harness/servers.js'
+import type { LoadKind, LoadResult } from './load/load.js'
+import type { MixedLoadOptions } from './load/mixed-load.js'
 
 export interface BenchContext {
   /**
@@ -104,7 +110,7 @@ export async function runLoadGenerator(
   { port, pid }: MeasuredServer,
   kind: LoadKind,
 ): Promise<LoadMetrics> {
-  const generator = path.join(import.meta.dirname, 'load.ts')
+  const generator = path.join(import.meta.dirname, 'load/load.ts')
   const args = [port, kind, loadSeconds, inFlight, connections].map(String)
   const cpuSecondsBefore = cpuSeconds(pid)
   const { stdout } = await run(process.execPath, ['--import', 'tsx', generator, ...args])
@@ -277,7 +283,7 @@ export async function benchManyPuts({ server, print }: BenchContext): Promise<vo
   const env = clientEnv(server.port)
   const program = {
     name: 'tsctl',
-    argv: [process.execPath, path.join(import.meta.dirname, 'puts.mjs')],
+    argv: [process.execPath, path.join(import.meta.dirname, 'load/puts.mjs')],
   }
   const ours = [await measureRun(program, [String(putCount)], { env })]
   const startMs = performance.now()

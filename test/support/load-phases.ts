@@ -1,6 +1,6 @@
 // This module defines the phases of the load test. Each phase generates one kind of load and
 // measures the server. A phase fails if a watcher receives incorrect events or a lease misbehaves.
-import { cpuSeconds } from '../../bench/processes.js'
+import { cpuSeconds } from '../../bench/harness/processes.js'
 import {
   compact,
   deleteAll,

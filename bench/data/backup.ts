@@ -1,0 +1,218 @@
+// This benchmark measures the cost and the lag of the backup agent (`backup follow`) under full
+// write load, compared with the same load without it. It also measures how fast a point in time can
+// be read from a backup with a million keys and a million changes.
+import { once } from 'node:events'
+import { mkdir, stat } from 'node:fs/promises'
+import path from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { writeRecords } from '../../scripts/big-snapshot.js'
+import { ChainWriter } from '../../src/data/backup/agent/chain-writer.js'
+import { maxSegmentBytes } from '../../src/data/backup/agent/journal.js'
+import { finishedFiles, readChain } from '../../src/data/backup/chain/chain.js'
+import { frameKind, readFrameChunks } from '../../src/data/backup/format/frames.js'
+import { openIndex, writeIndex } from '../../src/data/backup/format/key-index.js'
+import { isChangesFrame, lastRevisionIn } from '../../src/data/backup/format/records.js'
+import { decodeSample } from '../../src/data/backup/format/samples.js'
+import type { RevisionSample } from '../../src/data/backup/format/segment-header.js'
+import { createFolderStore, type Store } from '../../src/data/backup/store/store.js'
+import { systemFiles as files } from '../../src/platform/files.js'
+import { KeyValue } from '../../src/protocol/etcd/gen/kv.js'
+import { type Change, KeyValueView } from '../../src/protocol/etcd/key-value-view.js'
+import { encodeRevision } from '../../src/storage/schema.js'
+import { type BenchContext, type LoadMetrics, runLoadGenerator } from '../core-benchmarks.js'
+import { compareSamples } from '../harness/comparison.js'
+import {
+  clientEnv,
+  cpuSeconds,
+  measureRun,
+  residentBytes,
+  startProgram,
+  tsctl,
+} from '../harness/processes.js'
+import { bundledServer, etcd, startServer } from '../harness/servers.js'
+
+export async function benchBackup(bench: BenchContext): Promise<void> {
+  for (const kind of bench.hasEtcd ? [etcd, bundledServer] : [bundledServer]) {
+    await measureBackupAgent(bench, kind)
+  }
+  await measureLargeBackupReads(bench)
+}
+
+const rounds = 3
+
+async function measureBackupAgent({ dir, print }: BenchContext, kind: typeof etcd): Promise<void> {
+  await using server = await startServer(kind)
+  const folder = path.join(dir, `backup-${server.name}`)
+  const runLoadRounds = async () => {
+    await runLoadGenerator(server, 'put')
+    const results: LoadMetrics[] = []
+    for (let round = 0; round < rounds; round++) results.push(await runLoadGenerator(server, 'put'))
+    return results
+  }
+  const withoutAgent = await runLoadRounds()
+  const env = clientEnv(server.port)
+  const agent = startProgram(tsctl, ['backup', 'follow', folder], { env, stdout: 'ignore' })
+  const pid = agent.pid ?? 0
+  // Run one load first, so that the agent's startup cost is not measured.
+  await runLoadGenerator(server, 'put')
+  const cpuSecondsBefore = cpuSeconds(pid)
+  const withAgent = await runLoadRounds()
+  const puts = withAgent.reduce((sum, { calls }) => sum + calls, 0)
+  const costUs = ((cpuSeconds(pid) - cpuSecondsBefore) * 1e6) / puts
+  const memory = residentBytes(pid) / 2 ** 20
+  agent.kill()
+  await once(agent, 'exit')
+  const sides = (samples: (result: LoadMetrics) => number) =>
+    [
+      { name: 'followed', samples: withAgent.map(samples) },
+      { name: 'alone', samples: withoutAgent.map(samples) },
+    ] as const
+  const rates = sides(({ rate }) => rate)
+  const costs = sides((result) => result.costUs)
+  print(compareSamples(`${server.name}: puts per second`, ...rates, { digits: 0, unit: '/s' }))
+  print(
+    compareSamples(`${server.name}: server CPU time per put`, ...costs, { digits: 0, unit: 'us' }),
+  )
+  const lag = Math.max(...(await measureLagsMs(createFolderStore(folder, files))))
+  const lagText = `${(lag / 1000).toFixed(2)} s behind at most (goal: below 1 s)`
+  const cost = `${costUs.toFixed(0)} us of CPU time per change, ${memory.toFixed(0)} MiB`
+  print(`${server.name}: the backup agent was ${lagText}, and used ${cost}`)
+}
+
+/** Starts `backup follow` and resolves once it has written a snapshot and its index. */
+export async function startBackupAgent(port: number, folder: string): Promise<AsyncDisposable> {
+  const args = ['backup', 'follow', folder]
+  const agent = startProgram(tsctl, args, { env: clientEnv(port), stdout: 'ignore' })
+  const store = createFolderStore(folder, files)
+  const isReady = async (): Promise<boolean> => {
+    if (!(await files.exists(folder))) return false
+    const finishedFileList = finishedFiles((await readChain(store)).runs)
+    const snapshot = finishedFileList.find(({ name }) => name.endsWith('.db'))
+    const index = snapshot && (await openIndex(store, snapshot))
+    await index?.close()
+    return index !== undefined
+  }
+  while (!(await isReady())) await setTimeout(50)
+  return {
+    async [Symbol.asyncDispose]() {
+      agent.kill()
+      await once(agent, 'exit')
+    },
+  }
+}
+
+/**
+ * Returns the lag for each sample of the cluster's revision: the time until the backup had written
+ * all changes up to that revision.
+ */
+async function measureLagsMs(store: Store): Promise<number[]> {
+  const lags: number[] = [0]
+  let pendingSamples: RevisionSample[] = []
+  let lastRevision = 0
+  for (const { name, validSize } of (await readChain(store)).runs.flatMap((run) => run.segments)) {
+    const handle = await store.open(name)
+    for await (const chunk of readFrameChunks(handle, { file: name, end: validSize })) {
+      for (const frame of chunk.frames) {
+        if (frame.kind === frameKind.sample) {
+          const sample = decodeSample(chunk.bytes, frame)
+          if (sample.revision > lastRevision) pendingSamples.push(sample)
+        }
+        if (!isChangesFrame(frame)) continue
+        lastRevision = lastRevisionIn(chunk, frame)
+        for (const { time, revision } of pendingSamples)
+          if (revision <= lastRevision) lags.push(frame.time - time)
+        pendingSamples = pendingSamples.filter(({ revision }) => revision > lastRevision)
+      }
+    }
+    await handle.close()
+  }
+  return lags
+}
+
+const million = 1_000_000
+const batchSize = 1000
+
+/**
+ * Writes a backup with a snapshot of a million keys, a million later changes, and their indexes.
+ * Returns a `FOLDER@TIME` argument for a time near the end.
+ */
+export async function writeLargeBackup(folder: string): Promise<string> {
+  await mkdir(folder)
+  const store = createFolderStore(folder, files)
+  let now = Date.now() - 3_000_000
+  const writer = new ChainWriter(store, await readChain(store), () => now)
+  const snapshotFile = await writer.createFile('db')
+  await snapshotFile.close()
+  const recordOf = (index: number) => {
+    const { pair } = changeOf(index)
+    return { key: encodeRevision(index + 2, 0), value: pair.bytes }
+  }
+  await writeRecords(path.join(folder, snapshotFile.name), { count: million, recordOf })
+  const { size } = await stat(path.join(folder, snapshotFile.name))
+  const auth = { isEnabled: false, revision: 0 }
+  const revision = million + 1
+  const snapshot = { file: snapshotFile.name, size, revision, compactRevision: -1, time: now, auth }
+  const identity = { history: 'large', clusterId: '1' }
+  await writer.startSegment({ ...identity, after: revision, snapshot })
+  for (let from = million; from < 2 * million; from += batchSize) {
+    const changes = Array.from({ length: batchSize }, (_, offset) => changeOf(from + offset))
+    await writer.append(changes, { isComplete: true })
+    now += 1000
+    const sample = { time: now, revision: from + batchSize + 1, compactRevision: -1 }
+    await writer.appendSample(sample)
+    if (writer.size > maxSegmentBytes)
+      await writer.startSegment({ ...identity, after: sample.revision, sample })
+  }
+  await writer.close()
+  for (const finishedFile of finishedFiles((await readChain(store)).runs)) {
+    await writeIndex(store, finishedFile, {
+      readStore: store,
+      signal: new AbortController().signal,
+    })
+  }
+  return `${folder}@${new Date(now - 5000).toISOString()}`
+}
+
+async function measureLargeBackupReads({ dir, print }: BenchContext): Promise<void> {
+  const moment = await writeLargeBackup(path.join(dir, 'large'))
+  const snapshotPath = path.join(dir, 'moment.db')
+  const commands: readonly (readonly [goal: string, ...words: string[]])[] = [
+    ['2 s and 200 MiB', 'ls'],
+    ['200 MiB', 'find', '/registry', '--name', 'pod-77'],
+    ['200 MiB', 'history', '/registry/pods/7/pod-7'],
+    ['5 s and 200 MiB', 'find', '--deleted', '--since', '1h'],
+    ['10 s and 200 MiB', 'snapshot', 'save', snapshotPath],
+  ]
+  for (const [goal, ...args] of commands) {
+    const env = clientEnv(0)
+    const { wallMs, cpuMs, peakBytes } = await measureRun(tsctl, [...args, '--from', moment], {
+      env,
+    })
+    const [wall, cpu] = [wallMs, cpuMs].map((ms) => `${(ms / 1000).toFixed(1)} s`)
+    const memory = `${(peakBytes / 2 ** 20).toFixed(0)} MiB`
+    const name = args.filter((arg) => arg !== snapshotPath).join(' ')
+    print(`${name} --from TIME: ${wall}, ${cpu} of CPU time, ${memory} (goal: ${goal})`)
+  }
+}
+
+/**
+ * Returns the change at `index`. Each key is written with a 200-byte value. Later, every eleventh
+ * key is deleted, and the others are written again.
+ */
+function changeOf(index: number): Change {
+  const revision = index + 2
+  const name = `/registry/pods/${index % 50}/pod-${index % million}`
+  const createRevision = String((index % million) + 2)
+  const isDeletion = index >= million && index % 11 === 0
+  const bytes = Buffer.from(
+    KeyValue.encode({
+      key: Buffer.from(name),
+      value: Buffer.alloc(200, 'v'),
+      lease: '0',
+      create_revision: createRevision,
+      mod_revision: `${revision}`,
+      version: '1',
+    }).finish(),
+  )
+  return { revision, isDeletion, pair: new KeyValueView(bytes, 0, bytes.length) }
+}

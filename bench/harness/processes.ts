@@ -1,0 +1,147 @@
+// This module runs child processes and measures them from the outside: wall time from spawn to
+// exit, CPU time, and peak resident memory.
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, openSync, readFileSync } from 'node:fs'
+import path from 'node:path'
+import { checkout } from '../../test/support/program.js'
+
+/** A program to run. `argv` is the executable followed by the arguments that precede all others. */
+export interface Program {
+  readonly name: string
+  readonly argv: readonly string[]
+}
+
+export const tsctl: Program = {
+  name: 'tsctl',
+  argv: [process.execPath, path.join(checkout, 'bin/tsctl.js')],
+}
+export const etcdctl: Program = { name: 'etcdctl', argv: ['etcdctl'] }
+/**
+ * etcdutl exists from etcd 3.5 on. From 3.6 on, it is the only etcd tool that works on snapshot
+ * files.
+ */
+export const etcdutl: Program = { name: 'etcdutl', argv: ['etcdutl'] }
+export const bareNode: Program = { name: 'node -e 0', argv: [process.execPath, '-e', '0'] }
+
+/**
+ * The time after which a run is considered hung. It is ten times the longest run on a slow machine.
+ */
+export const runTimeoutMs = 300_000
+
+export interface RunMetrics {
+  wallMs: number
+  /** The CPU time, or 0 if the system does not report it. */
+  cpuMs: number
+  /** The peak resident memory, or 0 if the system does not report it. */
+  peakBytes: number
+}
+
+export function isInstalled(program: string): boolean {
+  return spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined
+}
+
+/** Returns the environment that points tsctl or etcdctl at a local server. */
+export const clientEnv = (port: number): NodeJS.ProcessEnv => ({
+  PATH: process.env.PATH,
+  ETCDCTL_API: '3',
+  ETCDCTL_ENDPOINTS: `127.0.0.1:${port}`,
+})
+
+export function startProgram(
+  { argv }: Program,
+  args: readonly string[],
+  { env, stdout }: { env: NodeJS.ProcessEnv; stdout: 'ignore' | 'pipe' | number },
+): ChildProcess {
+  const [command = '', ...leadingArgs] = argv
+  const child = spawn(command, [...leadingArgs, ...args], {
+    env,
+    stdio: ['ignore', stdout, 'pipe'],
+  })
+  child.stderr?.resume()
+  return child
+}
+
+/**
+ * Runs a program to completion and measures it. Standard output goes to `file`, if there is one.
+ * Throws unless the program exits with one of `exitCodes`.
+ */
+export async function measureRun(
+  program: Program,
+  args: readonly string[],
+  options: { env: NodeJS.ProcessEnv; file?: string; exitCodes?: readonly number[] },
+): Promise<RunMetrics> {
+  const { env, file, exitCodes = [0] } = options
+  const output = file === undefined ? undefined : openSync(file, 'w')
+  const startMs = performance.now()
+  const child = startProgram(program, args, { env, stdout: output ?? 'ignore' })
+  const usageSampler = sampleUsage(child)
+  const killTimer = setTimeout(() => child.kill('SIGKILL'), runTimeoutMs)
+  let stderrText = ''
+  child.stderr?.on('data', (chunk: Buffer) => {
+    stderrText += chunk.toString()
+  })
+  const [code, signal] = await once(child, 'exit')
+  const wallMs = performance.now() - startMs
+  clearTimeout(killTimer)
+  if (output !== undefined) closeSync(output)
+  if (!exitCodes.includes(code))
+    throw new Error(
+      `${program.name} ${args.join(' ')} exited with ${code ?? signal}: ${stderrText}`,
+    )
+  return { wallMs, ...usageSampler.stop() }
+}
+
+/**
+ * Periodically samples a process's CPU time and peak memory. Both values only increase, so only the
+ * growth after the last sample is missed.
+ */
+function sampleUsage(child: ChildProcess): { stop(): Pick<RunMetrics, 'cpuMs' | 'peakBytes'> } {
+  let [cpuMs, peakBytes] = [0, 0]
+  const sample = () => {
+    cpuMs = Math.max(cpuMs, cpuSeconds(child.pid ?? 0) * 1000)
+    peakBytes = Math.max(peakBytes, peakResidentBytes(child.pid ?? 0))
+  }
+  const timer = setInterval(sample, 10)
+  return {
+    stop() {
+      clearInterval(timer)
+      return { cpuMs, peakBytes }
+    },
+  }
+}
+
+function statusKilobytes(pid: number | undefined, field: string): number {
+  try {
+    const status = readFileSync(`/proc/${pid}/status`, 'latin1')
+    return Number(new RegExp(`^${field}:\\s*(\\d+) kB`, 'm').exec(status)?.[1] ?? 0)
+  } catch {
+    return 0 // The process has exited, or this system has no /proc.
+  }
+}
+
+/** Returns the current resident memory of a process, or 0 if the system does not report it. */
+export function residentBytes(pid: number): number {
+  return statusKilobytes(pid, 'VmRSS') * 1024
+}
+
+/** Returns the peak resident memory of a process, or 0 if the system does not report it. */
+export function peakResidentBytes(pid: number): number {
+  return statusKilobytes(pid, 'VmHWM') * 1024
+}
+
+/** Returns the CPU time that a process has used so far, or 0 if the system does not report it. */
+export function cpuSeconds(pid: number): number {
+  try {
+    const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
+    // Skip the command name, which can contain any character. User and system time are fields 14
+    // and 15.
+    const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
+    return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond
+  } catch {
+    return 0
+  }
+}
+
+/** USER_HZ, which is 100 on all Linux systems. */
+const ticksPerSecond = 100

@@ -1,0 +1,149 @@
+// This module starts the servers under test, tsctl and etcd. Each runs in its own process with a
+// fresh data directory on the same disk. Both use etcd's defaults, so every write is synced before
+// it is acknowledged.
+import type { ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import net from 'node:net'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { PutRequest } from '../../src/protocol/etcd/gen/rpc.js'
+import { RawClient } from '../load/raw-client.js'
+import { type Program, startProgram, tsctl } from './processes.js'
+
+export interface MeasuredServer extends AsyncDisposable {
+  readonly name: string
+  readonly port: number
+  /** The peer port. A server without peers may use it for something else. */
+  readonly peerPort: number
+  readonly pid: number
+  /** The time from the spawn to the response to the first put. */
+  readonly startMs: number
+}
+
+export interface ServerKind {
+  readonly program: Program
+  args(location: { port: number; peerPort: number; dataDir: string }): string[]
+}
+
+export const bundledServer: ServerKind = {
+  program: tsctl,
+  args: ({ port, dataDir }) => [
+    'server',
+    `--data-dir=${dataDir}`,
+    `--listen-client-urls=http://127.0.0.1:${port}`,
+    '--listen-peer-urls=',
+    '--log-level=warn',
+  ],
+}
+
+const tlsFixtures = path.join(import.meta.dirname, '../../fixtures/tls')
+
+/** The client flags for connecting to the TLS port of `secureServer`. */
+export const tlsFlags: readonly string[] = [
+  `--cacert=${path.join(tlsFixtures, 'ca.crt')}`,
+  `--cert=${path.join(tlsFixtures, 'client.crt')}`,
+  `--key=${path.join(tlsFixtures, 'client.key')}`,
+]
+
+/** A server that also serves clients over TLS, on `peerPort`. */
+export const secureServer: ServerKind = {
+  program: tsctl,
+  args: ({ port, peerPort, dataDir }) => [
+    ...['server', `--data-dir=${dataDir}`, '--listen-peer-urls=', '--log-level=error'],
+    `--listen-client-urls=http://127.0.0.1:${port},https://127.0.0.1:${peerPort}`,
+    `--cert-file=${path.join(tlsFixtures, 'server.crt')}`,
+    `--key-file=${path.join(tlsFixtures, 'server.key')}`,
+    `--trusted-ca-file=${path.join(tlsFixtures, 'ca.crt')}`,
+    '--client-cert-auth',
+  ],
+}
+
+export const etcd: ServerKind = {
+  program: { name: 'etcd', argv: ['etcd'] },
+  args: ({ port, peerPort, dataDir }) => [
+    `--data-dir=${dataDir}`,
+    `--listen-client-urls=http://127.0.0.1:${port}`,
+    `--advertise-client-urls=http://127.0.0.1:${port}`,
+    `--listen-peer-urls=http://127.0.0.1:${peerPort}`,
+    `--initial-advertise-peer-urls=http://127.0.0.1:${peerPort}`,
+    `--initial-cluster=default=http://127.0.0.1:${peerPort}`,
+    '--logger=zap',
+    '--log-level=error',
+  ],
+}
+
+/**
+ * Returns the baseline server: etcd or, to measure the cost of a change, the tsctl build in the
+ * folder OTHER_TSCTL.
+ */
+export function baselineServer(): ServerKind {
+  const { OTHER_TSCTL: folder } = process.env
+  if (folder === undefined) return etcd
+  const argv = [process.execPath, path.join(folder, 'bin/tsctl.js')]
+  return { ...bundledServer, program: { name: 'other tsctl', argv } }
+}
+
+export async function startServer({ program, args }: ServerKind): Promise<MeasuredServer> {
+  const dir = mkdtempSync(path.join(tmpdir(), 'tsctl-bench-'))
+  const [port, peerPort] = await freePorts()
+  const serverArgs = args({ port, peerPort, dataDir: path.join(dir, 'data') })
+  const spawnedAtMs = performance.now()
+  const child = startProgram(program, serverArgs, {
+    env: { PATH: process.env.PATH },
+    stdout: 'ignore',
+  })
+  let stderrText = ''
+  child.stderr?.on('data', (chunk: Buffer) => {
+    stderrText = (stderrText + chunk.toString()).slice(-4096)
+  })
+  while (!(await tryPut(port))) {
+    if (child.exitCode !== null) throw new Error(`${program.name} did not start: ${stderrText}`)
+  }
+  return {
+    name: program.name,
+    port,
+    peerPort,
+    pid: child.pid ?? 0,
+    startMs: performance.now() - spawnedAtMs,
+    async [Symbol.asyncDispose]() {
+      await killAndWait(child)
+      rmSync(dir, { recursive: true, force: true })
+    },
+  }
+}
+
+async function killAndWait(child: ChildProcess): Promise<void> {
+  if (child.exitCode !== null || child.signalCode !== null) return
+  child.kill('SIGKILL')
+  await once(child, 'exit')
+}
+
+/** The delay before reconnecting after a refused connection. */
+const reconnectDelayMs = 2
+
+async function tryPut(port: number): Promise<boolean> {
+  const request = PutRequest.fromPartial({ key: Buffer.from('bench/first') })
+  let client: RawClient | undefined
+  const succeeded = await new Promise<boolean>((resolve) => {
+    client = new RawClient(port, '/etcdserverpb.KV/Put', () => resolve(false))
+    client.call(PutRequest.encode(request).finish(), resolve)
+  })
+  client?.close()
+  if (!succeeded) await new Promise((resolve) => setTimeout(resolve, reconnectDelayMs))
+  return succeeded
+}
+
+/** Two ports that were free a moment ago. */
+async function freePorts(): Promise<[port: number, peerPort: number]> {
+  const servers = [net.createServer(), net.createServer()] as const
+  const ports: number[] = []
+  for (const server of servers) {
+    server.listen(0, '127.0.0.1')
+    await once(server, 'listening')
+    ports.push((server.address() as net.AddressInfo).port)
+  }
+  for (const server of servers) server.close()
+  const [port = 0, peerPort = 0] = ports
+  return [port, peerPort]
+}
