@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { writeRecords } from '../../scripts/big-snapshot.js'
+import { writeRecords } from '../../scripts/generate/big-snapshot.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { type Comparison, compareSamples } from '../harness/comparison.js'
 import {

@@ -4,7 +4,7 @@
 //     /reg/name00/0000000 … /reg/name49/0999999    a million keys in 50 directories
 //     /often                                       500,000 changes to one key
 //     /seldom                                      ten changes, spread evenly among those
-import { encodeKeyValue, type Records } from '../../scripts/big-snapshot.js'
+import { encodeKeyValue, type Records } from '../../scripts/generate/big-snapshot.js'
 import { encodeRevision } from '../../src/storage/schema.js'
 
 export const keyCount = Number(process.env.BENCH_BROWSE_KEYS ?? 1_000_000)

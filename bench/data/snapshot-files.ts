@@ -3,7 +3,7 @@
 // nothing. With etcd 3.7, the baseline for file commands is etcdutl.
 import { rmSync } from 'node:fs'
 import path from 'node:path'
-import { writeBigSnapshot } from '../../scripts/big-snapshot.js'
+import { writeBigSnapshot } from '../../scripts/generate/big-snapshot.js'
 import { type BenchContext, compareTools } from '../core-benchmarks.js'
 import { compareSamples } from '../harness/comparison.js'
 import {

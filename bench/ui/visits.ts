@@ -2,7 +2,7 @@
 // benchmarks.
 import { rmSync } from 'node:fs'
 import path from 'node:path'
-import { encodeKeyValue, type Records, writeRecords } from '../../scripts/big-snapshot.js'
+import { encodeKeyValue, type Records, writeRecords } from '../../scripts/generate/big-snapshot.js'
 import { encodeRevision } from '../../src/storage/schema.js'
 import { clientEnv, measureRun, tsctl } from '../harness/processes.js'
 import { bundledServer, type MeasuredServer, startServer } from '../harness/servers.js'

@@ -1,5 +1,5 @@
-// This test runs six rounds of the chaos test on three real processes. `npx tsx scripts/chaos.ts`
-// runs it for longer.
+// This test runs six rounds of the chaos test on three real processes. `npx tsx
+// scripts/chaos/cluster.ts` runs it for longer.
 import { expect, test } from 'vitest'
 import { runChaos } from '../support/chaos.js'
 import { startProcessCluster } from '../support/cluster.js'

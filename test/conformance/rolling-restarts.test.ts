@@ -1,5 +1,5 @@
 // This test restarts each member of a cluster under steady writes through all of them. It is the
-// short form of `scripts/rolling-restarts.ts`.
+// short form of `scripts/chaos/rolling-restarts.ts`.
 import { expect, test } from 'vitest'
 import { startProcessCluster } from '../support/cluster.js'
 import { runRollingRestarts } from '../support/rolling-restarts.js'

@@ -1,5 +1,5 @@
 // These tests check that backups and undo data written by released versions can be read in full,
-// produce the recorded output, and can be continued. scripts/record-backup.ts describes the history
+// produce the recorded output, and can be continued. scripts/record/backup.ts describes the history
 // of the recorded cluster.
 
 import { spawn } from 'node:child_process'

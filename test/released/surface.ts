@@ -1,5 +1,5 @@
 // This module collects the public interface of a version: its global flags, its commands with their
-// arguments and flags, and the exports of each entry point. scripts/record-release.ts records it
+// arguments and flags, and the exports of each entry point. scripts/record/release.ts records it
 // for each release, and every later version is compared with those recordings.
 
 import { readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// Tests the quick situations of `top` and `doctor` on etcd. scripts/check-situations.ts runs all of
+// Tests the quick situations of `top` and `doctor` on etcd. scripts/check/situations.ts runs all of
 // them, also on the bundled server.
 import { test } from 'vitest'
 import { describeWithEtcd } from '../../support/real-etcd.js'

@@ -1,4 +1,4 @@
-// A short run of the backup chaos test. `npx tsx scripts/prove-backup.ts` runs the long version.
+// A short run of the backup chaos test. `npx tsx scripts/chaos/backup.ts` runs the long version.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'

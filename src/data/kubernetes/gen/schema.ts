@@ -1,5 +1,5 @@
-// schema.ts: made by scripts/gen-kubernetes.ts from the tags of k8s.io/api and
-// k8s.io/apimachinery (Apache-2.0). Do not edit. ../schema.ts describes the format.
+// schema.ts: made by scripts/generate/kubernetes-schema.ts from the tags of
+// k8s.io/api and k8s.io/apimachinery (Apache-2.0). Do not edit. ../schema.ts describes the format.
 
 /** A line for each version of an API: its kinds, and the number of their message. */
 export const kinds = `admission.k8s.io/v1 AdmissionReview=0

@@ -1,4 +1,4 @@
-// Tests the report of `tsctl top` on running servers. scripts/check-top.ts does the same in real
+// Tests the report of `tsctl top` on running servers. scripts/check/top.ts does the same in real
 // time with separate processes.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'

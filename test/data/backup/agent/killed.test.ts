@@ -1,5 +1,5 @@
 // Tests that data which a reader has seen in a bucket stays there when the backup agent, its
-// connection or the S3 server is killed. `npx tsx scripts/prove-backup.ts --bucket` runs a longer
+// connection or the S3 server is killed. `npx tsx scripts/chaos/backup.ts --bucket` runs a longer
 // version.
 
 import { expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-// This is the short form of scripts/chaos-client.ts: one real etcd, and one round for each of the
+// This is the short form of scripts/chaos/client.ts: one real etcd, and one round for each of the
 // faults that need no further members and little processor time.
 import { expect, test } from 'vitest'
 import { describeWithEtcd } from '../../../support/real-etcd.js'

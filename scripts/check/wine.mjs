@@ -1,12 +1,12 @@
 // `npm run check:wine -- NODE_FOLDER` runs `npm start` and smoke-test.mjs with Windows' Node under
 // Wine, in a fresh copy of this checkout. NODE_FOLDER contains node.exe and npm.cmd. It needs a
 // registry, for the packages that are built for Windows.
-import '../test/support/aws-isolation.mjs'
+import '../../test/support/aws-isolation.mjs'
 import { execFileSync, spawnSync } from 'node:child_process'
 import fs from 'node:fs'
 import os from 'node:os'
 import path from 'node:path'
-import { root } from '../packaging/options.mjs'
+import { root } from '../../packaging/options.mjs'
 
 const nodeFolder = path.resolve(process.argv[2] ?? '')
 if (!fs.existsSync(path.join(nodeFolder, 'node.exe'))) {
@@ -80,7 +80,7 @@ try {
   copyCheckout()
   fillNpmCache()
   runInWine('npm start')
-  runInWine('node scripts/smoke-test.mjs')
+  runInWine('node scripts/check/smoke-test.mjs')
 } finally {
   // This ends only the processes of our own Wine prefix.
   spawnSync('wineserver', ['--kill'], { env })

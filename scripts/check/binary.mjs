@@ -5,13 +5,13 @@
 //
 // It is part of `npm run check:install`, and needs a package registry, root privileges, and
 // Debian's busybox-static, which the image contains.
-import '../test/support/aws-isolation.mjs'
+import '../../test/support/aws-isolation.mjs'
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { root } from '../packaging/options.mjs'
-import { makeRootFolder } from '../packaging/root-folder.mjs'
+import { root } from '../../packaging/options.mjs'
+import { makeRootFolder } from '../../packaging/root-folder.mjs'
 
 const binaries = '/usr/local/bin'
 const tsctl = `${binaries}/tsctl`

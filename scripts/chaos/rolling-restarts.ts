@@ -2,12 +2,12 @@
 // of them, and prints the failed writes and the longest wait. It needs a build. `etcd` is the one
 // on the PATH.
 //
-//     npx tsx scripts/rolling-restarts.ts [--members tsctl,tsctl,etcd] [--rounds 20] [--kill]
-import '../test/support/aws-isolation.mjs'
+//     npx tsx scripts/chaos/rolling-restarts.ts [--members tsctl,tsctl,etcd] [--rounds 20] [--kill]
+import '../../test/support/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
-import { type Program, startProcessCluster } from '../test/support/cluster.js'
-import { runRollingRestarts } from '../test/support/rolling-restarts.js'
+import { type Program, startProcessCluster } from '../../test/support/cluster.js'
+import { runRollingRestarts } from '../../test/support/rolling-restarts.js'
 
 const { values: flags } = parseArgs({
   options: {

@@ -6,22 +6,22 @@
 // It writes fixtures/released/NAME/ by running the CLI as a user would. The fixtures include the
 // data of a stopped and of a killed server, a snapshot, exports, contexts, watch state files, a
 // continuous backup and undo data.
-import '../test/support/aws-isolation.mjs'
+import '../../test/support/aws-isolation.mjs'
 import { execFile } from 'node:child_process'
 import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { currentTypeGraph } from '../test/released/public-types.js'
-import { currentSurface } from '../test/released/surface.js'
-import { runTsctl, startServerProcess } from '../test/support/server-process.js'
-import { recordBackup } from './record-backup.js'
+import { currentTypeGraph } from '../../test/released/public-types.js'
+import { currentSurface } from '../../test/released/surface.js'
+import { runTsctl, startServerProcess } from '../../test/support/server-process.js'
+import { recordBackup } from './backup.js'
 
 const [name] = process.argv.slice(2)
 if (name === undefined || !/^[\w.]+$/.test(name)) {
   throw new Error('specify the commit or version of the release')
 }
-const target = path.join(import.meta.dirname, '../fixtures/released', name)
+const target = path.join(import.meta.dirname, '../../fixtures/released', name)
 const work = await mkdtemp(path.join(tmpdir(), 'release-'))
 const dataDir = path.join(work, 'data')
 

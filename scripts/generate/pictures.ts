@@ -1,19 +1,19 @@
 // This script regenerates the manual's screenshots in headless Chromium (`npx tsx
-// scripts/pictures.ts`, after a build). Those of the keys in `tsctl ui` show deterministic sample
-// data that is defined here.
-import '../test/support/aws-isolation.mjs'
+// scripts/generate/pictures.ts`, after a build). Those of the keys in `tsctl ui` show deterministic
+// sample data that is defined here.
+import '../../test/support/aws-isolation.mjs'
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { Etcd } from '../src/sdk/client/client.js'
-import { tsctl } from '../test/conformance/tools.js'
-import { startBrowser } from '../test/support/browser.js'
-import { startEmbedded } from '../test/support/embedded.js'
-import { startSyntheticBackup } from '../test/support/synthetic-backup.js'
-import { startWebUiServer } from '../test/support/web-ui-server.js'
+import { Etcd } from '../../src/sdk/client/client.js'
+import { tsctl } from '../../test/conformance/tools.js'
+import { startBrowser } from '../../test/support/browser.js'
+import { startEmbedded } from '../../test/support/embedded.js'
+import { startSyntheticBackup } from '../../test/support/synthetic-backup.js'
+import { startWebUiServer } from '../../test/support/web-ui-server.js'
 import { takeMonitoringPictures } from './monitoring-pictures.js'
 
-const folder = path.join(import.meta.dirname, '../docs/pictures')
+const folder = path.join(import.meta.dirname, '../../docs/pictures')
 
 const services = ['accounts', 'billing', 'cart', 'catalog', 'checkout', 'delivery', 'search']
 

@@ -1,13 +1,13 @@
 // This script records how Java reads generated `.properties` files, so that the tests need no JDK.
 //
-//     npx tsx scripts/record-properties.ts [COUNT [SEED]]
-import '../test/support/aws-isolation.mjs'
+//     npx tsx scripts/record/properties.ts [COUNT [SEED]]
+import '../../test/support/aws-isolation.mjs'
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import fc from 'fast-check'
-import { joined, slightlyBroken } from '../test/data/documents/generated-text.js'
+import { joined, slightlyBroken } from '../../test/data/documents/generated-text.js'
 
 /** Reads one file in base64 from each line, and prints its entries as a JSON object, or null. */
 const javaProgram = String.raw`
@@ -70,7 +70,7 @@ try {
   const input = texts.map((text) => `${Buffer.from(text).toString('base64')}\n`).join('')
   const results = `${execFileSync('java', [program], { input, maxBuffer: 2 ** 30 })}`.split('\n')
   const rows = texts.map((text, index) => ({ text, java: JSON.parse(results[index] ?? '') }))
-  const fixture = new URL('../fixtures/properties/java.jsonl', import.meta.url)
+  const fixture = new URL('../../fixtures/properties/java.jsonl', import.meta.url)
   writeFileSync(fixture, rows.map((row) => `${JSON.stringify(row)}\n`).join(''))
 } finally {
   rmSync(folder, { recursive: true })

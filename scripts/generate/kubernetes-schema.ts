@@ -1,6 +1,6 @@
 // This script generates the schema of every object that Kubernetes stores in etcd: `npx tsx
-// scripts/gen-kubernetes.ts [VERSION]`. It needs Go, and downloads the Kubernetes sources from the
-// Go module proxy.
+// scripts/generate/kubernetes-schema.ts [VERSION]`. It needs Go, and downloads the Kubernetes
+// sources from the Go module proxy.
 //
 // Each field's number, its JSON name and whether an empty value is omitted come from the Go struct
 // tags. For example,
@@ -244,8 +244,8 @@ const kindLines = [...kinds]
     const numbers = [...messageIdByKind].map(([kind, name]) => `${kind}=${classes.get(name)}`)
     return [apiVersion, ...numbers].join(' ')
   })
-const source = `// schema.ts: made by scripts/gen-kubernetes.ts from the tags of k8s.io/api and
-// k8s.io/apimachinery (Apache-2.0). Do not edit. ../schema.ts describes the format.
+const source = `// schema.ts: made by scripts/generate/kubernetes-schema.ts from the tags of
+// k8s.io/api and k8s.io/apimachinery (Apache-2.0). Do not edit. ../schema.ts describes the format.
 
 /** A line for each version of an API: its kinds, and the number of their message. */
 export const kinds = \`${kindLines.join('\n')}\`
@@ -253,6 +253,6 @@ export const kinds = \`${kindLines.join('\n')}\`
 /** A line for each message. */
 export const messages = \`${lines.join('\n')}\`
 `
-const outputFile = path.join(import.meta.dirname, '../src/data/kubernetes/gen/schema.ts')
+const outputFile = path.join(import.meta.dirname, '../../src/data/kubernetes/gen/schema.ts')
 mkdirSync(path.dirname(outputFile), { recursive: true })
 writeFileSync(outputFile, source)

@@ -4,9 +4,9 @@
 //     npm run sim:mirror -- --seeds 2000   runs seeds 1 to 2000 without the events
 //     npm run sim:mirror -- --mutations    injects bugs and checks that they are detected
 //     npm run sim:mirror -- --mutations --only lease   only the bugs with this text in their name
-import '../test/support/aws-isolation.mjs'
-import { mirrorMutations } from '../test/simulation/mirror/mutations.js'
-import { runSimulationScript } from '../test/simulation/seed-runner.js'
+import '../../test/support/aws-isolation.mjs'
+import { mirrorMutations } from '../../test/simulation/mirror/mutations.js'
+import { runSimulationScript } from '../../test/simulation/seed-runner.js'
 
 await runSimulationScript({
   entryPoint: 'test/simulation/mirror/simulation.ts',

@@ -2,22 +2,22 @@
 // objects stored. It uses an in-memory bucket and a simulated clock. It includes the checks of the
 // monitor, but neither snapshots nor key indexes.
 //
-//     npx tsx scripts/bucket-day.ts --changes 2 --value-bytes 1000 --upload-every 5
+//     npx tsx scripts/simulate/bucket-day.ts --changes 2 --value-bytes 1000 --upload-every 5
 
-import { silentLog } from '../src/platform/log.js'
-import { captureLog } from '../test/support/capture-log.js'
-import '../test/support/aws-isolation.mjs'
+import { silentLog } from '../../src/platform/log.js'
+import { captureLog } from '../../test/support/capture-log.js'
+import '../../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
-import { ChainWriter } from '../src/data/backup/agent/chain-writer.js'
-import { maxSegmentBytes } from '../src/data/backup/agent/journal.js'
-import { BackupMonitor } from '../src/data/backup/agent/monitor.js'
-import { readChain } from '../src/data/backup/chain/chain.js'
-import { BucketStore } from '../src/data/backup/store/bucket-store.js'
-import type { Bucket } from '../src/data/s3/bucket.js'
-import { changesFrom } from '../test/data/backup/changes.js'
-import { FakeBucket } from '../test/support/fake-bucket.js'
-import { seededRandom } from '../test/support/fake-files.js'
-import { createManualClock } from '../test/support/manual-clock.js'
+import { ChainWriter } from '../../src/data/backup/agent/chain-writer.js'
+import { maxSegmentBytes } from '../../src/data/backup/agent/journal.js'
+import { BackupMonitor } from '../../src/data/backup/agent/monitor.js'
+import { readChain } from '../../src/data/backup/chain/chain.js'
+import { BucketStore } from '../../src/data/backup/store/bucket-store.js'
+import type { Bucket } from '../../src/data/s3/bucket.js'
+import { changesFrom } from '../../test/data/backup/changes.js'
+import { FakeBucket } from '../../test/support/fake-bucket.js'
+import { seededRandom } from '../../test/support/fake-files.js'
+import { createManualClock } from '../../test/support/manual-clock.js'
 
 const { values } = parseArgs({
   options: {

@@ -1,11 +1,11 @@
 // This script regenerates docs/reference/commands.md, either in full (`npm run manual`) or for some
 // commands (`npm run manual -- get put`). It needs a build, because it runs the examples.
-import '../test/support/aws-isolation.mjs'
+import '../../test/support/aws-isolation.mjs'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { commandsPage } from '../test/docs/commands.js'
+import { commandsPage } from '../../test/docs/commands.js'
 
-const file = path.join(import.meta.dirname, '../docs/reference/commands.md')
+const file = path.join(import.meta.dirname, '../../docs/reference/commands.md')
 const existingText = existsSync(file) ? readFileSync(file, 'utf8') : ''
 const commandNames = process.argv.slice(2)
 writeFileSync(

@@ -6,14 +6,14 @@
 //
 // With `-- --runtimes`, it also runs a client program on newer Node versions, bun and deno, which
 // downloads about 400 MB.
-import '../test/support/aws-isolation.mjs'
+import '../../test/support/aws-isolation.mjs'
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { root } from '../packaging/options.mjs'
-import { checkBinary } from './check-binary.mjs'
+import { root } from '../../packaging/options.mjs'
+import { checkBinary } from './binary.mjs'
 
 const folder = fs.mkdtempSync(path.join(tmpdir(), 'tsctl-install-'))
 const project = path.join(folder, 'project')

@@ -1,14 +1,14 @@
 // This script generates a snapshot file of any size without a server: `npx tsx
-// scripts/big-snapshot.ts FILE [MEGABYTES]` (default 1000). The contents depend only on the size.
-// Values are 1 KiB, every 10th record overwrites a key and every 50th is a deletion, so the file
-// has a history. Memory use is constant.
-import '../test/support/aws-isolation.mjs'
+// scripts/generate/big-snapshot.ts FILE [MEGABYTES]` (default 1000). The contents depend only on
+// the size. Values are 1 KiB, every 10th record overwrites a key and every 50th is a deletion, so
+// the file has a history. Memory use is constant.
+import '../../test/support/aws-isolation.mjs'
 import { setImmediate } from 'node:timers/promises'
-import { readDigest } from '../src/data/snapshot/file/digest.js'
-import { systemFiles as files } from '../src/platform/files.js'
-import { KeyValue } from '../src/protocol/etcd/gen/kv.js'
-import { type BucketStream, type Item, writeDatabase } from '../src/storage/bbolt/writer.js'
-import { bucketNames, encodeMember, encodeRevision, metaKey } from '../src/storage/schema.js'
+import { readDigest } from '../../src/data/snapshot/file/digest.js'
+import { systemFiles as files } from '../../src/platform/files.js'
+import { KeyValue } from '../../src/protocol/etcd/gen/kv.js'
+import { type BucketStream, type Item, writeDatabase } from '../../src/storage/bbolt/writer.js'
+import { bucketNames, encodeMember, encodeRevision, metaKey } from '../../src/storage/schema.js'
 
 const valueBytes = 1024
 const recordsPerBatch = 1024
@@ -112,7 +112,7 @@ export async function writeRecords(file: string, keyRecords: Records): Promise<v
 
 async function main([file, megabytes = '1000']: readonly string[]): Promise<void> {
   if (file === undefined || !(Number(megabytes) > 0)) {
-    process.stderr.write('usage: npx tsx scripts/big-snapshot.ts FILE [MEGABYTES]\n')
+    process.stderr.write('usage: npx tsx scripts/generate/big-snapshot.ts FILE [MEGABYTES]\n')
     process.exitCode = 1
     return
   }

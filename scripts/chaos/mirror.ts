@@ -1,13 +1,13 @@
 // This script mirrors between two real etcd clusters under faults, in both directions. It needs a
 // build. docs/internals/simulation.md describes it.
 //
-//     npx tsx scripts/chaos-mirror.ts --other-etcd FOLDER --rounds 12 --seed 1
-import '../test/support/aws-isolation.mjs'
+//     npx tsx scripts/chaos/mirror.ts --other-etcd FOLDER --rounds 12 --seed 1
+import '../../test/support/aws-isolation.mjs'
 import { accessSync } from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
-import { runMirrorChaos } from '../test/data/mirror/chaos/run.js'
-import { startSecureCluster } from '../test/data/mirror/chaos/secure-cluster.js'
+import { runMirrorChaos } from '../../test/data/mirror/chaos/run.js'
+import { startSecureCluster } from '../../test/data/mirror/chaos/secure-cluster.js'
 
 const { values } = parseArgs({
   options: {

@@ -8,17 +8,17 @@
 //     --keep DIR          keeps the directory and the history of each seed that is printed
 //     --restore-every N   starts etcd from the result of every Nth seed, or of none with 0
 //     --skip-doctor       does not compare doctor with etcd
-import '../test/support/aws-isolation.mjs'
+import '../../test/support/aws-isolation.mjs'
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { deserialize, serialize } from 'node:v8'
-import type { Scenario } from '../test/simulation/salvage/damage/scenario.js'
-import { writeDirectory } from '../test/simulation/salvage/directory.js'
-import { simulateSalvage, workloadOfSeed } from '../test/simulation/salvage/simulation.js'
-import { describeSeed, OutcomeTable } from '../test/simulation/salvage/summary.js'
-import { type Recording, recordWorkload } from '../test/simulation/salvage/workload/record.js'
+import type { Scenario } from '../../test/simulation/salvage/damage/scenario.js'
+import { writeDirectory } from '../../test/simulation/salvage/directory.js'
+import { simulateSalvage, workloadOfSeed } from '../../test/simulation/salvage/simulation.js'
+import { describeSeed, OutcomeTable } from '../../test/simulation/salvage/summary.js'
+import { type Recording, recordWorkload } from '../../test/simulation/salvage/workload/record.js'
 
 const { values: flags } = parseArgs({
   options: {

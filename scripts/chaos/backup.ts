@@ -2,16 +2,16 @@
 // gave while its members and the backup agent were being killed. With `--program etcd`, it uses the
 // etcd on the PATH.
 //
-//     npx tsx scripts/prove-backup.ts --program etcd --writes 10000 --seed 1 --bucket
-import '../test/support/aws-isolation.mjs'
+//     npx tsx scripts/chaos/backup.ts --program etcd --writes 10000 --seed 1 --bucket
+import '../../test/support/aws-isolation.mjs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
-import { folderTarget, runBackupChaos } from '../test/data/backup/chaos.js'
-import { startChaosBucket } from '../test/data/backup/chaos-bucket.js'
-import { startProcessCluster } from '../test/support/cluster.js'
-import { seededRandom } from '../test/support/fake-files.js'
+import { folderTarget, runBackupChaos } from '../../test/data/backup/chaos.js'
+import { startChaosBucket } from '../../test/data/backup/chaos-bucket.js'
+import { startProcessCluster } from '../../test/support/cluster.js'
+import { seededRandom } from '../../test/support/fake-files.js'
 
 const { values } = parseArgs({
   options: {

@@ -2,12 +2,17 @@
 // `lock`, against a cluster with one fault in each round. It needs the build. With
 // `--program etcd`, it uses the etcd on the PATH.
 //
-//     npx tsx scripts/chaos-client.ts --program etcd --tokens jwt --rounds 200 --seed 1
-//     npx tsx scripts/chaos-client.ts --program etcd --rounds 10 --faults learner,removal
-import '../test/support/aws-isolation.mjs'
+//     npx tsx scripts/chaos/client.ts --program etcd --tokens jwt --rounds 200 --seed 1
+//     npx tsx scripts/chaos/client.ts --program etcd --rounds 10 --faults learner,removal
+import '../../test/support/aws-isolation.mjs'
 import { inspect, parseArgs } from 'node:util'
-import { type FaultName, faults, type Round, runClientChaos } from '../test/sdk/client/chaos/run.js'
-import { seededRandom } from '../test/support/cutting-proxy.js'
+import {
+  type FaultName,
+  faults,
+  type Round,
+  runClientChaos,
+} from '../../test/sdk/client/chaos/run.js'
+import { seededRandom } from '../../test/support/cutting-proxy.js'
 
 const { values } = parseArgs({
   options: {

@@ -2,29 +2,29 @@
 // accident, and undoes it with the guide's commands. The script needs a build, and on the PATH
 // openssl, etcd, kube-apiserver, kube-controller-manager, kube-scheduler and kubectl.
 //
-//     npx tsx scripts/kubernetes-drill.ts [--keep]
+//     npx tsx scripts/check/kubernetes-drill.ts [--keep]
 //
 // Everything listens on loopback and lives in a temporary folder, which --keep does not remove.
-import '../test/support/aws-isolation.mjs'
+import '../../test/support/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
-import { backupSection, startBackupAgent } from '../test/support/kubernetes-drill/backup.js'
+import { backupSection, startBackupAgent } from '../../test/support/kubernetes-drill/backup.js'
 import {
   type ControlPlane,
   startControlPlane,
-} from '../test/support/kubernetes-drill/control-plane.js'
-import { codeBlocks, follow } from '../test/support/kubernetes-drill/manual.js'
-import { createShop } from '../test/support/kubernetes-drill/shop.js'
-import { drillBadChange } from '../test/support/kubernetes-drill/stories/bad-change.js'
-import { drillCluster } from '../test/support/kubernetes-drill/stories/cluster.js'
-import { drillDefinition } from '../test/support/kubernetes-drill/stories/definition.js'
-import { drillNamespace } from '../test/support/kubernetes-drill/stories/namespace.js'
+} from '../../test/support/kubernetes-drill/control-plane.js'
+import { codeBlocks, follow } from '../../test/support/kubernetes-drill/manual.js'
+import { createShop } from '../../test/support/kubernetes-drill/shop.js'
+import { drillBadChange } from '../../test/support/kubernetes-drill/stories/bad-change.js'
+import { drillCluster } from '../../test/support/kubernetes-drill/stories/cluster.js'
+import { drillDefinition } from '../../test/support/kubernetes-drill/stories/definition.js'
+import { drillNamespace } from '../../test/support/kubernetes-drill/stories/namespace.js'
 import {
   deployFirstRelease,
   drillNextDeployment,
-} from '../test/support/kubernetes-drill/stories/next-deployment.js'
-import { drillPowerLoss } from '../test/support/kubernetes-drill/stories/power-loss.js'
-import { drillSingleObject } from '../test/support/kubernetes-drill/stories/single-object.js'
+} from '../../test/support/kubernetes-drill/stories/next-deployment.js'
+import { drillPowerLoss } from '../../test/support/kubernetes-drill/stories/power-loss.js'
+import { drillSingleObject } from '../../test/support/kubernetes-drill/stories/single-object.js'
 
 const { values: flags } = parseArgs({ options: { keep: { type: 'boolean', default: false } } })
 

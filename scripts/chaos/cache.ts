@@ -1,12 +1,12 @@
 // This script verifies the client's key cache against the cluster across disconnects, compactions
 // and a restore. With `--program etcd`, it uses the etcd on the PATH.
 //
-//     npx tsx scripts/prove-cache.ts --program etcd --changes 100000 --seed 1
-import '../test/support/aws-isolation.mjs'
+//     npx tsx scripts/chaos/cache.ts --program etcd --changes 100000 --seed 1
+import '../../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
-import { startBundled, startReal } from '../test/sdk/client/on-both-servers.js'
-import { verifyCache } from '../test/sdk/client/verify-cache.js'
-import { seededRandom } from '../test/support/cutting-proxy.js'
+import { startBundled, startReal } from '../../test/sdk/client/on-both-servers.js'
+import { verifyCache } from '../../test/sdk/client/verify-cache.js'
+import { seededRandom } from '../../test/support/cutting-proxy.js'
 
 const { values } = parseArgs({
   options: {

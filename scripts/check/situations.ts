@@ -1,18 +1,18 @@
 // This script creates the situations of test/support/situations/ on real servers, and checks the
 // finding and the remedy of each. It runs on Linux after a build, and exits with 1 if one fails.
 //
-//     npx tsx scripts/check-situations.ts etcd|tsctl [--busy] [PATTERN]
+//     npx tsx scripts/check/situations.ts etcd|tsctl [--busy] [PATTERN]
 //
 //     etcd       the etcd on PATH; tsctl is the bundled server
 //     --busy     ignores the findings that other work on the machine causes, such as a slow disk
 //     PATTERN    a regular expression for "COMMAND: NAME" that selects situations, such as ^doctor
-import '../test/support/aws-isolation.mjs'
+import '../../test/support/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
-import { situations } from '../test/support/situations/all-situations.js'
-import { checkSituation } from '../test/support/situations/check-situation.js'
-import { runInShell } from '../test/support/situations/command-runners.js'
-import type { Situation } from '../test/support/situations/situation.js'
+import { situations } from '../../test/support/situations/all-situations.js'
+import { checkSituation } from '../../test/support/situations/check-situation.js'
+import { runInShell } from '../../test/support/situations/command-runners.js'
+import type { Situation } from '../../test/support/situations/situation.js'
 
 const { values, positionals } = parseArgs({
   options: { busy: { type: 'boolean', default: false } },

@@ -1,7 +1,7 @@
-// `node scripts/smoke-test.mjs` runs the built command through what differs between operating
+// `node scripts/check/smoke-test.mjs` runs the built command through what differs between operating
 // systems: files, locks and child processes. It needs only Node and npm, so it also runs where the
-// test suite does not. check-wine.mjs runs it on Windows' Node.
-import '../test/support/aws-isolation.mjs'
+// test suite does not. wine.mjs runs it on Windows' Node.
+import '../../test/support/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -9,7 +9,7 @@ import fs from 'node:fs'
 import os from 'node:os'
 import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { root } from '../packaging/options.mjs'
+import { root } from '../../packaging/options.mjs'
 
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'tsctl smoke '))
 const children = new Set()

@@ -2,22 +2,22 @@
 // Linux and after a build. It uses the etcd on PATH, and exits with 1 if a check fails. On a
 // busy machine, the load is uneven and the members are slow indeed.
 //
-//     npx tsx scripts/check-top.ts CHECK [etcd|tsctl]
+//     npx tsx scripts/check/top.ts CHECK [etcd|tsctl]
 //
 //     rates    the rates are within 5%, and a healthy cluster gets no finding about its members
 //     disk     a member whose fdatasync is delayed by strace is named by both commands
 //     flood    top stays below 150 MiB at 20,000 writes a second over a million keys
 //     cost     prints the processor time that top costs the members
-import '../test/support/aws-isolation.mjs'
+import '../../test/support/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { type ProcessCluster, startProcessCluster, withMember } from '../test/support/cluster.js'
-import { knownWriters, startLoad, type Writer } from '../test/support/known-load.js'
-import { programArgv } from '../test/support/program.js'
-import { startClusterWithSlowMember } from '../test/support/slow-disk.js'
+import { type ProcessCluster, startProcessCluster, withMember } from '../../test/support/cluster.js'
+import { knownWriters, startLoad, type Writer } from '../../test/support/known-load.js'
+import { programArgv } from '../../test/support/program.js'
+import { startClusterWithSlowMember } from '../../test/support/slow-disk.js'
 
 interface Report {
   members: { member: string; writesPerSecond: number; fsyncP99Ms: number }[]

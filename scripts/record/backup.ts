@@ -2,14 +2,14 @@
 // record-release`). Two `backup follow` processes, one writing to a folder and one to a bucket,
 // follow a cluster through a gap and a restore, and are then killed. It needs `weed` and `script`
 // on the PATH.
-import '../test/support/aws-isolation.mjs'
+import '../../test/support/aws-isolation.mjs'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import type { Bucket } from '../src/data/s3/bucket.js'
+import type { Bucket } from '../../src/data/s3/bucket.js'
 import {
   type BackupRecording,
   bucketUrl,
@@ -18,10 +18,10 @@ import {
   objectPrefix,
   packFolder,
   s3Env,
-} from '../test/released/backup-support.js'
-import { programArgv } from '../test/support/program.js'
-import { startS3Server } from '../test/support/s3-server.js'
-import { runTsctl, startServerProcess } from '../test/support/server-process.js'
+} from '../../test/released/backup-support.js'
+import { programArgv } from '../../test/support/program.js'
+import { startS3Server } from '../../test/support/s3-server.js'
+import { runTsctl, startServerProcess } from '../../test/support/server-process.js'
 
 interface Recorder {
   /** The directory of the release's fixtures. */

@@ -2,12 +2,12 @@
 // programs that take a lock. It kills and suspends all of them at random and erases members' disks.
 // Then it checks the responses that the clients received.
 //
-//     npx tsx scripts/chaos.ts --rounds 200 --seed 1
-import '../test/support/aws-isolation.mjs'
+//     npx tsx scripts/chaos/cluster.ts --rounds 200 --seed 1
+import '../../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
-import { runChaos } from '../test/support/chaos.js'
-import { startProcessCluster } from '../test/support/cluster.js'
-import { seededRandom } from '../test/support/cutting-proxy.js'
+import { runChaos } from '../../test/support/chaos.js'
+import { startProcessCluster } from '../../test/support/cluster.js'
+import { seededRandom } from '../../test/support/cutting-proxy.js'
 
 const { values } = parseArgs({
   options: {
