@@ -46,7 +46,7 @@ const discoveryFlag = (name: string, key: string) =>
   withConfigKey(`discovery-${name}`, `discovery-config.client.${key}`)
 
 export const unsupportedSettings: readonly UnsupportedSetting[] = [
-  ...ignoredGroup('this server removes snapshot and WAL files as soon as it no longer needs them', [
+  ...ignoredGroup('this server keeps a fixed number of old snapshot and WAL files', [
     {
       flag: 'max-snapshots',
       warning: '--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.',
@@ -54,7 +54,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
     'max-wals',
   ]),
   ...ignoredGroup(
-    'this server keeps its database in memory, and always writes it to disk as a whole',
+    'this server keeps its database in memory, and writes it to disk only at checkpoints',
     [
       'backend-batch-interval',
       'backend-batch-limit',
