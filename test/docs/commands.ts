@@ -7,19 +7,32 @@ import {
   helpSections,
 } from '../../src/cli/framework/arguments/resolve-command.js'
 import type { CommandNode } from '../../src/cli/framework/command.js'
-import { envVariableName, globalFlags } from '../../src/cli/framework/flags/global-flags.js'
-import type { ManualPage } from '../../src/cli/framework/manual/page.js'
+import type { Example, ManualPage } from '../../src/cli/framework/manual/page.js'
 import { pages } from '../../src/cli/framework/manual/pages.js'
+import {
+  describeFlags,
+  findSharedRows,
+  globalFlagsSection,
+  sharedFlagsSection,
+} from './flag-tables.js'
 import { maskVariableParts, recordTranscripts } from './transcript.js'
 
 const preamble = `# Commands
 
 <!-- Made by \`npm run manual\` from the source; changes here are lost. -->
 
-Every command, what it is for, and examples with what they print. \`tsctl help COMMAND\` says the
-same on the terminal. The examples of a command run one after the other, on a server that has what
-they name.
+\`tsctl help COMMAND\` prints the same descriptions, often with more examples. The examples of a command run in order, on a
+server that has the keys that they use. The default of a flag follows its meaning in parentheses, unless it is empty, false or 0.
+[Exit codes](exit-codes.md) and [Output formats](output-formats.md) apply to all commands.
 `
+
+/** A command, a group of commands or a subcommand. Each has a section on the page. */
+interface DocumentedCommand {
+  readonly path: readonly string[]
+  readonly operands: string
+  readonly options: readonly Option[]
+  readonly page: ManualPage
+}
 
 /**
  * Returns the current text of the page. An example is kept from `previousText` if it differs only
@@ -29,7 +42,14 @@ export async function commandsPage(
   previousText: string,
   only?: readonly string[],
 ): Promise<string> {
-  const sections: string[] = [preamble, tableOfContents(), globalFlagsSection()]
+  const commands = (await Promise.all(table.map(loadCommands))).flat()
+  const sharedRows = findSharedRows(commands.flatMap(({ options }) => options))
+  const sections = [
+    preamble,
+    tableOfContents(),
+    globalFlagsSection(),
+    sharedFlagsSection(sharedRows),
+  ]
   for (const group of helpSections) {
     const entries = table.filter((entry) => entry.helpSection === group)
     if (entries.length === 0) continue
@@ -37,7 +57,13 @@ export async function commandsPage(
     for (const entry of entries) {
       const before =
         only?.includes(entry.name) === false ? findSection(previousText, entry.name) : undefined
-      sections.push(...(before === undefined ? await sectionsOf(entry, previousText) : [before]))
+      if (before !== undefined) {
+        sections.push(before)
+        continue
+      }
+      for (const command of commands.filter(({ path }) => path[0] === entry.name)) {
+        sections.push(await section(command, sharedRows, previousText))
+      }
     }
   }
   return sections.join('\n')
@@ -52,25 +78,29 @@ function tableOfContents(): string {
   return `| | |\n| --- | --- |\n${rows.join('')}`
 }
 
-function globalFlagsSection(): string {
-  const rows = globalFlags.map(({ name, short, defaultText, description, isSecret }) => {
-    const flag = `${short === undefined ? '' : `\`-${short}\`, `}\`--${name}\``
-    const initial = defaultText === '' || isSecret ? '' : ` (${code(defaultText)})`
-    return `| ${flag} | \`${envVariableName(name)}\` | ${cell(description)}${initial} |\n`
-  })
-  const head = '| flag | variable | meaning (default) |\n| --- | --- | --- |\n'
-  return `## Flags of every command\n\n${head}${rows.join('')}`
+async function loadCommands(entry: CommandEntry): Promise<DocumentedCommand[]> {
+  const node = await entry.load()
+  const subcommands = node.kind === 'command' ? [] : Object.entries(node.commands)
+  return [
+    documentCommand([entry.name], entry.summary, node),
+    ...subcommands.map(([name, { summary, command }]) =>
+      documentCommand([entry.name, name], summary, command),
+    ),
+  ]
 }
 
-async function sectionsOf(entry: CommandEntry, previousText: string): Promise<string[]> {
-  const defined = await entry.load()
-  const ownSection = await section([entry.name], entry.summary, defined, previousText)
-  if (defined.kind === 'command') return [ownSection]
-  const subsections: string[] = []
-  for (const [name, { summary, command }] of Object.entries(defined.commands)) {
-    subsections.push(await section([entry.name, name], summary, command, previousText))
+function documentCommand(
+  path: readonly string[],
+  summary: string,
+  node: CommandNode,
+): DocumentedCommand {
+  const declared = node.declareArgs(new Command(path.at(-1)))
+  return {
+    path,
+    operands: node.kind === 'command' ? declared.usage().replace('[options]', '').trim() : '',
+    options: declared.options.filter(({ hidden }) => !hidden),
+    page: pages[path.join(' ')] ?? { description: summary },
   }
-  return [ownSection, ...subsections]
 }
 
 /** Returns the section of a command, including the sections of its subcommands. */
@@ -78,60 +108,54 @@ const findSection = (previousText: string, name: string): string | undefined =>
   previousText.split(/\n(?=###? )/).find((text) => text.startsWith(`### ${name}\n`))
 
 async function section(
-  path: readonly string[],
-  summary: string,
-  defined: CommandNode,
+  { path, operands, options, page }: DocumentedCommand,
+  sharedRows: readonly string[],
   previousText: string,
 ): Promise<string> {
   const name = path.join(' ')
-  const page: ManualPage = pages[name] ?? { description: summary }
-  const declared = defined.declareArgs(new Command(path.at(-1)))
-  const operands = declared.usage().replace('[options]', '').trim()
-  const usage = `tsctl ${name}${operands === '' ? '' : ` ${operands}`}`
   const parts = [`##${'#'.repeat(path.length)} ${name}\n`, `${page.description}\n`]
-  if (defined.kind === 'command') parts.push(`\`\`\`\n${usage}\n\`\`\`\n`)
-  const options = declared.options.filter(({ hidden }) => !hidden)
-  if (options.length > 0) {
-    parts.push(`| flag | meaning |\n| --- | --- |\n${options.map(flagRow).join('')}`)
-  }
-  parts.push(...(await examplesOf(page, previousText)))
+  // Without operands, the usage line would only repeat the heading.
+  if (operands !== '') parts.push(`\`\`\`\ntsctl ${name} ${operands}\n\`\`\`\n`)
+  parts.push(...describeFlags(options, sharedRows))
+  parts.push(...(await examplesOf(selectExamples(name, page), previousText)))
   if (page.scriptNotes !== undefined) {
     parts.push(`For scripts:\n\n${page.scriptNotes.map((note) => `- ${note}\n`).join('')}`)
   }
   return parts.join('\n')
 }
 
-async function examplesOf({ examples = [] }: ManualPage, previousText: string): Promise<string[]> {
+/** No guide covers the examples of these commands, so the page shows all of them. */
+const commandsWithAllExamples = ['watch', 'completion']
+
+/**
+ * Returns the examples that are run, or the first one if none is. The others have no output, so the
+ * page would add nothing to the help.
+ */
+function selectExamples(name: string, { examples = [] }: ManualPage): readonly Example[] {
+  if (commandsWithAllExamples.includes(name)) return examples
+  const run = examples.filter(({ skipReason }) => skipReason === undefined)
+  return run.length > 0 ? run : examples.slice(0, 1)
+}
+
+async function examplesOf(examples: readonly Example[], previousText: string): Promise<string[]> {
   const run = examples.filter(({ skipReason }) => skipReason === undefined)
   const lines = run.flatMap(({ setupCommands = [], commands }) => [setupCommands, commands])
   const printed = run.length === 0 ? [] : await recordTranscripts(lines)
   return examples.map((example) => {
     const commandText = example.commands.map((line) => `$ ${line}\n`).join('')
     const text = printed[2 * run.indexOf(example) + 1] ?? commandText
-    const title = `${example.title[0]?.toUpperCase()}${example.title.slice(1)}:\n\n\`\`\`console\n`
-    const before = findMatchingBlock(previousText, title, text)
-    return `${title}${before ?? text}\`\`\`\n`
+    const block = `\`\`\`console\n${findMatchingBlock(previousText, text) ?? text}\`\`\`\n`
+    // A single example with its output is explained by the description of its command.
+    if (examples.length === 1 && run.length === 1) return block
+    return `${example.title[0]?.toUpperCase()}${example.title.slice(1)}:\n\n${block}`
   })
 }
 
-/**
- * Returns the previous block under this title, if it matches `text` apart from values that vary
- * between runs.
- */
-function findMatchingBlock(previousText: string, title: string, text: string): string | undefined {
+/** Returns a previous block that matches `text` apart from values that vary between runs. */
+function findMatchingBlock(previousText: string, text: string): string | undefined {
   return previousText
-    .split(title)
+    .split('```console\n')
     .slice(1)
     .map((rest) => rest.slice(0, rest.indexOf('```\n')))
     .find((block) => maskVariableParts(block) === maskVariableParts(text))
 }
-
-function flagRow({ flags, description, ...option }: Option): string {
-  const text = option.defaultValueDescription ?? String(option.defaultValue ?? '')
-  const initial = ['', 'false', '0'].includes(text) ? '' : ` (${code(text)})`
-  return `| ${code(flags)} | ${cell(description)}${initial} |\n`
-}
-
-const code = (text: string): string => `\`${text.replaceAll('|', '\\|')}\``
-
-const cell = (text: string): string => text.replaceAll('|', '\\|').replaceAll('<', '\\<')

@@ -5,6 +5,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { table } from '../../src/cli/commands/table.js'
 import { resolveCommand } from '../../src/cli/framework/arguments/resolve-command.js'
+import { pages as helpPages } from '../../src/cli/framework/manual/pages.js'
 import { pages } from './pages.js'
 
 const root = path.join(import.meta.dirname, '../..')
@@ -53,20 +54,7 @@ describe.each(pages)('%s', (page) => {
   })
 
   test('uses only commands and flags that exist', async () => {
-    const missing: string[] = []
-    for (const line of commandLines(text)) {
-      const args = line.split(/\s+/)
-      // Arguments after -- belong to another program.
-      const tsctlArgs = args.includes('--') ? args.slice(0, args.indexOf('--')) : args
-      const command = await resolveCommand(tsctlArgs, table).catch(() => undefined)
-      if (command === undefined) missing.push(`tsctl ${line}`)
-      for (const arg of command === undefined ? [] : tsctlArgs) {
-        const [, flag] = /^--([a-z][\w-]*)/.exec(arg) ?? []
-        if (flag === undefined || command?.flags.some(({ name }) => name === flag)) continue
-        missing.push(`--${flag} of tsctl ${line}`)
-      }
-    }
-    expect(missing).toEqual([])
+    expect(await findUnknownUsage(text)).toEqual([])
   })
 
   test('names only npm scripts that exist', () => {
@@ -83,6 +71,30 @@ test.each(['README.md', 'docs/internals/architecture.md', 'docs/internals/contri
     expect(named.filter((name) => !pathExists(name))).toEqual([])
   },
 )
+
+test('the examples in the help use only commands and flags that exist', async () => {
+  const examples = Object.values(helpPages).flatMap((page) => page.examples ?? [])
+  const script = examples.flatMap(({ commands }) => commands).join('\n')
+  expect(await findUnknownUsage(`\`\`\`sh\n${script}\n\`\`\``)).toEqual([])
+})
+
+/** Returns the commands and flags in Markdown text that tsctl does not have. */
+async function findUnknownUsage(text: string): Promise<string[]> {
+  const missing: string[] = []
+  for (const line of commandLines(text)) {
+    const args = line.split(/\s+/)
+    // Arguments after -- belong to another program.
+    const tsctlArgs = args.includes('--') ? args.slice(0, args.indexOf('--')) : args
+    const command = await resolveCommand(tsctlArgs, table).catch(() => undefined)
+    if (command === undefined) missing.push(`tsctl ${line}`)
+    for (const arg of command === undefined ? [] : tsctlArgs) {
+      const [, flag] = /^--([a-z][\w-]*)/.exec(arg) ?? []
+      if (flag === undefined || command?.flags.some(({ name }) => name === flag)) continue
+      missing.push(`--${flag} of tsctl ${line}`)
+    }
+  }
+  return missing
+}
 
 /**
  * Returns the text after each `tsctl ` in code blocks and spans, up to the end of the shell

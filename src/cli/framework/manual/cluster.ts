@@ -133,7 +133,7 @@ $ tsctl defrag --data-dir /var/lib/etcd
 * With --min-free, a member whose free space cannot be read is defragmented, with a warning.
 * --rolling stops at the first failure and lists the remaining members.
 * --cluster waits for a member that is down, and then fails. With --skip-unreachable, it names that
-  member on standard error and succeeds.
+member on standard error and succeeds.
 
 # move-leader
 Transfers leadership to another member, for example before you stop the leader. --endpoints must

@@ -145,7 +145,7 @@ $ tsctl watch settings -- pkill -HUP nginx
 $ tsctl watch jobs/ --prefix --initial --state jobs.rev -w jsonl -- ./work
 ! runs until interrupted
 * Each event is three lines: PUT or DELETE, the key, and the value (empty for DELETE).
-* A start revision that has been compacted is an error, with exit code 1.
+* A start revision that has been compacted is an error, with exit code 5.
 
 # edit
 Opens the value of a key in the editor set by VISUAL or EDITOR, and stores the result when the

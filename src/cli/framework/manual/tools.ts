@@ -154,6 +154,8 @@ ETCDCTL_ENDPOINTS and TSCTL_SERVER_URL.
 
 The --load flags fill the server first: with keys, as \`import\` does, and with users and roles, as
 \`auth import\` does. If that enables authentication, the command has to log in.
+
+Unlike \`server\`, it logs only warnings and errors by default, and none about slow requests.
 - run a test suite that needs etcd
 $ tsctl run -- npm test
 ! needs a project

@@ -1,0 +1,84 @@
+// Formats the flag tables of docs/reference/commands.md. A flag that several commands declare in
+// the same way is described once, and the settings of the server are left to their own page.
+import type { Option } from 'commander'
+import { allSettings } from '../../src/cli/commands/server/setting.js'
+import { envVariableName, globalFlags } from '../../src/cli/framework/flags/global-flags.js'
+
+export function globalFlagsSection(): string {
+  const rows = globalFlags.map(({ name, short, defaultText, description, isSecret }) => {
+    const flags = `${short === undefined ? '' : `-${short}, `}--${name}`
+    return formatRow({ flags, description, defaultText: isSecret ? '' : defaultText })
+  })
+  return `## Flags of every command
+
+Each of these flags has a variable, such as \`${envVariableName('write-out')}\` for \`--write-out\`.
+The variable for \`--context\` is \`${envVariableName('context')}\`.
+
+${formatTable(rows)}`
+}
+
+/**
+ * Returns the table rows that occur more than once among `options`. Commands refer to a shared flag
+ * by its name, so only the most frequent row of each name is shared.
+ */
+export function findSharedRows(options: readonly Option[]): string[] {
+  const ownOptions = options.filter((option) => !isServerSetting(option))
+  const names = [...new Set(ownOptions.map((option) => option.name()))].sort()
+  return names.flatMap((name) => {
+    const rows = ownOptions.filter((option) => option.name() === name).map(rowOf)
+    const count = (row: string): number => rows.filter((other) => other === row).length
+    const repeated = rows.filter((row) => count(row) > 1)
+    return repeated.sort((a, b) => count(b) - count(a)).slice(0, 1)
+  })
+}
+
+export const sharedFlagsSection = (sharedRows: readonly string[]): string => `## Shared flags
+
+These descriptions apply wherever a command lists the flag as shared.
+
+${formatTable(sharedRows)}`
+
+/** Returns the table of a command's own flags, and the paragraphs that name its other flags. */
+export function describeFlags(options: readonly Option[], sharedRows: readonly string[]): string[] {
+  const shared = options.filter((option) => sharedRows.includes(rowOf(option)))
+  const settings = options.filter(isServerSetting)
+  const own = options.filter((option) => !shared.includes(option) && !settings.includes(option))
+  const parts: string[] = []
+  if (own.length > 0) parts.push(formatTable(own.map(rowOf)))
+  if (shared.length > 0) parts.push(`[Shared flags](#shared-flags): ${formatNames(shared)}\n`)
+  if (settings.length >= serverFlagCount) {
+    parts.push('[Server flags](server-flags.md) describes all other flags.\n')
+  } else if (settings.length > 0) {
+    parts.push(`[Server flags](server-flags.md): ${formatNames(settings)}\n`)
+  }
+  return parts
+}
+
+const serverFlagCount = allSettings.filter(
+  (setting) => 'kind' in setting && !setting.isKeyOnly,
+).length
+
+/** `backup follow` and `mirror follow` rotate their logs too, but run no server. */
+const isServerSetting = (option: Option): boolean =>
+  option.name() !== 'enable-log-rotation' &&
+  allSettings.some(({ flag, about }) => flag === option.name() && about === option.description)
+
+const formatNames = (options: readonly Option[]): string =>
+  options.map((option) => code(`--${option.name()}`)).join(', ')
+
+const formatTable = (rows: readonly string[]): string =>
+  `| flag | meaning |\n| --- | --- |\n${rows.join('')}`
+
+function rowOf({ flags, description, defaultValue, defaultValueDescription }: Option): string {
+  const defaultText = defaultValueDescription ?? String(defaultValue ?? '')
+  return formatRow({ flags, description, defaultText })
+}
+
+function formatRow(flag: { flags: string; description: string; defaultText: string }): string {
+  const suffix = ['', 'false', '0'].includes(flag.defaultText) ? '' : ` (${code(flag.defaultText)})`
+  return `| ${code(flag.flags)} | ${cell(flag.description)}${suffix} |\n`
+}
+
+const code = (text: string): string => `\`${text.replaceAll('|', '\\|')}\``
+
+const cell = (text: string): string => text.replaceAll('|', '\\|').replaceAll('<', '\\<')
