@@ -7,6 +7,7 @@ import { Readable } from 'node:stream'
 import { isatty } from 'node:tty'
 import { systemClock } from '../platform/clock.js'
 import { DescriptorOutput, type OutputStream } from '../platform/descriptor-output.js'
+import { errorMessage } from '../platform/error-message.js'
 import { ExitCode, exitCodeOfError } from '../platform/exit-codes.js'
 import { blockingFiles } from '../platform/files.js'
 import { systemRandom } from '../platform/random.js'
@@ -213,7 +214,7 @@ async function formatError(
       program,
     )
   }
-  const message = formatFileError(error) ?? (error instanceof Error ? error.message : String(error))
+  const message = formatFileError(error) ?? errorMessage(error)
   const line = message === '' ? '' : `Error: ${message}\n`
   // Scripts expect etcdctl's error message on the last line. On a terminal, that message would only
   // distract from the explanation, so only the explanation is printed.

@@ -9,6 +9,7 @@ import {
   LeaseClient,
   MaintenanceClient,
 } from 'etcd3/lib/rpc.js'
+import { errorMessage } from '../platform/error-message.js'
 import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import { type CallDeps, type CallOptions, type Calls, createCalls } from './calls.js'
 import { createChannel, type OpenedChannel } from './channel.js'
@@ -120,7 +121,7 @@ function createConnection(
         // A ConnectionError, such as one for an invalid TLS file that was not read until the dial,
         // already has the right message and exit code.
         if (error instanceof ConnectionError) throw error
-        throw new ConnectionError((error as Error).message, { cause: error })
+        throw new ConnectionError(errorMessage(error), { cause: error })
       }
     },
     async rangeRaw(request, options) {

@@ -4,6 +4,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
+import { errorMessage } from '../platform/error-message.js'
 import { ExitCode } from '../platform/exit-codes.js'
 import { formatSystemError } from '../platform/system-error.js'
 import type { TlsOptions } from '../protocol/grpc/client/channel.js'
@@ -180,7 +181,7 @@ export function createTlsReloader(
     } catch (error) {
       // A file may be half written or briefly missing, so keep the previous options.
       const names = files.map(([, file]) => file).join(', ')
-      const reason = (error as Error).message
+      const reason = errorMessage(error)
       problem = `the previous TLS files are in use, because ${names} cannot be reloaded: ${reason}`
     }
     return current

@@ -1,5 +1,6 @@
 // This module formats system call errors with the same wording as etcd's tools.
 import { constants } from 'node:os'
+import { errorMessage } from './error-message.js'
 
 /**
  * The texts that Go programs print for system call errors, by error code. The exception is ESPIPE,
@@ -63,7 +64,7 @@ export function formatSystemError(syscall: string, target: string, error: unknow
   if (error instanceof Error && error.name === 'BucketError') return error.message
   // Go checks the target before it renames, and reports an existing directory as "file exists".
   const isTargetDirectory = syscall === 'rename' && errorCode(error) === 'EISDIR'
-  const message = error instanceof Error ? error.message : String(error)
+  const message = errorMessage(error)
   const reason = isTargetDirectory ? goErrorTexts.EEXIST : (systemErrorText(error) ?? message)
   return `${syscall} ${target}: ${reason}`
 }

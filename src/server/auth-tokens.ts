@@ -1,6 +1,7 @@
 // This module creates the token provider that `--auth-token` selects (simple or JWT) and loads the
 // keys that it needs.
 
+import { errorMessage } from '../platform/error-message.js'
 import type { Files } from '../platform/files.js'
 import { normalizePem } from '../protocol/grpc/tls/pem.js'
 import { JwtTokens } from '../storage/auth/jwt.js'
@@ -31,7 +32,7 @@ export async function createTokenProvider(
   } catch (error) {
     const isOperatingError = error instanceof TokenError || (error as NodeJS.ErrnoException).code
     if (!isOperatingError) throw error
-    throw new ConfigError(`--auth-token: ${(error as Error).message}`, { cause: error })
+    throw new ConfigError(`--auth-token: ${errorMessage(error)}`, { cause: error })
   }
 }
 

@@ -3,6 +3,7 @@
 // URLs for HTTP. The URLs in `--listen-metrics-urls` serve Prometheus metrics and health checks.
 
 import type { Clock } from '../platform/clock.js'
+import { errorMessage } from '../platform/error-message.js'
 import {
   type HttpListener,
   type HttpListenerOptions,
@@ -258,7 +259,7 @@ async function withFlagError<T>(flag: string, listening: Promise<T>): Promise<T>
   try {
     return await listening
   } catch (error) {
-    throw new ConfigError(`${flag}: ${(error as Error).message}`, { cause: error })
+    throw new ConfigError(`${flag}: ${errorMessage(error)}`, { cause: error })
   }
 }
 

@@ -1,6 +1,8 @@
 // This module completes and validates the configuration of a member, whose fields the `settings`
 // table defines. It does no I/O. It returns a usable configuration or throws a `ConfigError`, with
 // etcd's text where etcd has one.
+
+import { errorMessage } from '../platform/error-message.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { type MemberUrl, MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
 import { InitialClusterError, initialMembers } from '../storage/initial-cluster.js'
@@ -139,7 +141,7 @@ function normalizeUrls({ flag, isEmptyDefault }: Setting, urls: readonly string[
   try {
     return urls.map((url) => parseListenAddress(url).url)
   } catch (error) {
-    throw new ConfigError(`--${flag}: ${(error as Error).message}`, { cause: error })
+    throw new ConfigError(`--${flag}: ${errorMessage(error)}`, { cause: error })
   }
 }
 

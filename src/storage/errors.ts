@@ -3,6 +3,8 @@
 // directory as a whole cannot be used in its current state. Both have one-line messages that are
 // suitable for users.
 
+import { errorMessage } from '../platform/error-message.js'
+
 /**
  * Reports a damaged file, with a message such as `wal 0000-0000.wal is damaged at byte 4096 (found
  * checksum 1a2b, expected 3c4d)`. The `fileKind` argument is the start of the message, here `wal`.
@@ -63,6 +65,6 @@ export class NoSpaceError extends Error {
  */
 export function toDataDirError(action: string, dir: string, cause: unknown): DataDirError {
   if (cause instanceof DataDirError) return cause
-  const reason = cause instanceof Error ? cause.message : String(cause)
+  const reason = errorMessage(cause)
   return new DataDirError(`cannot ${action} directory "${dir}": ${reason}`, { cause })
 }

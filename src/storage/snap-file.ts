@@ -14,6 +14,7 @@
 // loads nothing. Member IDs appear only in node names, as hexadecimal text, so `JSON.parse` does
 // not round them.
 
+import { errorMessage } from '../platform/error-message.js'
 import type { Files } from '../platform/files.js'
 import type { Log } from '../platform/log.js'
 import { type ConfState, Snapshot } from '../protocol/etcd/gen/raft.js'
@@ -220,7 +221,7 @@ function decodeOrThrow<T>(
   try {
     return decode()
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause)
+    const reason = errorMessage(cause)
     throw corruptionError('a snapshot', reason, cause)
   }
 }

@@ -1,11 +1,12 @@
 // `defrag` shrinks the database file of each endpoint to the size of its contents. A member serves
 // no other requests while it is being defragmented, so endpoints are processed one at a time. With
 // --data-dir, the command defragments the file of a stopped member.
+
+import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import {
   elapsedNs,
-  errorMessage,
   isFatalError,
   listEndpoints,
   withEndpoint,

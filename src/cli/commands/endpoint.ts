@@ -3,13 +3,13 @@
 
 import type { Connection } from '../../connection/connect.js'
 import { ConnectionError } from '../../connection/errors.js'
+import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import type { AlarmMember, HashKVResponse, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseBool, parseInt64 } from '../framework/arguments/flag-values.js'
 import {
   elapsedNs,
-  errorMessage,
   isFatalError,
   listEndpoints,
   withEndpoint,

@@ -2,6 +2,7 @@
 // command line and decimal in API messages.
 
 import type { Connection } from '../../connection/connect.js'
+import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { parseDecimalInt64, ValueError } from '../framework/arguments/flag-values.js'
 import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
@@ -72,7 +73,7 @@ async function withErrorPrefix<T>(prefix: string, call: () => Promise<T>): Promi
   try {
     return await call()
   } catch (error) {
-    throw new CommandError(`${prefix} (${(error as Error).message})`, {
+    throw new CommandError(`${prefix} (${errorMessage(error)})`, {
       exitCode: ExitCode.failure,
       cause: error,
     })
@@ -113,7 +114,7 @@ async function connectAndCall<T>(
   try {
     return await call(connection, ctx.startCommandTimeout()())
   } catch (error) {
-    throw new CommandError((error as Error).message, {
+    throw new CommandError(errorMessage(error), {
       exitCode: ExitCode.noConnection,
       cause: error,
     })

@@ -8,6 +8,7 @@
 // has not processed it (GOAWAY or REFUSED_STREAM). Otherwise it ends with a response or an error.
 
 import type { Clock, Timer } from '../../platform/clock.js'
+import { errorMessage } from '../../platform/error-message.js'
 import { apiVersion } from '../../protocol/etcd/version.js'
 import { formatAddress } from '../../protocol/grpc/address.js'
 import { type ClientSocket, dial } from '../../protocol/grpc/client/dial.js'
@@ -191,7 +192,7 @@ class SingleCall {
       if (this.#state === 'connecting') this.#unverifiedChunks.push(chunk)
       else if (this.#state !== 'ended') this.#splitter.push(chunk)
     } catch (error) {
-      this.#onLost(error instanceof Error ? error.message : String(error))
+      this.#onLost(errorMessage(error))
     }
   }
 

@@ -4,6 +4,7 @@
 // interpret the results.
 
 import type { Clock } from '../../platform/clock.js'
+import { errorMessage } from '../../platform/error-message.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError } from '../../protocol/grpc/client/channel.js'
@@ -289,7 +290,7 @@ function describeProblem([view]: readonly EndpointView[], { timeoutMs }: StatusQ
   if (result !== undefined) return `another member responds at ${view.endpoint}`
   // Replace Go's "context deadline exceeded", which means nothing to most users.
   if (isTimeout(error)) return `no response within ${timeoutMs / 1000}s`
-  return error instanceof Error ? error.message : String(error)
+  return errorMessage(error)
 }
 
 const isTimeout = (error: unknown): boolean =>

@@ -2,6 +2,7 @@
 // their member, so they are attributed correctly behind a tunnel or load balancer, and whatever the
 // order of the endpoints is.
 import type { Clock } from '../../platform/clock.js'
+import { errorMessage } from '../../platform/error-message.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import type { TlsSettings } from '../connection.js'
 import { hasNoId } from '../diagnosis/cluster-view.js'
@@ -176,7 +177,7 @@ export class MetricsReader {
     } catch (error) {
       const scheme = error instanceof HttpGetError ? schemesBySymptom[error.symptom] : undefined
       return {
-        problem: error instanceof Error ? error.message : String(error),
+        problem: errorMessage(error),
         neededScheme: scheme,
       }
     } finally {

@@ -1,6 +1,8 @@
 // This module parses values as JSON and validates them. Any library that implements Standard Schema
 // can supply the schema, such as zod, valibot or arktype.
 
+import { errorMessage } from '../../platform/error-message.js'
+
 /**
  * A schema from any library that implements Standard Schema, such as zod or valibot. See
  * standardschema.dev.
@@ -42,7 +44,7 @@ export function parseJson<T>(key: string | Uint8Array, text: string): T {
     return JSON.parse(text) as T
   } catch (cause) {
     const name = JSON.stringify(typeof key === 'string' ? key : Buffer.from(key).toString())
-    throw new SyntaxError(`the value of ${name} is not valid JSON: ${(cause as Error).message}`, {
+    throw new SyntaxError(`the value of ${name} is not valid JSON: ${errorMessage(cause)}`, {
       cause,
     })
   }

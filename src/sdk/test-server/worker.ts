@@ -1,6 +1,7 @@
 // This module is the worker thread that `startInThread` spawns. It runs one test server and
 // responds to requests from the parent thread.
 import { type MessagePort, workerData } from 'node:worker_threads'
+import { errorMessage } from '../../platform/error-message.js'
 import type { LogLevel } from '../../platform/log.js'
 import type { Faults } from './faults.js'
 import { startServer } from './library.js'
@@ -37,7 +38,7 @@ async function handleRequest({ id, method, args, wake }: WorkerRequest): Promise
     const result = methods[method]?.(...args)
     response = { id, result: wake === undefined ? await result : result }
   } catch (error) {
-    response = { id, error: (error as Error).message }
+    response = { id, error: errorMessage(error) }
   }
   port.postMessage(response)
   if (wake === undefined) return

@@ -1,6 +1,8 @@
 // This module implements the HTTP health endpoints. /health is the older one; it returns JSON with
 // a plain-text content type, as etcd does. /livez (should the member be restarted?) and /readyz
 // (can it serve requests?) each run a list of named checks.
+
+import { errorMessage } from '../../platform/error-message.js'
 import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
 import { isMemoryFull } from '../quota.js'
 import type { ServiceDeps } from '../rpc/service-deps.js'
@@ -32,7 +34,7 @@ async function unhealthyReason(deps: ServiceDeps, query: URLSearchParams): Promi
     await deps.node.linearizable()
     return ''
   } catch (error) {
-    return `RANGE ERROR:${(error as Error).message}`
+    return `RANGE ERROR:${errorMessage(error)}`
   }
 }
 
@@ -81,12 +83,10 @@ export async function buildProbeReply(
   for (const name of requestedCheck
     ? names
     : names.filter((checkName) => !excluded.has(checkName))) {
-    const errorMessage = await runCheck(checks[name], deps)
-    recordResult({ type, name, isGood: errorMessage === undefined })
-    isGood &&= errorMessage === undefined
-    lines.push(
-      errorMessage === undefined ? `[+]${name} ok\n` : `[-]${name} failed: ${errorMessage}\n`,
-    )
+    const failure = await runCheck(checks[name], deps)
+    recordResult({ type, name, isGood: failure === undefined })
+    isGood &&= failure === undefined
+    lines.push(failure === undefined ? `[+]${name} ok\n` : `[-]${name} failed: ${failure}\n`)
   }
   const details = !isGood || searchParams.has('verbose') ? lines.join('') : ''
   const body = isGood ? `${details}ok\n` : details
@@ -98,6 +98,6 @@ async function runCheck(check: Check, deps: ServiceDeps): Promise<string | undef
     await check(deps)
     return undefined
   } catch (error) {
-    return (error as Error).message
+    return errorMessage(error)
   }
 }

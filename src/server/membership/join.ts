@@ -3,6 +3,8 @@
 // `--initial-cluster`, finds itself by its peer URLs, and takes its ID and the cluster ID from that
 // list. Whether the cluster is new or not, the start fails if a peer reports that this member has
 // run before.
+
+import { errorMessage } from '../../platform/error-message.js'
 import { clusterVersion } from '../../protocol/etcd/version.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import { ConfigError, initialClusterMembers, type ServerConfig } from '../config.js'
@@ -96,7 +98,7 @@ async function fetchClusterInfo(urls: readonly string[], options: PeerRequestOpt
   try {
     return await getMembers(urls, options)
   } catch (error) {
-    throw new ConfigError(`cannot fetch cluster info from peer urls: ${(error as Error).message}`, {
+    throw new ConfigError(`cannot fetch cluster info from peer urls: ${errorMessage(error)}`, {
       cause: error,
     })
   }

@@ -7,6 +7,7 @@
 // have a v2 and a v3 format, which is chosen by the same rule.
 
 import type { Clock } from '../../platform/clock.js'
+import { errorMessage } from '../../platform/error-message.js'
 import type { Log } from '../../platform/log.js'
 import { formatMilliseconds } from '../../protocol/etcd/duration.js'
 import { encodeJsonString } from '../../protocol/etcd/exact-json.js'
@@ -96,7 +97,7 @@ export class Publication {
       this.#onPublished(clientUrls)
     } catch (error) {
       if (error instanceof EtcdError && error.code === 'stopped') return
-      log.warn('failed to publish this member', { error: (error as Error).message })
+      log.warn('failed to publish this member', { error: errorMessage(error) })
       clock.after(retryMs, () => {
         this.#isPublishStarted = false
         this.attempt(clientUrls)

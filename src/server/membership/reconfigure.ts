@@ -5,6 +5,7 @@
 // the same state.
 
 import type { Clock } from '../../platform/clock.js'
+import { errorMessage } from '../../platform/error-message.js'
 import { ConfChangeType } from '../../protocol/etcd/gen/raft.js'
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -155,7 +156,7 @@ export class Reconfigurer {
           if (error instanceof EtcdError) throw error
           failure = new RpcError(
             Status.unknown,
-            `cannot forward the promotion to the leader at ${url}: ${(error as Error).message}; ` +
+            `cannot forward the promotion to the leader at ${url}: ${errorMessage(error)}; ` +
               'send the request directly to the leader',
           )
         }

@@ -3,6 +3,7 @@
 // numbers, so they are parsed without rounding.
 
 import { type Clock, systemClock } from '../../platform/clock.js'
+import { errorMessage } from '../../platform/error-message.js'
 import { type Json, parseJson } from '../../protocol/etcd/exact-json.js'
 import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -59,7 +60,7 @@ export async function getMembers(
       if (clusterId === undefined) throw new Error('the response has no cluster ID')
       return { clusterId, members: parseMemberList(body) }
     } catch (error) {
-      errors.push(`${url}: ${(error as Error).message}`)
+      errors.push(`${url}: ${errorMessage(error)}`)
     }
   }
   throw new Error(`no member responded: ${errors.join('; ')}`)

@@ -2,6 +2,7 @@
 // promotion, lease requests forwarded to the leader, and hashes for corruption checks.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock } from '../../platform/clock.js'
+import { errorMessage } from '../../platform/error-message.js'
 import { parseJson } from '../../protocol/etcd/exact-json.js'
 import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -238,7 +239,7 @@ async function sendLeaseResponse(
     }
     if (hasErrorCode(error, 'leaseNotFound')) return sendError(response, 404, 'lease not found')
     const isNotLeader = hasErrorCode(error, 'notLeader')
-    return sendError(response, 400, isNotLeader ? 'not a primary lessor' : (error as Error).message)
+    return sendError(response, 400, isNotLeader ? 'not a primary lessor' : errorMessage(error))
   }
   if (body === undefined) sendError(response, 404, 'lease not found')
   else sendResponse(response, 200, { type: 'application/protobuf', body })

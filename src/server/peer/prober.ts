@@ -2,6 +2,7 @@
 // new one. The results are only diagnostic: they go to the log and the metrics. The pooled probe
 // also keeps the connections for messages from idling out.
 import type { Timer } from '../../platform/clock.js'
+import { errorMessage } from '../../platform/error-message.js'
 import { formatMemberHex } from '../../storage/schema.js'
 import type { PeerContext } from './pipeline.js'
 import { operationTimeoutMs, type PeerAgents, sendRequest } from './request.js'
@@ -57,7 +58,7 @@ export class Prober {
       metrics.roundTripSeconds.observe((clock.now() - startedMs) / 1000)
       this.#onResponse(body.toString())
     } catch (error) {
-      if (!signal.aborted) this.#recordHealth((error as Error).message)
+      if (!signal.aborted) this.#recordHealth(errorMessage(error))
     }
   }
 

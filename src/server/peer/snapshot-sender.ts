@@ -7,6 +7,8 @@
 // may stay stalled long after the partition has ended. The peer's Raft streams distinguish the two
 // cases: if they were lost and have recovered while the transfer made no progress, the transfer is
 // aborted, and Raft starts a new one.
+
+import { errorMessage } from '../../platform/error-message.js'
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import { formatMemberHex } from '../../storage/schema.js'
 import { buildIdentityHeaders } from './identity.js'
@@ -56,7 +58,7 @@ export class SnapshotSender {
       await this.#post(message, database, abort.signal)
       log.info('sent database snapshot', fields)
     } catch (thrown) {
-      error = (thrown as Error).message
+      error = errorMessage(thrown)
       log.warn('failed to send database snapshot', { ...fields, error })
     }
     this.#abort = undefined

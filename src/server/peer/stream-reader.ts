@@ -4,6 +4,7 @@
 import http from 'node:http'
 import https from 'node:https'
 import type { Timer } from '../../platform/clock.js'
+import { errorMessage } from '../../platform/error-message.js'
 import { formatMemberHex } from '../../storage/schema.js'
 import { buildIdentityHeaders, clusterIdMismatch, headerName } from './identity.js'
 import { ByteFeed, type ByteParser } from './message-stream.js'
@@ -82,7 +83,7 @@ export class StreamReader {
       request = this.#openRequest(url)
     } catch (error) {
       // A member's peer URL may be invalid until it is updated, so keep retrying.
-      setFailureReason((error as Error).message)
+      setFailureReason(errorMessage(error))
       scheduleRedial()
       return
     }
@@ -157,7 +158,7 @@ export class StreamReader {
         if (!response.destroyed) feed.push(bytes)
       } catch (error) {
         metrics.receivedFailures++
-        abandon((error as Error).message)
+        abandon(errorMessage(error))
       }
     })
     response.on('error', (error) => setFailureReason(error.message))

@@ -15,6 +15,7 @@
 // second remains only in the WAL.
 import { setImmediate } from 'node:timers/promises'
 import type { Timer } from '../../platform/clock.js'
+import { errorMessage } from '../../platform/error-message.js'
 import { isDiskFullError, originalError } from '../../platform/system-error.js'
 import type { Entry } from '../../protocol/etcd/gen/raft.js'
 import type { Applier } from '../apply.js'
@@ -156,7 +157,7 @@ export class Checkpointer {
       if (!isDiskFullError(error) && !(error instanceof TooLongError)) throw error
       // The WAL contains everything, and the next start replays it.
       logger.info('skipped writing the database at shutdown; the next start replays the WAL', {
-        reason: (error as Error).message,
+        reason: errorMessage(error),
       })
     }
   }

@@ -4,6 +4,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { lookup, reverse } from 'node:dns/promises'
 import { isIP } from 'node:net'
+import { errorMessage } from '../../platform/error-message.js'
 import type { Files } from '../../platform/files.js'
 import type { TlsClient } from '../../protocol/grpc/server/server.js'
 import { normalizePem } from '../../protocol/grpc/tls/pem.js'
@@ -63,7 +64,7 @@ export async function createAdmission(rules: AdmissionRules, files: Files): Prom
         revoked = await readRevokedSerials(crlFile, files)
       } catch (error) {
         // Reject the client, because without the CRL any certificate might be revoked.
-        return (error as Error).message
+        return errorMessage(error)
       }
       return (
         problem(certificate) ??
@@ -82,7 +83,7 @@ async function readRevokedSerials(
   try {
     return parseRevokedSerials(content)
   } catch (error) {
-    throw new ConfigError(`${file}: ${(error as Error).message}`, { cause: error })
+    throw new ConfigError(`${file}: ${errorMessage(error)}`, { cause: error })
   }
 }
 

@@ -3,6 +3,7 @@
 // same way as at startup. The previous contents stay in use if a file is missing, or if the
 // certificate and the key do not match because only one of them has been replaced so far.
 import { createPrivateKey, type X509Certificate } from 'node:crypto'
+import { errorMessage } from '../../platform/error-message.js'
 import type { Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
 import { normalizePem, parseCertificates } from '../../protocol/grpc/tls/pem.js'
@@ -150,7 +151,7 @@ export async function readConfiguredFile(files: Files, file: string): Promise<Bu
   try {
     return await files.readFile(file)
   } catch (error) {
-    throw new ConfigError((error as Error).message, { cause: error })
+    throw new ConfigError(errorMessage(error), { cause: error })
   }
 }
 

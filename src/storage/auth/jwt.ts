@@ -8,6 +8,7 @@
 // in again.
 import * as crypto from 'node:crypto'
 import type { Clock } from '../../platform/clock.js'
+import { errorMessage } from '../../platform/error-message.js'
 import { type Identity, type Login, TokenError, type TokenProvider } from './token.js'
 
 export interface JwtOptions {
@@ -197,6 +198,6 @@ function parseKey(pem: Buffer, parse: (pem: Buffer) => crypto.KeyObject): crypto
   try {
     return parse(pem)
   } catch (error) {
-    throw new TokenError(`auth: invalid key: ${(error as Error).message}`, { cause: error })
+    throw new TokenError(`auth: invalid key: ${errorMessage(error)}`, { cause: error })
   }
 }

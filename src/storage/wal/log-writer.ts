@@ -16,6 +16,7 @@
 // contents of the disk are unknown (a failed sync may succeed on retry even though the data is
 // lost), so the WAL is marked as broken and rejects all further operations except `close()`.
 import assert from 'node:assert/strict'
+import { errorMessage } from '../../platform/error-message.js'
 import type { FileHandle } from '../../platform/files.js'
 import { isDiskFullError } from '../../platform/system-error.js'
 import type { ConfState, Entry, HardState } from '../../protocol/etcd/gen/raft.js'
@@ -317,7 +318,7 @@ export class LogWriter implements Wal {
   }
 
   #markBroken(action: string, cause: unknown, batch: readonly PendingSave[] = []): void {
-    const reason = cause instanceof Error ? cause.message : String(cause)
+    const reason = errorMessage(cause)
     this.#brokenError = new WalBrokenError(
       `wal ${this.#dir} accepts no more writes, because its last ${action} failed: ${reason}`,
       { cause },

@@ -6,8 +6,8 @@ import { findUnnamedSnapshots } from '../../../data/backup/chain/unnamed-snapsho
 import { writeVerification } from '../../../data/backup/format/verification-record.js'
 import { compareWithCluster, verifyBackup } from '../../../data/backup/maintenance/verify.js'
 import type { Store } from '../../../data/backup/store/store.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
-import { errorMessage } from '../../framework/cluster/endpoints.js'
 import {
   type CommandContext,
   CommandError,

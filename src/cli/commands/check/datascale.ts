@@ -3,6 +3,7 @@
 
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { ConnectionError } from '../../../connection/errors.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { tlsSettingsFromFlags } from '../../framework/cluster/connect-options.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -99,7 +100,7 @@ async function fetchResidentMemory(endpoint: string, { globals, env, clock }: Co
     return parseResidentMemory((await httpGet(endpoint, '/metrics', options)).text)
   } catch (error) {
     const errorKind = error instanceof ConnectionError ? 'client certificate error' : 'fetch error'
-    return { problem: `${errorKind}: ${(error as Error).message}` }
+    return { problem: `${errorKind}: ${errorMessage(error)}` }
   }
 }
 

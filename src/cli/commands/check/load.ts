@@ -4,6 +4,7 @@
 // due at that rate and wait in a short queue for an idle client. Requests that find the queue full
 // are dropped, so that a briefly slow server is not hit by a backlog.
 import type { Clock } from '../../../platform/clock.js'
+import { errorMessage } from '../../../platform/error-message.js'
 
 export interface LoadOptions {
   /** The number of concurrent clients. */
@@ -49,7 +50,7 @@ export async function runLoad(clock: Clock, load: LoadOptions): Promise<LoadRepo
         await load.send(index)
         latenciesSeconds.push((clock.now() - requestStartMs) / 1000)
       } catch (error) {
-        const text = error instanceof Error ? error.message : String(error)
+        const text = errorMessage(error)
         errors.set(text, (errors.get(text) ?? 0) + 1)
       }
       load.onDone?.()

@@ -1,7 +1,8 @@
 // `check perf` writes at a steady rate for one minute, and passes if the throughput, the slowest
 // request and the standard deviation of the latency are within limits.
+
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
-import { errorMessage } from '../../framework/cluster/endpoints.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { catchInterrupts } from '../../framework/process/interrupts.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'

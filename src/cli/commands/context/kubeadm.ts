@@ -9,6 +9,7 @@
 
 import path from 'node:path'
 import { parse } from 'yaml'
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Files } from '../../../platform/files.js'
 import { parseCsvList, parseLocalPath } from '../../framework/arguments/flag-values.js'
@@ -157,7 +158,7 @@ async function readManifest(manifest: string, files: Files): Promise<unknown> {
   try {
     return parse((await files.readFile(manifest)).toString())
   } catch (error) {
-    const [line] = String(error instanceof Error ? error.message : error).split('\n')
+    const [line] = errorMessage(error).split('\n')
     throw new UsageError(`${manifest} cannot be read: ${line}`, ExitCode.failure)
   }
 }

@@ -2,9 +2,10 @@
 // little free space to be worth the pause of a defragmentation.
 
 import { writeBlockersOf } from '../../../connection/diagnosis/cluster-health.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { ValueError } from '../../framework/arguments/flag-values.js'
-import { errorMessage, isFatalError, withEndpoint } from '../../framework/cluster/endpoints.js'
+import { isFatalError, withEndpoint } from '../../framework/cluster/endpoints.js'
 import type { CommandContext } from '../../framework/command.js'
 import { parseSizeBytes } from '../../framework/flags/size-flag.js'
 import { humanSize } from '../../output/numbers.js'

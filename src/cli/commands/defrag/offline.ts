@@ -7,6 +7,7 @@ import {
   type StoppedMemberDeps,
   UnknownUseError,
 } from '../../../data/snapshot/member/stopped-member.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { parseLocalPath } from '../../framework/arguments/flag-values.js'
 import { type ArgsDeclaration, ParseError } from '../../framework/arguments/parse.js'
@@ -111,7 +112,7 @@ export async function runOfflineDefrag(ctx: CommandContext, options: OfflineOpti
     })
   } catch (error) {
     if (error instanceof CommandError) throw error
-    const message = `Failed to defragment etcd data[${dataDir}] (${(error as Error).message})`
+    const message = `Failed to defragment etcd data[${dataDir}] (${errorMessage(error)})`
     throw new CommandError(message, { exitCode: ExitCode.failure, cause: error })
   }
 }

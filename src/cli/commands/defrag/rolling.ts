@@ -9,10 +9,11 @@
 
 import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { errorMessage, withEndpoint } from '../../framework/cluster/endpoints.js'
+import { withEndpoint } from '../../framework/cluster/endpoints.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { escapeControlCharacters } from '../../output/display-text.js'

@@ -10,7 +10,7 @@ import {
 } from '../../../connection/diagnosis/diagnosis.js'
 import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
 import { serverMessageOf } from '../../../connection/errors.js'
-import { errorMessage } from '../../framework/cluster/endpoints.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import type { CommandContext } from '../../framework/command.js'
 import {
   hasCode,

@@ -1,6 +1,8 @@
 // This module detects whether a value is JSON or YAML, so that `edit` can reject an edit that
 // breaks its syntax. It also pretty-prints single-line JSON for editing.
 
+import { errorMessage } from '../../../platform/error-message.js'
+
 export interface ValueSyntax {
   readonly name: 'JSON' | 'YAML'
   /** The file extension, for the editor's syntax highlighting. */
@@ -43,7 +45,7 @@ function findJsonError(text: string): string | undefined {
     JSON.parse(text)
     return undefined
   } catch (error) {
-    return error instanceof Error ? error.message : String(error)
+    return errorMessage(error)
   }
 }
 

@@ -3,10 +3,11 @@
 // when quorum is lost would make the outage worse.
 
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { tlsSettingsFromFlags } from '../../framework/cluster/connect-options.js'
-import { elapsedNs, errorMessage } from '../../framework/cluster/endpoints.js'
+import { elapsedNs } from '../../framework/cluster/endpoints.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import type { EndpointHealth } from '../../output/result.js'
 

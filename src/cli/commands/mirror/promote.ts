@@ -1,13 +1,13 @@
 // `mirror promote <prefix> [new-prefix]` ends a mirror, so that applications can use the copy.
 
 import { isTransientFailure } from '../../../connection/failure-rules.js'
-import { messageOf } from '../../../data/backup/agent/agent-errors.js'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { fetchHeader } from '../../../data/mirror/comparison.js'
 import { type Mirror, MirrorError, warnOfEmptySource } from '../../../data/mirror/mirror.js'
 import type { Position } from '../../../data/mirror/position.js'
 import { readPosition } from '../../../data/mirror/position-store.js'
 import { forcePromotion, promoteMirror } from '../../../data/mirror/promote.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { exitCodeOfError } from '../../../platform/exit-codes.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import {
@@ -90,7 +90,7 @@ async function reachSource(
     // A failed login has the failure of its call as the cause.
     const cause = error instanceof Error ? error.cause : undefined
     if (!isTransientFailure(error) && !isTransientFailure(cause)) throw error
-    const problem = `nothing was promoted: the source does not respond (${messageOf(error)})`
+    const problem = `nothing was promoted: the source does not respond (${errorMessage(error)})`
     throw new CommandError(`${problem}; if it is lost, add --force`, {
       exitCode: exitCodeOfError(error),
     })

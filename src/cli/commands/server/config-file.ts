@@ -16,6 +16,7 @@
 // access.
 
 import { parse } from 'yaml'
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { UsageError } from '../../framework/command.js'
 import { allSettings, type FlagLookup, type SettingDescription } from './setting.js'
@@ -87,7 +88,7 @@ function parseYaml(content: string): unknown {
     // etcd parses YAML 1.1, in which `yes` and `off` are booleans.
     return parse(content, { version: '1.1', uniqueKeys: true, intAsBigInt: true })
   } catch (error) {
-    const [line] = String(error instanceof Error ? error.message : error).split('\n')
+    const [line] = errorMessage(error).split('\n')
     throw new UsageError(`error converting YAML to JSON: ${line}`, ExitCode.failure)
   }
 }

@@ -6,7 +6,7 @@ import {
   queryEndpoint,
 } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
-import { errorMessage } from '../../framework/cluster/endpoints.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import type { CommandContext } from '../../framework/command.js'
 
 /**

@@ -16,6 +16,7 @@ import { timingSafeEqual } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { ownValue } from '../../../platform/own-value.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -153,7 +154,7 @@ function httpStatusOf(error: unknown): number {
 }
 
 const errorJson = (error: unknown, status?: number): string =>
-  JSON.stringify({ error: error instanceof Error ? error.message : String(error), status })
+  JSON.stringify({ error: errorMessage(error), status })
 
 async function handleCall({ session, name, request, response }: MethodCall): Promise<void> {
   const method = findMethod<(params: never, signal: AbortSignal) => Promise<unknown>>(

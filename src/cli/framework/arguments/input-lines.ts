@@ -7,6 +7,8 @@
 // Double quotes allow Go's escapes, and single quotes are literal. An unquoted token ends at the
 // next white space and may contain quotes. Tokens are encoded like command-line arguments, so
 // `argToBytes` returns their bytes.
+
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { argToBytes, bytesToArg, CommandError } from '../command.js'
 
@@ -130,7 +132,7 @@ async function* withReadErrors(input: AsyncIterable<Uint8Array>): AsyncGenerator
   try {
     yield* input
   } catch (error) {
-    throw new CommandError((error as Error).message, {
+    throw new CommandError(errorMessage(error), {
       exitCode: ExitCode.invalidInput,
       cause: error,
     })

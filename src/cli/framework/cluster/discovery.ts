@@ -6,6 +6,8 @@
 //   _etcd-client._tcp.example.com       http://host:port (ignored with --insecure-discovery=false)
 //
 // With --discovery-srv-name N, the services are _etcd-client-ssl-N and _etcd-client-N.
+
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { CommandError } from '../command.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
@@ -56,6 +58,3 @@ export async function discoverEndpoints(
   }
   return endpoints.length > 0 ? endpoints : options.endpoints
 }
-
-const errorMessage = (error: unknown): string =>
-  error instanceof Error ? error.message : String(error)

@@ -2,6 +2,7 @@
 
 import type { Connection, ConnectOptions } from '../../../connection/connect.js'
 import { ConnectionError } from '../../../connection/errors.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../command.js'
 
@@ -49,9 +50,6 @@ export async function withEndpoint<T>(
  */
 export const isFatalError = (error: unknown): boolean =>
   error instanceof Error && 'exitCode' in error
-
-export const errorMessage = (error: unknown): string =>
-  error instanceof Error ? error.message : String(error)
 
 /** Returns the nanoseconds since `startMs`, a value of `ctx.clock.now()`. */
 export const elapsedNs = (ctx: CommandContext, startMs: number): bigint =>

@@ -2,6 +2,8 @@
 // of `tsctl server`, with the same flags and formats. Only the default format differs: it is
 // `console`. A command calls `declareLogFlags`, `resolveAgentLog` and `runWithLog`, one in each of
 // its three parts.
+
+import { errorMessage } from '../../../platform/error-message.js'
 import { exitCodeOfError } from '../../../platform/exit-codes.js'
 import type { Log, LogFormat, LogLevel } from '../../../platform/log.js'
 import { formatFileError } from '../../../platform/system-error.js'
@@ -70,7 +72,7 @@ export async function runWithLog(
     // Where people read standard error, the usual error message ends the log.
     const isOnlyToStderr = config.isToStderr && !config.isToStdout && config.files.length === 0
     if (config.format === 'console' && isOnlyToStderr) throw error
-    const message = formatFileError(error) ?? (error instanceof Error ? error.message : `${error}`)
+    const message = formatFileError(error) ?? errorMessage(error)
     log.fatal(`${name} failed`, { error: message, hint: await findHint(error, ctx) })
     if (config.format === 'console' || !opened.reachesStderr) throw error
     // A plain message would be an invalid line for the reader of the JSON log.

@@ -10,11 +10,11 @@ import {
   UndoWriter,
 } from '../../../data/keyspace/plans/undo-log.js'
 import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { displayText } from '../../output/display-text.js'
 import { hexId } from '../../output/numbers.js'
 import { bytesToArg } from '../arguments/argument.js'
 import { ValueError } from '../arguments/flag-values.js'
-import { errorMessage } from '../cluster/endpoints.js'
 import { clusterEndpoints } from '../cluster/other-cluster.js'
 import type { CommandContext, Environment } from '../command.js'
 import { formatSuggestedCommand } from '../hints/suggested-command.js'

@@ -3,6 +3,7 @@
 // `SourceSession` that reads the cluster or file, runs effects, and draws. Key presses are handled
 // immediately, even while requests are in flight.
 
+import { errorMessage } from '../../../platform/error-message.js'
 import type { SessionInfo } from '../model/protocol.js'
 import { ScreenError } from '../model/screen-error.js'
 import type { SessionPool } from '../model/session/session-pool.js'
@@ -313,6 +314,3 @@ class TerminalUi {
     }
   }
 }
-
-const errorMessage = (error: unknown): string =>
-  error instanceof Error ? error.message : String(error)

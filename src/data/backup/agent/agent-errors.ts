@@ -6,9 +6,6 @@ import type { BackupConnection } from '../cluster/cluster-queries.js'
 import { NewerFormatError } from '../format/segment-header.js'
 import { SecondWriterError } from '../store/store.js'
 
-export const messageOf = (error: unknown): string =>
-  error instanceof Error ? error.message : String(error)
-
 const accessErrorCodes: ReadonlySet<string> = new Set([
   'authFailed',
   'authOldRevision',

@@ -1,6 +1,7 @@
 // This module determines whether the cluster's users and roles are still those of a snapshot. No
 // watch reports them, so the backup agent polls.
 import { isAuthEnabled } from '../../../connection/auth-status.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { readClusterAccess } from '../../access/cluster-access.js'
 import {
   type BackupConnection,
@@ -10,7 +11,6 @@ import {
 import { digestOfAccess, isSameAuth } from '../format/auth-state.js'
 import type { SnapshotInfo } from '../format/segment-header.js'
 import type { Store } from '../store/store.js'
-import { messageOf } from './agent-errors.js'
 import { readSnapshotMetadata } from './take-snapshot.js'
 
 interface AuthCheckDeps {
@@ -64,6 +64,6 @@ export async function findAccessChange(
     return isSame ? undefined : changedReason
   } catch (error) {
     if (signal.aborted) throw error
-    return `users and roles could not be compared (${messageOf(error)})`
+    return `users and roles could not be compared (${errorMessage(error)})`
   }
 }

@@ -7,7 +7,8 @@
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { pause } from '../../../connection/retry.js'
 import { LargeAnswerError } from '../../../connection/watch/change-stream.js'
-import { messageOf, throwIfFatal } from './agent-errors.js'
+import { errorMessage } from '../../../platform/error-message.js'
+import { throwIfFatal } from './agent-errors.js'
 import { BackupSession, RestartSession, type SessionDeps } from './backup-session.js'
 import { HistoryVerifier } from './history-verifier.js'
 import { Journal, type JournalDeps } from './journal.js'
@@ -68,7 +69,7 @@ async function runSessions(deps: BackupAgentDeps, journal: Journal): Promise<voi
       isFragmented = error instanceof LargeAnswerError
       if (journal.position?.lastRevision !== startPosition?.lastRevision) retryMs = minRetryMs
       const isPlanned = isFragmented || error instanceof RestartSession
-      if (!isPlanned) log.warn('backup interrupted; retrying', { error: messageOf(error) })
+      if (!isPlanned) log.warn('backup interrupted; retrying', { error: errorMessage(error) })
       await pause({ clock }, retryMs, { signal }).catch(() => {})
       retryMs = Math.min(2 * retryMs, maxRetryMs)
     }

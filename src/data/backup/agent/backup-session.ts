@@ -5,6 +5,7 @@ import assert from 'node:assert'
 import { CompactedError } from '../../../connection/errors.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { pause } from '../../../connection/retry.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { isDiskFullError } from '../../../platform/system-error.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { BucketError } from '../../s3/errors.js'
@@ -13,7 +14,7 @@ import { writeIndex } from '../format/key-index.js'
 import { newestMoment } from '../read/moment.js'
 import { indexFileName } from '../store/file-names.js'
 import { abortableStore, removeIfAllowed, type Store } from '../store/store.js'
-import { mayBeFatal, messageOf } from './agent-errors.js'
+import { mayBeFatal } from './agent-errors.js'
 import { findAccessChange, findAuthChange } from './auth-changes.js'
 import type { ChangeFeed } from './change-feed.js'
 import type { BackupPosition, Journal } from './journal.js'
@@ -262,7 +263,7 @@ export class BackupSession {
         if (!isRetrying) {
           log.warn('failed to write a key index; reading the backup will be slower', {
             file: name,
-            error: messageOf(error),
+            error: errorMessage(error),
           })
         }
         isRetrying = isDiskFullError(error) || (error instanceof BucketError && error.isTransient)
@@ -311,7 +312,7 @@ export class BackupSession {
       return true
     } catch (error) {
       if (this.#signal.aborted || mayBeFatal(error)) throw error
-      log.warn('failed to take a snapshot; retrying', { error: messageOf(error) })
+      log.warn('failed to take a snapshot; retrying', { error: errorMessage(error) })
       return false
     }
   }

@@ -5,6 +5,7 @@
 
 import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import type { Log } from '../../../platform/log.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { type BackupConnection, fetchLeaseTtl } from '../cluster/cluster-queries.js'
@@ -12,7 +13,6 @@ import { LeaseTracker } from '../format/lease-tracker.js'
 import { changeAt, readChangeBlocks } from '../format/records.js'
 import { type Moment, openMomentRecords } from '../read/moment.js'
 import type { Store } from '../store/store.js'
-import { messageOf } from './agent-errors.js'
 import type { Journal } from './journal.js'
 
 export interface LeaseRecorderDeps {
@@ -97,7 +97,7 @@ export class LeaseRecorder {
       } catch (error) {
         if (signal.aborted) throw error
         this.#deps.log.warn('failed to check which leases have no recorded TTL', {
-          error: messageOf(error),
+          error: errorMessage(error),
         })
         this.#skip(moment.revision)
       }
@@ -134,7 +134,7 @@ export class LeaseRecorder {
       signal.throwIfAborted()
       if (failure !== undefined && !wasFailing) {
         this.#deps.log.warn('failed to read the TTL of a lease; retrying', {
-          error: messageOf(failure),
+          error: errorMessage(failure),
         })
       }
       wasFailing = failure !== undefined

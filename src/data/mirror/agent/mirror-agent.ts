@@ -6,8 +6,8 @@ import { ContextError } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
 import { pause } from '../../../connection/retry.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import { messageOf } from '../../backup/agent/agent-errors.js'
 import { fetchHeader, isCopyEmpty } from '../comparison.js'
 import {
   hasErrorCode,
@@ -48,7 +48,7 @@ export async function runMirrorAgent(deps: SessionDeps): Promise<void> {
     await release({ ...deps, mirror }, {}).catch((error) => {
       if (!isRetryable(error)) return
       deps.log.warn('failed to release the mirror; the next agent may wait for 30 s', {
-        error: messageOf(error),
+        error: errorMessage(error),
       })
     })
   }
@@ -155,7 +155,7 @@ class MirrorAgent {
     )
     if (isFatal || mirror.call.signal?.aborted) throw error
     if (!isRetryable(error) && ++this.#rejectionCount >= maxRejections) throw error
-    log.warn('mirror interrupted; retrying', { error: messageOf(error) })
+    log.warn('mirror interrupted; retrying', { error: errorMessage(error) })
     if (error instanceof ContextError && error.code === 'deadlineExceeded') this.#extendTimeout()
     await pause(mirror, this.#retryMs, mirror.call)
     this.#retryMs = Math.min(2 * this.#retryMs, maxRetryMs)

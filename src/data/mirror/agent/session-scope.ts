@@ -4,8 +4,8 @@ import type { Watch, WatchCreate } from '../../../connection/connection.js'
 import { cancellationError, needsReread } from '../../../connection/errors.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { waitAtMost } from '../../../connection/retry.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { messageOf } from '../../backup/agent/agent-errors.js'
 import { InterruptedError, type Mirror } from '../mirror.js'
 
 /** A member that does not respond on a watch within this time is taken to be partitioned. */
@@ -65,7 +65,7 @@ export class SessionScope {
   ): Promise<Watch> {
     const { connection, watchRange } = this.mirror[side]
     const interrupt = (cause: unknown): void =>
-      this.fail(new InterruptedError(`the watch of the ${side} ended: ${messageOf(cause)}`))
+      this.fail(new InterruptedError(`the watch of the ${side} ended: ${errorMessage(cause)}`))
     const start = request.start_revision
     let isCreated = false
     const watch = connection.watch(

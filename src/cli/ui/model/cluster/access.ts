@@ -3,6 +3,7 @@
 
 import type { CallOptions } from '../../../../connection/calls.js'
 import type { Connection } from '../../../../connection/connect.js'
+import { errorMessage } from '../../../../platform/error-message.js'
 import { type Permission, Permission_Type } from '../../../../protocol/etcd/gen/auth.js'
 import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
@@ -79,7 +80,7 @@ async function loadAuthOverview(
     }
   } catch (error) {
     const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
-    const message = error instanceof Error ? error.message : String(error)
+    const message = errorMessage(error)
     const problem = isDenied
       ? 'Viewing users and their permissions requires the root role'
       : message

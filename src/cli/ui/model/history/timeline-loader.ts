@@ -11,6 +11,7 @@ import {
 } from '../../../../data/backup/chain/ranges.js'
 import type { BackupTimes } from '../../../../data/keyspace/backups/backup-times.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
+import { errorMessage } from '../../../../platform/error-message.js'
 import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../framework/command.js'
@@ -151,7 +152,7 @@ export class TimelineLoader {
       for (const { revision, time } of times.samples) addObservation(observations, revision, time)
       return { times, observations, problem: undefined }
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = errorMessage(error)
       return { times: noBackupTimes, observations, problem: `${folder} cannot be read: ${reason}` }
     }
   }

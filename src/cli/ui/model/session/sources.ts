@@ -1,5 +1,7 @@
 // This module lists the sources that a UI can switch to: the clusters of the user's contexts, and
 // the backups that those contexts refer to.
+
+import { errorMessage } from '../../../../platform/error-message.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { readContexts } from '../../../framework/contexts/file.js'
 import { locateContextsFile } from '../../../framework/contexts/location.js'
@@ -33,7 +35,7 @@ export async function listSources(ctx: SourceListDeps): Promise<Omit<SourceList,
       sources.backups.push({ folder, of: name, span: await backupTimeRange(folder, ctx) })
     }
   } catch (error) {
-    sources.problem = error instanceof Error ? error.message : String(error)
+    sources.problem = errorMessage(error)
   }
   return sources
 }
