@@ -7,6 +7,7 @@
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
+import { quorumSize } from '../protocol/etcd/quorum-size.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError } from '../protocol/grpc/status.js'
 import { ContextError, isDeadlineExceeded } from './errors.js'
@@ -70,7 +71,7 @@ export async function withRetry<T>(
   const isPastDeadline = () => deadline !== undefined && clock.now() >= deadline
   // With several endpoints, try a majority of them without a delay, because another one may respond
   // immediately.
-  const attemptsPerDelay = Math.floor(endpointCount / 2) + 1
+  const attemptsPerDelay = quorumSize(endpointCount)
   const traits = { isRepeatable, needsLeader, isLongLived, endpointCount }
   let leaderBackoffMs = retryDelayMs
   let previousError: unknown

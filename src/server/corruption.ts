@@ -10,6 +10,7 @@
 
 import type { Clock } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
+import { quorumSize } from '../protocol/etcd/quorum-size.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { RevisionHash } from '../storage/mvcc/hash.js'
 import type { Store } from '../storage/mvcc/store.js'
@@ -267,7 +268,7 @@ export class CompactionCheck {
     memberCount: number,
   ): Promise<void> {
     const { log, alarm } = this.#deps
-    const quorum = Math.floor(memberCount / 2) + 1
+    const quorum = quorumSize(memberCount)
     const groups = [...membersByHash]
     const hasQuorum = groups.some(([, ids]) => ids.length >= quorum)
     const minorityGroups = groups.filter(([, ids]) => ids.length < quorum)

@@ -6,6 +6,7 @@
 import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
+import { quorumSize } from '../protocol/etcd/quorum-size.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import { formatMemberHex } from '../storage/schema.js'
@@ -119,7 +120,7 @@ export class Leadership {
   #hasQuorumSince(sinceMs: number): boolean {
     const members = this.#deps.membership.list()
     const connectedCount = members.filter(({ id }) => this.#isConnectedSince(id, sinceMs)).length
-    return connectedCount >= Math.floor(members.length / 2) + 1
+    return connectedCount >= quorumSize(members.length)
   }
 
   /** Starts the transfer in Raft, and waits until `isDone` returns true. */

@@ -57,6 +57,11 @@ const bans: readonly Ban[] = [
     advice: 'import it from src/cli/ui/model/format.ts',
     appliesTo: (file) => isSource(file) && file.name !== 'src/cli/ui/model/format.ts',
   },
+  {
+    pattern: /\bas Error\)\.message|instanceof Error \? \w+\.message : String\(/,
+    advice: 'use errorMessage',
+    appliesTo: isSource,
+  },
   { pattern: /\bexport default\b/, advice: 'use a named export' },
   { pattern: /(:|\bas|<|\|)\s*any\b/, advice: 'name the type' },
   {

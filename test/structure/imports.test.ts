@@ -27,7 +27,7 @@ interface FinerRule {
 const finerRules: readonly FinerRule[] = [
   {
     from: /^server\/raft\//,
-    forbidden: /^(?!server\/raft\/|protocol\/etcd\/gen\/raft\.ts|node:assert)/,
+    forbidden: /^(?!server\/raft\/|protocol\/etcd\/(gen\/raft|quorum-size)\.ts|node:assert)/,
     reason: 'the Raft core has no I/O, clock or randomness',
   },
   {

@@ -2,12 +2,10 @@
 // which alarms are raised, whether there is a quorum, and how many more failures the cluster
 // tolerates. It does no I/O.
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type EndpointView, hasNoId, type MemberView } from './cluster-view.js'
 import type { Observation } from './diagnosis.js'
-
-/** Returns the number of votes needed for a quorum. */
-export const quorumSize = (voterCount: number): number => Math.floor(voterCount / 2) + 1
 
 export const isVoter = ({ member }: Pick<MemberView, 'member'>): boolean => !member.isLearner
 

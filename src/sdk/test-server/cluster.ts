@@ -19,6 +19,7 @@ import { systemFiles } from '../../platform/files.js'
 import { createLineLog, type LogLevel, silentLog } from '../../platform/log.js'
 import { systemRandom } from '../../platform/random.js'
 import { requireLocalPaths } from '../../platform/url-scheme.js'
+import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
 import type { Platform } from '../../server/platform.js'
 import { type Server, startServer } from '../../server/server.js'
@@ -381,7 +382,7 @@ class Cluster implements RunningCluster {
         const { server } = member
         return server?.service.node.leader === leader.id && groupOf(member) === groupOf(leader)
       })
-      return followers.length > this.members.length / 2
+      return followers.length >= quorumSize(this.members.length)
     })
   }
 

@@ -8,6 +8,7 @@ import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { ConfChangeType } from '../../protocol/etcd/gen/raft.js'
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
+import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { TokenProvider } from '../../storage/auth/token.js'
@@ -136,7 +137,8 @@ export class Reconfigurer {
     membership.check({ ...change, id: 0n })
     this.#checkInSync(id)
     const { started, voters } = this.#countStarted(this.#voters())
-    if (isStrict && started + 1 < quorum(voters + 1)) throw new EtcdError('memberNotEnoughStarted')
+    if (isStrict && started + 1 < quorumSize(voters + 1))
+      throw new EtcdError('memberNotEnoughStarted')
     return this.#propose(change, caller)
   }
 
@@ -199,13 +201,14 @@ export class Reconfigurer {
   #checkStartedQuorumForAdd(): void {
     const { started, voters } = this.#countStarted(this.#voters())
     if (started === 1 && voters === 1) return
-    if (started < quorum(voters + 1)) throw new EtcdError('memberNotEnoughStarted')
+    if (started < quorumSize(voters + 1)) throw new EtcdError('memberNotEnoughStarted')
   }
 
   #checkConnectedQuorumForAdd(): void {
     const voters = this.#voters()
     if (voters.length === 1) return
-    if (this.#countConnected(voters) < quorum(voters.length + 1)) throw new EtcdError('unhealthy')
+    if (this.#countConnected(voters) < quorumSize(voters.length + 1))
+      throw new EtcdError('unhealthy')
   }
 
   /**
@@ -220,9 +223,9 @@ export class Reconfigurer {
     const { started, voters: remainingVoters } = this.#countStarted(
       voters.filter((voter) => voter.id !== id),
     )
-    if (started < quorum(remainingVoters)) throw new EtcdError('memberNotEnoughStarted')
+    if (started < quorumSize(remainingVoters)) throw new EtcdError('memberNotEnoughStarted')
     if (id !== memberId && transport?.activeSince(id) === undefined) return
-    if (this.#countConnected(voters) - 1 < 1 + Math.floor((voters.length - 1) / 2)) {
+    if (this.#countConnected(voters) - 1 < quorumSize(voters.length - 1)) {
       throw new EtcdError('unhealthy')
     }
   }
@@ -246,8 +249,6 @@ export class Reconfigurer {
     return activeSinceMs !== undefined && clock.now() - activeSinceMs >= healthIntervalMs
   }
 }
-
-const quorum = (voters: number): number => Math.floor(voters / 2) + 1
 
 function normalizePeerUrls(urls: readonly string[]): string[] {
   if (urls.length === 0) throw new EtcdError('memberBadUrls')

@@ -4,10 +4,9 @@
 // All of Raft's guarantees rest on the fact that two majorities of the same voters overlap. Callers
 // pass voters only, never learners.
 
-export type VoteResult = 'won' | 'lost' | 'pending'
+import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 
-/** Returns the smallest count that is more than half of the voters. */
-export const majority = (voterCount: number): number => Math.floor(voterCount / 2) + 1
+export type VoteResult = 'won' | 'lost' | 'pending'
 
 /** Returns the highest index that a majority has acknowledged, or 0 if there are no voters. */
 export function committedIndex(
@@ -20,7 +19,7 @@ export function committedIndex(
   // Counted from the highest index, the element at position `majority` is the highest index that a
   // majority has reached.
   const sortedIndexes = voters.map(ackedIndex).sort((a, b) => a - b)
-  return sortedIndexes[voters.length - majority(voters.length)] ?? 0
+  return sortedIndexes[voters.length - quorumSize(voters.length)] ?? 0
 }
 
 /**
@@ -38,8 +37,8 @@ export function voteResult(
     if (vote === true) grantedCount++
     if (vote === false) rejectedCount++
   }
-  const quorumSize = majority(voters.length)
-  if (grantedCount >= quorumSize) return 'won'
+  const quorum = quorumSize(voters.length)
+  if (grantedCount >= quorum) return 'won'
   // The election is lost as soon as the remaining voters can no longer form a majority.
-  return rejectedCount > voters.length - quorumSize && voters.length > 0 ? 'lost' : 'pending'
+  return rejectedCount > voters.length - quorum && voters.length > 0 ? 'lost' : 'pending'
 }

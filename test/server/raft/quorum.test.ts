@@ -1,12 +1,8 @@
 // Tests the quorum calculations for every configuration of up to five voters against a naive
 // implementation of their definitions.
 import { expect, test } from 'vitest'
-import {
-  committedIndex,
-  majority,
-  type VoteResult,
-  voteResult,
-} from '../../../src/server/raft/quorum.js'
+import { quorumSize } from '../../../src/protocol/etcd/quorum-size.js'
+import { committedIndex, type VoteResult, voteResult } from '../../../src/server/raft/quorum.js'
 
 const votersMax = 5
 const voterSets = Array.from({ length: votersMax + 1 }, (_, count) =>
@@ -22,8 +18,8 @@ function* combinations<T>(count: number, values: readonly T[]): Generator<T[]> {
 
 test('any two majorities share a voter, and no smaller count has that property', () => {
   for (let count = 1; count <= 9; count++) {
-    expect(2 * majority(count)).toBeGreaterThan(count)
-    expect(2 * (majority(count) - 1)).toBeLessThanOrEqual(count)
+    expect(2 * quorumSize(count)).toBeGreaterThan(count)
+    expect(2 * (quorumSize(count) - 1)).toBeLessThanOrEqual(count)
   }
 })
 

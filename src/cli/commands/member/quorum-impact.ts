@@ -6,9 +6,9 @@ import {
   describeTolerance,
   isHealthy,
   isVoter,
-  quorumSize,
 } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import { quorumSize } from '../../../protocol/etcd/quorum-size.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import type { CommandContext } from '../../framework/command.js'
 
