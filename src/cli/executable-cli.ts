@@ -10,7 +10,7 @@ import fs from 'node:fs'
 import { DescriptorOutput } from '../platform/descriptor-output.js'
 import { createStdoutStream, isTerminal } from '../platform/own-output-bun.js'
 import { rethrowWithPath } from '../platform/system-error.js'
-import type { Io } from './framework/command-run.js'
+import type { Io } from './framework/command-run/io.js'
 import { isEtcd } from './framework/process/program.js'
 import { endProcess, isStdinDirectory, main, processArgs, processIo } from './main.js'
 

@@ -27,12 +27,9 @@ import {
   type CommandLine,
   UsageError,
 } from './framework/command.js'
-import {
-  colorizeError,
-  createCommandRun,
-  type Io,
-  type OutputState,
-} from './framework/command-run.js'
+import { colorizeError } from './framework/command-run/appearance.js'
+import type { Io, OutputState } from './framework/command-run/io.js'
+import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
 import { type ProgramName, programName } from './framework/process/program.js'
 import {
@@ -42,7 +39,7 @@ import {
 } from './framework/terminal/output-writer.js'
 import { escapeForTerminal } from './output/display-text.js'
 
-export type { Io } from './framework/command-run.js'
+export type { Io } from './framework/command-run/io.js'
 // The golden tests of the formats also run on the build, where only this module's names are kept.
 export { loadFormat } from './output/format.js'
 

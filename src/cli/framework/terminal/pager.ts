@@ -7,7 +7,7 @@ import { Writable } from 'node:stream'
 import type { OutputStream } from '../../../platform/descriptor-output.js'
 import { isDumbTerminal } from '../../../platform/environment.js'
 import type { Environment } from '../command.js'
-import type { Io, OutputState } from '../command-run.js'
+import type { Io, OutputState } from '../command-run/io.js'
 import { createOutputWriter, type OutputWriter } from './output-writer.js'
 
 /** Returns the pager command, or undefined if output should go directly to the terminal. */

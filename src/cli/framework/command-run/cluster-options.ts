@@ -1,0 +1,68 @@
+// This module resolves the connection options of the clusters that one run of a command uses. Each
+// cluster's options are resolved once, so that the user is prompted for its password only once.
+
+import type { ConnectOptions } from '../../../connection/connect.js'
+import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
+import type { ParsedArgs } from '../arguments/parse.js'
+import { resolveConnectOptions } from '../cluster/connect-options.js'
+import type { SrvRecord } from '../cluster/discovery.js'
+import type { CommandContext } from '../command.js'
+import type { Io } from './io.js'
+import { once } from './once.js'
+
+interface ClusterOptionsDeps extends Pick<CommandContext, 'promptPassword' | 'warn'> {
+  readonly parsed: ParsedArgs
+  settings(): CommandContext['settings']
+}
+
+export interface ClusterOptions
+  extends Pick<CommandContext, 'endpoints' | 'hasContext' | 'isPasswordMissing'> {
+  /** Returns the options of `cluster`, or those of the current cluster if it is undefined. */
+  resolve(cluster: OtherCluster | undefined): Promise<ConnectOptions>
+}
+
+export function createClusterOptions(
+  { env, resolveSrv = resolveSrvInDns }: Io,
+  { parsed, settings, promptPassword, warn }: ClusterOptionsDeps,
+): ClusterOptions {
+  const connectDeps = { password: promptPassword, resolveSrv, warn }
+  const loadContextSupport = () => import('../cluster/other-cluster.js')
+  const otherOptions = new Map<string, Promise<ConnectOptions>>()
+  let isPasswordMissing = false
+
+  const resolveCurrent = once(async (): Promise<ConnectOptions> => {
+    const { context, options: globals } = settings()
+    const options = await (context === undefined
+      ? resolveConnectOptions(globals, connectDeps)
+      : (await loadContextSupport()).contextConnectOptions(settings(), { ...connectDeps, env }))
+    isPasswordMissing = globals.user !== '' && (options.user ?? options.token) === undefined
+    return options
+  })
+
+  async function resolveOther(cluster: OtherCluster): Promise<ConnectOptions> {
+    // If no context is in use, the global flags apply to the other cluster too.
+    const usesGlobalFlags = 'endpoints' in cluster && settings().context === undefined
+    if (usesGlobalFlags) return { ...(await resolveCurrent()), ...cluster }
+    const { otherClusterConnectOptions } = await loadContextSupport()
+    return otherClusterConnectOptions(cluster, { parsed, env }, connectDeps)
+  }
+
+  return {
+    resolve(cluster) {
+      if (cluster === undefined) return resolveCurrent()
+      const cacheKey = JSON.stringify(cluster)
+      const options = otherOptions.get(cacheKey) ?? resolveOther(cluster)
+      otherOptions.set(cacheKey, options)
+      return options
+    },
+    async endpoints() {
+      const { discoverySrv, endpoints } = settings().options
+      return discoverySrv === '' ? endpoints : (await resolveCurrent()).endpoints
+    },
+    hasContext: async (name) => (await loadContextSupport()).hasContext(name, env),
+    isPasswordMissing: () => isPasswordMissing,
+  }
+}
+
+const resolveSrvInDns = async (name: string): Promise<readonly SrvRecord[]> =>
+  (await import('node:dns/promises')).resolveSrv(name)

@@ -1,0 +1,94 @@
+// This module opens the connections of one run of a command on first use, and closes them at the
+// end. Callers share one connection for each cluster, unless they override an option.
+
+import type { Connection, ConnectOptions } from '../../../connection/connect.js'
+import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
+import type { CommandContext } from '../command.js'
+import { withFastPathResult } from '../fast-path-result.js'
+import type { ClusterOptions } from './cluster-options.js'
+import type { Io } from './io.js'
+import { once } from './once.js'
+
+interface RunConnectionsDeps {
+  readonly signal: AbortSignal
+  readonly resolveOptions: ClusterOptions['resolve']
+}
+
+interface RunConnections extends Pick<CommandContext, 'connect' | 'connectTo' | 'otherClusters'> {
+  closeAll(): Promise<void>
+}
+
+export function createRunConnections(
+  io: Io,
+  { signal, resolveOptions }: RunConnectionsDeps,
+): RunConnections {
+  const { env, clock, random, lookup } = io
+  const openConnections = new Set<Promise<Connection>>()
+  const otherConnections = new Map<string, Promise<Connection>>()
+  const otherClusters = new Map<string, OtherCluster>()
+  /**
+   * The auth token shared by connections to the current cluster. It is not valid for other
+   * clusters.
+   */
+  const sharedLogin = {}
+  /**
+   * The result of the request that the fast path has already sent. Only the first connection
+   * receives it.
+   */
+  let { fastPathResult } = io
+
+  async function openConnection(
+    cluster: OtherCluster | undefined,
+    overrides: Partial<ConnectOptions> = {},
+  ): Promise<Connection> {
+    const options = { ...(await resolveOptions(cluster)), ...overrides }
+    const result = fastPathResult
+    fastPathResult = undefined
+    const dial = io.connect ?? (await import('../../../connection/connect.js')).connect
+    const pendingConnection = dial(options, {
+      clock,
+      random,
+      env,
+      lookup,
+      wrapChannel: result && ((channel) => withFastPathResult(channel, result)),
+      // Do not share the token with another user or cluster (make-mirror).
+      sharedLogin: cluster === undefined && !('user' in overrides) ? sharedLogin : undefined,
+      signal,
+    })
+    openConnections.add(pendingConnection)
+    try {
+      const connection = await pendingConnection
+      const { close } = connection
+      // Forget closed connections, because a long-running command may open any number of them.
+      return Object.assign(connection, {
+        close() {
+          openConnections.delete(pendingConnection)
+          return close()
+        },
+      })
+    } catch (error) {
+      openConnections.delete(pendingConnection)
+      throw error
+    }
+  }
+  const sharedConnection = once(() => openConnection(undefined))
+
+  return {
+    connect: (overrides) =>
+      overrides === undefined ? sharedConnection() : openConnection(undefined, overrides),
+    connectTo(cluster, overrides) {
+      const cacheKey = JSON.stringify(cluster)
+      otherClusters.set(cacheKey, cluster)
+      if (overrides !== undefined) return openConnection(cluster, overrides)
+      const connection = otherConnections.get(cacheKey) ?? openConnection(cluster)
+      otherConnections.set(cacheKey, connection)
+      return connection
+    },
+    otherClusters: () => [...otherClusters.values()],
+    async closeAll() {
+      for (const connection of await Promise.allSettled(openConnections)) {
+        if (connection.status === 'fulfilled') await connection.value.close()
+      }
+    },
+  }
+}

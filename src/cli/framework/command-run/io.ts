@@ -1,0 +1,65 @@
+// This module declares what one run of a command receives from `main`: the parts of the process,
+// and the state of the output.
+
+import type { Readable } from 'node:stream'
+import type { connect } from '../../../connection/connect.js'
+import type { OutputStream } from '../../../platform/descriptor-output.js'
+import type { SrvRecord } from '../cluster/discovery.js'
+import type { HostDeps } from '../command.js'
+import type { FastPathResult } from '../fast-path-result.js'
+import type { GlobalOptions } from '../flags/global-flags.js'
+import type { ProgramName } from '../process/program.js'
+import type { OutputWriter } from '../terminal/output-writer.js'
+
+/** The parts of the process that a command may use. Tests supply in-memory streams. */
+export interface Io extends HostDeps {
+  readonly stdin: Readable & { readonly isTTY?: boolean; setRawMode?(isRaw: boolean): unknown }
+  /**
+   * Returns standard input as plain chunks on platforms where that is faster than opening `stdin`,
+   * and undefined elsewhere.
+   */
+  input?(): AsyncIterable<Uint8Array> | undefined
+  readonly stdout: OutputStream
+  readonly stderr: NodeJS.WritableStream & {
+    readonly isTTY?: boolean
+    readonly columns?: number
+    readonly writableLength?: number
+  }
+  /** Whether standard output and standard error go to the same destination. */
+  readonly isOneOutput?: boolean
+  /** The name under which the CLI was invoked. The default is `tsctl`. */
+  readonly program?: ProgramName
+  /** Keeps the process alive while it is idle, until the returned function is called. */
+  stayAwake(): () => void
+  /**
+   * Whether connections are left open at the end of the run, because the process is about to exit.
+   * The kernel closes them faster than tsctl would, and the server sees no difference.
+   */
+  readonly leavesConnections?: boolean
+  /**
+   * The result of the command's request, if the fast path (a shortcut that runs simple commands
+   * before the full CLI is loaded) has already sent it.
+   */
+  readonly fastPathResult?: FastPathResult | undefined
+  /** A replacement for the DNS SRV lookup. Only tests set it. */
+  resolveSrv?(name: string): Promise<readonly SrvRecord[]>
+  /** A replacement for the function that opens connections. Only tests set it. */
+  readonly connect?: typeof connect
+}
+
+/** The output state that `main` shares with the running command. */
+export interface OutputState {
+  /** Writes to standard output or to the pager. */
+  writer: OutputWriter
+  isPaged?: boolean
+  /** Writes text to standard error, or holds it back while a pager is open. */
+  warn(text: string): void
+  /** Whether --debug is on. It is set when the command first reads the global flags. */
+  isDebug: boolean
+  /** The value of --color. It is set at the same time as `isDebug`. */
+  color?: GlobalOptions['color']
+  /** Lines that explain why the command failed and what to do about it. */
+  explanation?: string
+  /** What the command has changed, to be reported if its result cannot be printed. */
+  outcome?: string | undefined
+}

@@ -1,0 +1,116 @@
+// This module prints the results of one run of a command in its --write-out format, which is
+// loaded on first use.
+
+import { loadPaint } from '../../output/colors.js'
+import { loadFormat } from '../../output/format.js'
+import {
+  type Format,
+  type FormatSettings,
+  hasColumns,
+  isRowFormat,
+  type Output,
+  type Result,
+} from '../../output/result.js'
+import type { ParsedArgs } from '../arguments/parse.js'
+import type { CommandContext } from '../command.js'
+import type { DecodeFlags } from '../flags/decode-flags.js'
+import type { GlobalOptions } from '../flags/global-flags.js'
+import { isTsctl, shouldUseColor, terminalWidth } from './appearance.js'
+import type { Io, OutputState } from './io.js'
+import { once } from './once.js'
+
+interface ResultPrinterDeps {
+  readonly parsed: ParsedArgs
+  readonly output: OutputState
+  globals(): GlobalOptions
+}
+
+interface ResultPrinter
+  extends Pick<CommandContext, 'print' | 'printLines' | 'printRange' | 'printRows' | 'loadPaint'> {
+  /** Loads the format. It rejects if --write-out or a flag that belongs to it is invalid. */
+  format(): Promise<Format>
+  /** Prints the trailer of the format, if the format was used and has one. */
+  finish(): Promise<void>
+}
+
+const writeOutcomes: Partial<Record<Result['kind'], string>> = {
+  put: 'the key was written',
+  del: 'the deletion succeeded',
+  txn: 'the transaction was executed',
+}
+
+export function createResultPrinter(
+  io: Io,
+  { parsed, output, globals }: ResultPrinterDeps,
+): ResultPrinter {
+  const { writer, warn } = output
+  const formatSettings = once(() => resolveFormatSettings(parsed, globals(), io))
+  let pendingFormat: Promise<Format> | undefined
+  const format = (): Promise<Format> => {
+    pendingFormat ??= formatSettings().then((options) => loadFormat(globals().writeOut, options))
+    return pendingFormat
+  }
+
+  async function writeOutput({ stdout, stderr }: Output, write = writer.write): Promise<void> {
+    if (stderr) warn(stderr)
+    await write(stdout)
+  }
+
+  return {
+    format,
+    loadPaint: once(() => loadPaint(isTsctl(io) && shouldUseColor(globals(), io))),
+    async print(result) {
+      output.outcome = writeOutcomes[result.kind]
+      await writeOutput((await format()).print(result))
+    },
+    async printLines(result) {
+      const { writeOut } = globals()
+      const hasLines = writeOut === 'simple' || isRowFormat(writeOut)
+      const write = hasLines ? writer.writeLines : writer.writeThrough
+      await writeOutput((await format()).print(result), write)
+    },
+    async printRange(messages, options) {
+      const printer = (await format()).createRangePrinter(options)
+      for await (const message of messages) {
+        for (const chunk of printer.add(message)) await writer.writeThrough(chunk)
+      }
+      for (const chunk of printer.end()) await writer.writeThrough(chunk)
+    },
+    async printRows(columns, batches, simple) {
+      const { formatRowList } = await import('../../output/row-list.js')
+      const list = { columns, batches, writeSimpleRow: simple }
+      for await (const chunk of formatRowList(list, globals().writeOut, await formatSettings())) {
+        await writer.writeThrough(chunk)
+      }
+    },
+    async finish() {
+      const { end } = (await pendingFormat) ?? {}
+      if (end !== undefined) await writeOutput(end())
+    },
+  }
+}
+
+async function resolveFormatSettings(
+  { explicitFlags, values }: ParsedArgs,
+  globals: GlobalOptions,
+  io: Io,
+): Promise<FormatSettings> {
+  const { hex, tableStyle, writeOut } = globals
+  // A format without columns rejects an explicit --columns. It ignores a value from ETCDCTL_COLUMNS
+  // or a context, which may be meant for other commands.
+  const columns = explicitFlags.has('columns') || hasColumns(writeOut) ? globals.columns : []
+  const isTerminal = io.stdout.isTTY === true
+  const color = shouldUseColor(globals, io)
+  const paint = await loadPaint(color && isTsctl(io))
+  const settings = { hex, tableStyle, columns, isTerminal, color, width: terminalWidth(io), paint }
+  if (values.decode !== true) return settings
+  const { parseDecodeOptions, loadValueDecoder } = await import('../flags/decode-flags.js')
+  const decoding = await loadValueDecoder(
+    { files: io.files, isTerminal },
+    parseDecodeOptions(values as DecodeFlags),
+  )
+  return {
+    ...settings,
+    ...(decoding && { decode: decoding.decode, decodedText: decoding.renderText }),
+  }
+}
