@@ -123,21 +123,33 @@ export async function startRealEtcd(options: RealEtcdOptions = {}): Promise<Real
   }
 }
 
+export interface EtcdProxy extends AsyncDisposable {
+  /** 127.0.0.1:PORT */
+  readonly endpoint: string
+}
+
 /** Starts etcd's own proxy (`etcd grpc-proxy start`) in front of a cluster. */
-export async function startGrpcProxy(
-  cluster: string,
-): Promise<AsyncDisposable & { readonly endpoint: string }> {
+export const startGrpcProxy = (cluster: string): Promise<EtcdProxy> =>
+  startProxy('grpc-proxy', cluster)
+
+/** Starts etcd's TCP proxy (`etcd gateway start`) in front of a cluster. */
+export const startTcpGateway = (cluster: string): Promise<EtcdProxy> =>
+  startProxy('gateway', cluster)
+
+async function startProxy(command: 'grpc-proxy' | 'gateway', cluster: string): Promise<EtcdProxy> {
+  const dir = await mkdtemp(path.join(tmpdir(), 'etcd-proxy-'))
   const [port] = await freePorts(1)
   const endpoint = `127.0.0.1:${port}`
-  const addressFlags = [`--listen-addr=${endpoint}`, `--advertise-client-url=${endpoint}`]
-  const commandArgs = ['grpc-proxy', 'start', `--endpoints=${cluster}`, ...addressFlags]
-  const child = await startProcess(commandArgs, tmpdir())
+  const args = [command, 'start', `--endpoints=${cluster}`, `--listen-addr=${endpoint}`]
+  if (command === 'grpc-proxy') args.push(`--advertise-client-url=${endpoint}`, `--data-dir=${dir}`)
+  const child = await startProcess(args, dir)
+  const closed = once(child, 'close')
   return {
     endpoint,
     async [Symbol.asyncDispose]() {
-      const closed = once(child, 'close')
       child.kill('SIGKILL')
       await closed
+      await rm(dir, { recursive: true, force: true })
     },
   }
 }
@@ -159,7 +171,7 @@ async function startProcess(args: readonly string[], cwd: string): Promise<Child
   return child
 }
 
-const readyPattern = /"msg":"(serving client (traffic|requests)|started gRPC proxy)/
+const readyPattern = /"msg":"(serving client (traffic|requests)|started gRPC proxy|ready to proxy)/
 
 function isInstalled(program: string): boolean {
   return spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined
