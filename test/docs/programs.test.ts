@@ -16,7 +16,6 @@ import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
 
-/** The examples that use tsctl/client. On the page, each is followed by its etcd3 version. */
 let programs: string[]
 
 beforeAll(async () => {
@@ -24,8 +23,7 @@ beforeAll(async () => {
     path.join(import.meta.dirname, '../../docs/guides/client-examples.md'),
     'utf8',
   )
-  const all = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, program = '']) => program)
-  programs = all.filter((_, at) => at % 2 === 0)
+  programs = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, program = '']) => program)
   expect(programs).toHaveLength(4)
 })
 
