@@ -1,5 +1,8 @@
 // Loads the CommonJS chunks of the CLI with the V8 code caches that the build wrote for them. The
 // build uses this module too, because a cache is valid only for exactly the same source text.
+//
+// V8 silently compiles the source if it rejects a cache, which makes a command 1.5 times slower. V8
+// flags must therefore be set only through `setV8Flag`.
 'use strict'
 const fs = require('node:fs')
 const path = require('node:path')

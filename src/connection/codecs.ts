@@ -1,5 +1,8 @@
 // This module finds the codecs of etcd's unary RPCs, and derives the types of the service clients
 // from them. Most commands use only the KV service, so the other services are loaded lazily.
+//
+// A module that nearly every command loads must import a codec from the file of its service, such
+// as `gen/rpc_kv.ts`. An import from `gen/rpc.ts` would load the codecs of all services.
 import type { DeepPartial } from '../protocol/etcd/gen/rpc.js'
 import type { CallOptions } from './calls.js'
 import type { authCodecs } from './codecs/auth.js'

@@ -7,6 +7,9 @@
 //   2. It sends "write if still at 7" to a server that hangs, and gets no response.
 //   3. It sends the same request to another server, which applies it at revision 8.
 //   4. The hung server wakes up. Its request fails, because the key is no longer at 7.
+//
+// At least a third of the writes that a hung member has received are applied late, on etcd too. The
+// cost of the condition is a read before the write.
 import type { KeyValue } from '../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import type { CallOptions } from './calls.js'

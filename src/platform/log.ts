@@ -4,6 +4,8 @@
 //
 // Tools search the log for etcd's messages, so an event that also exists in etcd must use exactly
 // the same message, with nothing added.
+//
+// Messages are constant, and whatever varies is a field.
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'fatal'
 

@@ -1,6 +1,11 @@
 // `ClientPort` owns the client listeners of a member. Each URL in `--listen-client-urls` serves
 // gRPC, plain HTTP and the JSON gateway, or only gRPC if `--listen-client-http-urls` names separate
 // URLs for HTTP. The URLs in `--listen-metrics-urls` serve Prometheus metrics and health checks.
+//
+// gRPC, the gateway, and the Lock and Election services, which are clients of KV, share one table
+// of methods, so that tokens, limits and errors are the same for all. Before its handler, a request
+// passes the call metrics, `EmbedOptions.wrap`, the check that its bytes are well formed, and the
+// check of the caller.
 
 import type { Clock } from '../platform/clock.js'
 import { errorMessage } from '../platform/error-message.js'

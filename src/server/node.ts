@@ -17,6 +17,9 @@
 // After a membership change, those members may be gone. Suppose that the leader of four members was
 // removed and has stopped. Two members that forgot the removal in a crash would wait for a third
 // vote, although they are a quorum of the remaining three.
+//
+// The leader sends first so that all disks work at the same time. A member with a full disk does
+// not respond to the others, so that they elect a leader that can write.
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'

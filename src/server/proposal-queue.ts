@@ -1,6 +1,9 @@
 // `ProposalQueue` holds the proposals that Raft cannot accept yet, because no leader is known or
 // the leader is transferring its leadership. It has this member's own proposals and those that
 // other members have forwarded to it.
+//
+// etcd forwards proposals without a term and never repeats them. A leader therefore holds those
+// that arrive during a leadership transfer, and passes them on to its successor.
 import { type Caller, isAborted } from '../protocol/grpc/server/server.js'
 
 /** The conditions under which a proposal may wait for a leader. */

@@ -5,6 +5,8 @@
 // A proposal can enter the log only in the term in which Raft accepted it (`RawNode.propose`), and
 // the terms in a log never decrease. If this member applies an entry of a later term while the
 // request still waits, the proposal is not in the log before that entry and cannot follow it.
+//
+// Membership changes and a leader's own decisions, such as the expiry of a lease, are not repeated.
 
 import type { Clock } from '../platform/clock.js'
 import { bytesFieldSize, writeBytesField } from '../protocol/etcd/field-writer.js'

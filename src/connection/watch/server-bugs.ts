@@ -5,6 +5,8 @@
 // Three more bugs need no version: a member may repeat events or go back in time after it receives
 // a snapshot (etcd#15271), and a watch of a future revision may receive older events (etcd#20221).
 // `WatchSession` drops all events before its position.
+//
+// The version costs a call, so it is looked up only when a watch catches up or requests progress.
 
 import { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'

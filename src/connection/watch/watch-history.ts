@@ -11,6 +11,9 @@
 // - The cluster's history has changes in revisions for which the watch has received none.
 //
 // The last two checks detect a restored cluster that has already passed the revision of the watch.
+//
+// The check runs before a reconnected watch delivers anything. After a restore, the watch ends as
+// it does after a compaction, so that its consumers handle both in one way: they read again.
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type {
   RangeRequest,

@@ -1,5 +1,7 @@
 // `Bucket` lists, reads, writes and deletes the objects in one S3 bucket, on AWS or on any
 // S3-compatible server. This module loads the AWS SDK, so import it lazily or for its types only.
+//
+// The SDK's packages are pinned in package.json, and must be updated together.
 import { createHash } from 'node:crypto'
 import {
   AbortMultipartUploadCommand,

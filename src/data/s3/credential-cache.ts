@@ -1,4 +1,6 @@
 // `CredentialCache` keeps the credentials of a source and renews them before they expire.
+//
+// The SDK's own cache is not used, because it never rereads keys that are stored in a file.
 import type { Clock } from '../../platform/clock.js'
 import type { CredentialSource, Credentials } from './credential-sources.js'
 import { BucketError } from './errors.js'

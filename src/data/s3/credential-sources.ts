@@ -1,6 +1,9 @@
 // This module turns the configuration into one source of credentials for S3. A source that is
 // configured but fails never leads to the next one in botocore's order, which is another identity.
 // Where botocore obtains no credentials, the SDK's reading of the profile is used, with a warning.
+//
+// The SDK's providers fetch the credentials. Its default chain is not used, because it continues
+// with another identity after such a failure.
 import { ownValue } from '../../platform/own-value.js'
 import {
   type CredentialPlan,

@@ -7,6 +7,10 @@
 //     replay/     relates log entries to revisions, and applies them
 //
 // `chooseRecovery` combines these parts. A result is exact only if its `losses` are empty.
+//
+// A salvage trusts the log, and verifies the database against it. Log entries have checksums but no
+// revisions, and records have revisions but no checksums. A put that occurs in both relates the
+// two, so even a purged log can be replayed across a lost page.
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'

@@ -7,6 +7,8 @@
 // members that will replace the current ones. It rises again if the downgrade is cancelled. This
 // server never completes a downgrade itself: the older members do that once they have replaced all
 // others and one of them is the leader.
+//
+// A downgrade changes no files, because this server writes the same format for all versions.
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import type { DowngradeRecord, MemberRecord } from '../../storage/schema.js'

@@ -2,6 +2,8 @@
 // Applying an entry checks both again, but older etcd members check less, and would apply an entry
 // that this member rejects. For example, etcd 3.4.23 checks no permissions in a nested transaction,
 // and none at all after an alarm was raised.
+//
+// The check does not depend on the cluster version, which does not show a member's patch release.
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { ServerCall } from '../../protocol/grpc/server/server.js'

@@ -5,6 +5,9 @@
 //     access   required for
 //     read     ranges, compares, watches, and the keys whose prev_kv is requested
 //     write    puts and deletes; every key of a lease, to put with that lease or to revoke it
+//
+// A write is checked when it is applied. Its log entry contains the user and the auth revision, so
+// all members decide the same.
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import type {
   DeleteRangeRequest,

@@ -10,6 +10,8 @@
 // either the old or the new state, and a concurrent reader, even one that copies the file, sees a
 // consistent state. The cost is disk space: obsolete pages remain until the whole file is
 // rewritten.
+//
+// Because pages are never reused, there is no freelist to maintain and no reader to wait for.
 import type { FileHandle, Files } from '../../platform/files.js'
 import { PageBuilder } from './builder.js'
 import { readEdge } from './edge.js'

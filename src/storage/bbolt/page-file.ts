@@ -2,6 +2,8 @@
 // and pages that are close together in the file are merged into one read, regardless of their order
 // in the tree. A sequential file is therefore read in large chunks, and a fragmented one still
 // takes few rounds of I/O.
+//
+// The file is never mapped into memory, so that reading needs the same memory for any file size.
 import type { FileHandle } from '../../platform/files.js'
 import { CorruptionError } from '../errors.js'
 import type { CorruptionErrorFactory } from './leaf.js'

@@ -6,6 +6,10 @@
 //     has compacted changes that the backup lacks    a new run and a snapshot, after a gap
 //     has another ID, position or keys               a new history and a snapshot
 //     cannot be compared with a damaged backup       a new history and a snapshot
+//
+// Every new watch goes through this check, because a watch that resumed by itself would mix two
+// histories after a restore. The watch is opened before the hashes are compared, so that a later
+// restore ends it.
 import type { Log } from '../../../platform/log.js'
 import { type Chain, readChain } from '../chain/chain.js'
 import { fetchCompactRevision, fetchRevision } from '../cluster/cluster-queries.js'

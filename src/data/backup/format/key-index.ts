@@ -13,6 +13,8 @@
 // The directory frame holds the first key of each frame, and the end frame, which is written last,
 // holds the offset of the directory. If the index is missing, incomplete or made for a different
 // file, readers fall back to the file itself and get the same result.
+//
+// Indexes make a backup a tenth to a fifth larger.
 import type { FileHandle } from '../../../platform/files.js'
 import { revisionKeySize } from '../../../storage/schema.js'
 import type { Interval } from '../../snapshot/keys/interval.js'

@@ -4,6 +4,9 @@
 // which snapshot has been completed. A header is written first and never updated, so it cannot
 // describe the contents of its own segment. The valid size of a segment is therefore recorded in
 // the header of the next one.
+//
+// Files thus need not be renamed or truncated, which a bucket cannot do. The cost is that a reader
+// opens every file.
 import { CorruptionError } from '../../../storage/errors.js'
 
 /** The first frame of a segment, which links the segment to the earlier files of the backup. */

@@ -14,6 +14,8 @@
 // sample, the time lies in a pause between two samples. The revision is then known only if both
 // samples have the same revision, the pause is at most `maxTrustedPauseMs`, and no other sample
 // contradicts their times.
+//
+// Unlike the times of changes, regular samples also show that nothing changed during an idle hour.
 import { type Chain, verifyFiles } from '../chain/chain.js'
 import { maxTrustedPauseMs } from '../chain/clock-jumps.js'
 import { type History, segmentsOf } from '../chain/ranges.js'

@@ -3,6 +3,9 @@
 //
 // A transaction changes all its keys at one revision. It was committed at revision R if every key
 // had its expected mod revision at R - 1, and has its planned value at R.
+//
+// The mod revision of a written key usually shows R. If R cannot be found, because the cluster is
+// unreachable or has compacted it, a warning names the keys that the undo may not cover.
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, TxnRequest, TxnResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'

@@ -15,6 +15,8 @@
 //     a c     9 and 15
 //     b       9 and 11, and 14 and 15
 //     d       14 and 15
+//
+// One watch finds the changed keys of all spans. After a compaction, the backup supplies them.
 import type { KeyRange } from '../../../connection/key-range.js'
 import {
   type ReadChanges,

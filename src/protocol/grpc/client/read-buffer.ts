@@ -1,5 +1,8 @@
 // This module creates sockets that reuse a single read buffer. By default Node allocates 64 KiB for
 // each read, which produces a lot of garbage during a large response.
+//
+// V8 collects discarded buffers only after 32 MiB, so that garbage would raise the peak memory. The
+// cost is that a client copies every message, whereas a server keeps views of what it has read.
 import type { OnReadOpts, Socket } from 'node:net'
 
 /** The size of Node's own reads. */
