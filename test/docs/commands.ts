@@ -21,9 +21,10 @@ const preamble = `# Commands
 
 <!-- Made by \`npm run manual\` from the source; changes here are lost. -->
 
-\`tsctl help COMMAND\` prints the same descriptions, often with more examples. The examples of a command run in order, on a
-server that has the keys that they use. The default of a flag follows its meaning in parentheses, unless it is empty, false or 0.
-[Exit codes](exit-codes.md) and [Output formats](output-formats.md) apply to all commands.
+\`tsctl help COMMAND\` prints the same descriptions, often with more examples. The examples of a
+command run in order, on a server that has the keys that they use. The default of a flag follows
+its meaning in parentheses, unless it is empty, false or 0. [Exit codes](exit-codes.md) and [Output
+formats](output-formats.md) apply to all commands.
 `
 
 /** A command, a group of commands or a subcommand. Each has a section on the page. */
@@ -107,6 +108,17 @@ function documentCommand(
 const findSection = (previousText: string, name: string): string | undefined =>
   previousText.split(/\n(?=###? )/).find((text) => text.startsWith(`### ${name}\n`))
 
+/** The page omits these notes for scripts, because exit-codes.md or a flag's row says the same. */
+const redundantNotes = [
+  "tsctl exits with the command's exit code.",
+  'Deleting a missing key prints 0, and the exit code is 0.',
+  'On a terminal, it asks for confirmation if quorum would be lost. Declining exits with code 7.',
+  'Any command that the context forbids exits with code 7 and sends nothing.',
+  'With --dry-run --exit-code, the exit code is 7 if the plan has changes.',
+  'With --exit-code, the exit code is 7 if there are differences. Errors use other codes.',
+  'The exit code is 1 if the backup is further behind than --max-lag, or cannot be restored.',
+]
+
 async function section(
   { path, operands, options, page }: DocumentedCommand,
   sharedRows: readonly string[],
@@ -118,8 +130,9 @@ async function section(
   if (operands !== '') parts.push(`\`\`\`\ntsctl ${name} ${operands}\n\`\`\`\n`)
   parts.push(...describeFlags(options, sharedRows))
   parts.push(...(await examplesOf(selectExamples(name, page), previousText)))
-  if (page.scriptNotes !== undefined) {
-    parts.push(`For scripts:\n\n${page.scriptNotes.map((note) => `- ${note}\n`).join('')}`)
+  const notes = (page.scriptNotes ?? []).filter((note) => !redundantNotes.includes(note))
+  if (notes.length > 0) {
+    parts.push(`For scripts:\n\n${notes.map((note) => `- ${note}\n`).join('')}`)
   }
   return parts.join('\n')
 }
@@ -128,13 +141,18 @@ async function section(
 const commandsWithAllExamples = ['watch', 'completion']
 
 /**
- * Returns the examples that are run, or the first one if none is. The others have no output, so the
- * page would add nothing to the help.
+ * Returns the examples that are run, because the page adds their output to what the help shows. If
+ * there are none, it returns the first example, unless that has no flag and so repeats the usage.
  */
 function selectExamples(name: string, { examples = [] }: ManualPage): readonly Example[] {
+  // The output of `help` would repeat the section of another command.
+  if (name === 'help') return []
   if (commandsWithAllExamples.includes(name)) return examples
   const run = examples.filter(({ skipReason }) => skipReason === undefined)
-  return run.length > 0 ? run : examples.slice(0, 1)
+  if (run.length > 0) return run
+  return examples
+    .slice(0, 1)
+    .filter(({ commands }) => commands.some((line) => line.includes(' --')))
 }
 
 async function examplesOf(examples: readonly Example[], previousText: string): Promise<string[]> {
@@ -145,8 +163,8 @@ async function examplesOf(examples: readonly Example[], previousText: string): P
     const commandText = example.commands.map((line) => `$ ${line}\n`).join('')
     const text = printed[2 * run.indexOf(example) + 1] ?? commandText
     const block = `\`\`\`console\n${findMatchingBlock(previousText, text) ?? text}\`\`\`\n`
-    // A single example with its output is explained by the description of its command.
-    if (examples.length === 1 && run.length === 1) return block
+    // A single example is explained by the description of its command.
+    if (examples.length === 1) return block
     return `${example.title[0]?.toUpperCase()}${example.title.slice(1)}:\n\n${block}`
   })
 }

@@ -34,7 +34,7 @@ export function findSharedRows(options: readonly Option[]): string[] {
 
 export const sharedFlagsSection = (sharedRows: readonly string[]): string => `## Shared flags
 
-These descriptions apply wherever a command lists the flag as shared.
+These descriptions apply wherever a command lists the flag as shared. \`-y\` is short for \`--yes\`.
 
 ${formatTable(sharedRows)}`
 

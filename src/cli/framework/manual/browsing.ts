@@ -49,7 +49,7 @@ $ tsctl find /app --deleted -l
 * Keys may contain newlines. Use -0 to end each key with a NUL byte, or -w jsonl to print one object
 per line.
 * Size units match the output: 10k is 10,000 bytes, and 10Ki is 10,240.
-* Regular expressions use JavaScript syntax. Start one with \`(?i)\` to ignore case. An expression
+* Start a regular expression with \`(?i)\` to ignore case. An expression
 with lookaround or backreferences fails with exit code 1 if it needs too many steps, or more than
 30 seconds for one key or value.
 

@@ -25,6 +25,7 @@ summary line is reported as the error.
 # member
 A cluster of 3 members tolerates 1 failure, and a cluster of 5 tolerates 2. Change one member at a
 time, and wait until it is healthy before you change the next.
+You can give a member's name instead of its ID.
 
 # member list
 Lists the members of the cluster with their ID, status, name, peer and client URLs, and whether they

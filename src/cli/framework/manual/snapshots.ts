@@ -28,7 +28,7 @@ $ tsctl diff /app/ --from /backup/prod@20m
 
 # backup status
 Prints the time up to which a backup is complete, any missing revisions, and when it was last
-compared with the cluster. It reads only the backup and does not contact the cluster.
+compared with the cluster. With FOLDER, it does not contact the cluster.
 Without FOLDER, it uses the backup that the context names.
 - check the backup from a monitoring system
 $ tsctl backup status /backup/prod --max-lag 1m

@@ -151,6 +151,7 @@ standard error. If both streams have the same destination, only log lines are wr
 Starts an in-memory server on a free port, runs a command, and stops the server when the command
 exits. It is intended for tests and CI jobs. The server's address is passed to the command in
 ETCDCTL_ENDPOINTS and TSCTL_SERVER_URL.
+The variables for TLS, the user, discovery and the context are removed.
 
 The --load flags fill the server first: with keys, as \`import\` does, and with users and roles, as
 \`auth import\` does. If that enables authentication, the command has to log in.

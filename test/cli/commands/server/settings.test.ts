@@ -57,15 +57,15 @@ const introduction = `# Server flags
 
 \`tsctl server\` takes the settings of etcd 3.5 to 3.7 as flags (\`--name=m1\`), as variables
 (\`ETCD_NAME=m1\`), or as keys of a YAML or JSON file. With \`--config-file\`, only that file is
-read. The tables list each flag with its other names and its nested keys, which are written with dots.
-Defaults are in parentheses. A flag marked † is also accepted as \`--experimental-NAME\`.
+read. The tables list each flag with its other names and its nested keys, which are written with
+dots. Defaults are in parentheses. A flag marked † is also accepted as \`--experimental-NAME\`.
 
 An empty value selects the default unless the table says otherwise, because templates often leave
 variables empty. Zero also selects the default for
 ${quoted(zeroIsDefault)} and \`--grpc-keepalive-*\`.
 
-\`--feature-gates\` takes a comma-separated list of \`NAME=true\` or \`NAME=false\`. The supported gates
-are ${quoted([...settingsByGate.keys()].sort(), 'conjunction')}.
+\`--feature-gates\` takes a comma-separated list of \`NAME=true\` or \`NAME=false\`. The supported
+gates are ${quoted([...settingsByGate.keys()].sort(), 'conjunction')}.
 
 A file of variables may be written for a shell, for systemd or for \`docker run --env-file\`. The
 server ignores spaces and one pair of quotes around a value, CRLF line ends, and a byte order mark.
