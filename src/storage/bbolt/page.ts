@@ -9,6 +9,10 @@
 //
 // `pos` is the distance from the start of the record to its key. In a leaf, the value follows the
 // key. bbolt uses the byte order of the machine; only little-endian files are supported here.
+//
+// The key of a branch record must be exactly the first key of its child. A file that breaks this
+// rule passes most checks, but crashes etcd at its next compaction. A bucket with one small leaf is
+// stored inline in its parent's value, as the root ID 0 followed by a page without an ID.
 import assert from 'node:assert'
 
 export const pageHeaderSize = 16

@@ -18,6 +18,12 @@ import { Metadata, SnapshotRecord } from '../../protocol/etcd/gen/wal.js'
 import { readVarint, varintEnd, writeVarint, writeVarint64 } from '../../protocol/etcd/varint.js'
 import { crc32c } from '../crc32c.js'
 
+/**
+ * Every segment begins with a `crc` record and a `metadata` record. The `crc` record has no data.
+ * It states the running checksum, so that a reader can start at any segment. A `state` record
+ * (term, vote and commit index) follows the entries of the same save, and a `snapshot` record is
+ * written after the .snap file of its index is on disk.
+ */
 export const RecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const
 
 /** The member and cluster that a WAL belongs to. It is stored at the start of every segment. */

@@ -6,6 +6,14 @@
 // A cluster that was just restored also differs from its backup, and reading that backup is how its
 // keys are recovered. A backup is therefore refused only on evidence that it is another cluster's.
 // A backup that the user names by its location is not compared with any cluster.
+//
+// If the cluster does not continue the backup, each of these counts as evidence:
+//
+//   - An agent is still writing the backup.
+//   - The oldest of the compared keys was created before the backup's first snapshot, and the
+//     backup does not have it.
+//   - The ID and the Raft index show no restore, and the backup has that key, but lacks one of its
+//     values that the cluster still has.
 import type { Connection } from '../../../connection/connection.js'
 import { ContextError } from '../../../connection/errors.js'
 import { openEnd } from '../../../connection/key-range.js'
