@@ -7,9 +7,12 @@
 import '../../test/support/aws-isolation.mjs'
 import { backupMutations } from '../../test/simulation/backup/mutations.js'
 import { runSimulationScript } from '../../test/simulation/seed-runner.js'
+import { bundledSimulation } from '../../test/simulation/source-mutation.js'
 
-await runSimulationScript({
-  entryPoint: 'test/simulation/backup/simulation.ts',
-  exportName: 'simulateBackup',
-  mutations: backupMutations,
-})
+await runSimulationScript(
+  bundledSimulation({
+    entryPoint: 'test/simulation/backup/simulation.ts',
+    exportName: 'simulateBackup',
+    mutations: backupMutations,
+  }),
+)

@@ -7,9 +7,12 @@
 import '../../test/support/aws-isolation.mjs'
 import { mirrorMutations } from '../../test/simulation/mirror/mutations.js'
 import { runSimulationScript } from '../../test/simulation/seed-runner.js'
+import { bundledSimulation } from '../../test/simulation/source-mutation.js'
 
-await runSimulationScript({
-  entryPoint: 'test/simulation/mirror/simulation.ts',
-  exportName: 'simulateMirror',
-  mutations: mirrorMutations,
-})
+await runSimulationScript(
+  bundledSimulation({
+    entryPoint: 'test/simulation/mirror/simulation.ts',
+    exportName: 'simulateMirror',
+    mutations: mirrorMutations,
+  }),
+)

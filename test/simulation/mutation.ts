@@ -16,21 +16,28 @@ export interface Mutation {
   install?(): () => void
 }
 
-/** Returns the result of the first seed that detects the mutation, or undefined if none does. */
-export async function findMutation(
+/** Runs one seed with the bug of a mutation, and removes the bug afterwards. */
+export async function simulateWithMutation(
   { bend, install }: Mutation,
-  seeds: { first: number; count: number; plot?: Scenario | undefined },
-): Promise<SimulationResult | undefined> {
+  seed: number,
+  plot?: Scenario,
+): Promise<SimulationResult> {
   const restore = install?.()
-  const { plot } = seeds
-  const options = { ...(bend && { bend }), ...(plot && { plot }) }
   try {
-    for (let seed = seeds.first; seed < seeds.first + seeds.count; seed++) {
-      const result = await simulate(seed, options)
-      if (result.failure !== undefined) return result
-    }
-    return undefined
+    return await simulate(seed, { ...(bend && { bend }), ...(plot && { plot }) })
   } finally {
     restore?.()
   }
+}
+
+/** Returns the result of the first seed that detects the mutation, or undefined if none does. */
+export async function findMutation(
+  mutation: Mutation,
+  seeds: { first: number; count: number; plot?: Scenario | undefined },
+): Promise<SimulationResult | undefined> {
+  for (let seed = seeds.first; seed < seeds.first + seeds.count; seed++) {
+    const result = await simulateWithMutation(mutation, seed, seeds.plot)
+    if (result.failure !== undefined) return result
+  }
+  return undefined
 }
