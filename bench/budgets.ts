@@ -1,5 +1,5 @@
-// This module defines tsctl's performance goals as ratios to etcd and etcdctl 3.7. The tables in
-// docs/reference/measurements.md list the same goals.
+// This module defines tsctl's performance goals as ratios to etcd and etcdctl 3.7. `npm run bench`
+// prints each goal beside its result. The manual gives only the measured figures.
 
 export const budgets = {
   /**

@@ -34,6 +34,7 @@ import { isInstalled } from './harness/processes.js'
 import { bundledServer, startServer } from './harness/servers.js'
 import type { MixedLoadOptions } from './load/mixed-load.js'
 import { benchCluster } from './server/cluster.js'
+import { benchEtcdTool } from './server/etcd-tool.js'
 import { benchMixedLoad, benchMixedLoadOnCluster } from './server/mixed.js'
 import { benchKeepAlives, benchLargePuts, benchWatchers } from './server/service-loads.js'
 import { benchTerminalUi } from './ui/terminal-ui.js'
@@ -51,6 +52,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   keepalives: { run: benchKeepAlives, needsEtcd: true },
   watchers: { run: benchWatchers, needsEtcd: true },
   'large-puts': { run: benchLargePuts, needsEtcd: true },
+  'etcd-tool': { run: benchEtcdTool, needsEtcd: true },
   mixed: { run: benchMixedLoad, needsEtcd: true, runsOnlyByName: true },
   'mixed-cluster': { run: benchMixedLoadOnCluster, needsEtcd: false, runsOnlyByName: true },
   client: { run: benchClients, needsEtcd: false },

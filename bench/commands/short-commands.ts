@@ -19,7 +19,7 @@ import {
   startProgram,
   tsctl,
 } from '../harness/processes.js'
-import { bundledServer, secureServer, startServer, tlsFlags } from '../harness/servers.js'
+import { bundledServer, startServer, tlsFlags, withTls } from '../harness/servers.js'
 
 const rounds = 49
 
@@ -84,11 +84,11 @@ export async function benchShortCommands({
   const ours = executable === undefined ? [tsctl] : [executable, tsctl]
   const allCommands = { ...commonCommands, ...otherCommands, ...tableCommands }
   const cases = Object.entries(allCommands).map(([label, args]) => ({ label, args, env }))
-  await using tlsServer = await startServer(secureServer)
+  await using tlsServer = await startServer(withTls(bundledServer))
   const overTls = {
     label: 'get, TLS',
     args: ['get', 'bench/first', ...tlsFlags],
-    env: { ...env, ETCDCTL_ENDPOINTS: `https://127.0.0.1:${tlsServer.peerPort}` },
+    env: { ...env, ETCDCTL_ENDPOINTS: `https://127.0.0.1:${tlsServer.tlsPort}` },
   }
   await using authServer = await startServer(bundledServer)
   const asUser = {

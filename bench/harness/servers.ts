@@ -14,8 +14,8 @@ import { type Program, startProgram, tsctl } from './processes.js'
 export interface MeasuredServer extends AsyncDisposable {
   readonly name: string
   readonly port: number
-  /** The peer port. A server without peers may use it for something else. */
-  readonly peerPort: number
+  /** Only a server that was configured by `withTls` listens on this port. */
+  readonly tlsPort: number
   readonly pid: number
   /** The time from the spawn to the response to the first put. */
   readonly startMs: number
@@ -23,7 +23,7 @@ export interface MeasuredServer extends AsyncDisposable {
 
 export interface ServerKind {
   readonly program: Program
-  args(location: { port: number; peerPort: number; dataDir: string }): string[]
+  args(location: { port: number; peerPort: number; tlsPort: number; dataDir: string }): string[]
 }
 
 export const bundledServer: ServerKind = {
@@ -39,25 +39,29 @@ export const bundledServer: ServerKind = {
 
 const tlsFixtures = path.join(import.meta.dirname, '../../fixtures/tls')
 
-/** The client flags for connecting to the TLS port of `secureServer`. */
+/** The client flags for connecting to the `tlsPort` of a server. */
 export const tlsFlags: readonly string[] = [
   `--cacert=${path.join(tlsFixtures, 'ca.crt')}`,
   `--cert=${path.join(tlsFixtures, 'client.crt')}`,
   `--key=${path.join(tlsFixtures, 'client.key')}`,
 ]
 
-/** A server that also serves clients over TLS, on `peerPort`. */
-export const secureServer: ServerKind = {
-  program: tsctl,
-  args: ({ port, peerPort, dataDir }) => [
-    ...['server', `--data-dir=${dataDir}`, '--listen-peer-urls=', '--log-level=error'],
-    `--listen-client-urls=http://127.0.0.1:${port},https://127.0.0.1:${peerPort}`,
+/** Makes a server also serve clients over TLS, on `tlsPort`. */
+export const withTls = ({ program, args }: ServerKind): ServerKind => ({
+  program,
+  args: (location) => [
+    ...args(location).map((arg) =>
+      arg.startsWith('--listen-client-urls=')
+        ? `${arg},https://127.0.0.1:${location.tlsPort}`
+        : arg,
+    ),
     `--cert-file=${path.join(tlsFixtures, 'server.crt')}`,
     `--key-file=${path.join(tlsFixtures, 'server.key')}`,
     `--trusted-ca-file=${path.join(tlsFixtures, 'ca.crt')}`,
     '--client-cert-auth',
+    '--log-level=error',
   ],
-}
+})
 
 export const etcd: ServerKind = {
   program: { name: 'etcd', argv: ['etcd'] },
@@ -86,8 +90,8 @@ export function baselineServer(): ServerKind {
 
 export async function startServer({ program, args }: ServerKind): Promise<MeasuredServer> {
   const dir = mkdtempSync(path.join(tmpdir(), 'tsctl-bench-'))
-  const [port, peerPort] = await freePorts()
-  const serverArgs = args({ port, peerPort, dataDir: path.join(dir, 'data') })
+  const { port, peerPort, tlsPort } = await freePorts()
+  const serverArgs = args({ port, peerPort, tlsPort, dataDir: path.join(dir, 'data') })
   const spawnedAtMs = performance.now()
   const child = startProgram(program, serverArgs, {
     env: { PATH: process.env.PATH },
@@ -103,7 +107,7 @@ export async function startServer({ program, args }: ServerKind): Promise<Measur
   return {
     name: program.name,
     port,
-    peerPort,
+    tlsPort,
     pid: child.pid ?? 0,
     startMs: performance.now() - spawnedAtMs,
     async [Symbol.asyncDispose]() {
@@ -134,9 +138,9 @@ async function tryPut(port: number): Promise<boolean> {
   return succeeded
 }
 
-/** Two ports that were free a moment ago. */
-async function freePorts(): Promise<[port: number, peerPort: number]> {
-  const servers = [net.createServer(), net.createServer()] as const
+/** Returns ports that were free a moment ago. */
+async function freePorts(): Promise<{ port: number; peerPort: number; tlsPort: number }> {
+  const servers = [net.createServer(), net.createServer(), net.createServer()]
   const ports: number[] = []
   for (const server of servers) {
     server.listen(0, '127.0.0.1')
@@ -144,6 +148,6 @@ async function freePorts(): Promise<[port: number, peerPort: number]> {
     ports.push((server.address() as net.AddressInfo).port)
   }
   for (const server of servers) server.close()
-  const [port = 0, peerPort = 0] = ports
-  return [port, peerPort]
+  const [port = 0, peerPort = 0, tlsPort = 0] = ports
+  return { port, peerPort, tlsPort }
 }

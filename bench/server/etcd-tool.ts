@@ -1,0 +1,111 @@
+// This benchmark runs etcd's own `benchmark` tool against both servers. The tool must be on the
+// PATH; it is the Go package go.etcd.io/etcd/v3/tools/benchmark. On a small machine, the tool takes
+// much of the processor time and limits both rates, so the servers' processor time is compared too.
+//
+// Each load gets two new servers, which take turns. There is no warm-up, so the first run includes
+// V8's compilation, and its ratio is also printed separately.
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import type { BenchContext } from '../core-benchmarks.js'
+import { compareSamples, type Print } from '../harness/comparison.js'
+import { cpuSeconds, isInstalled, runTimeoutMs } from '../harness/processes.js'
+import {
+  baselineServer,
+  bundledServer,
+  type MeasuredServer,
+  startServer,
+  tlsFlags,
+  withTls,
+} from '../harness/servers.js'
+
+const run = promisify(execFile)
+const tool = 'benchmark'
+const rounds = 3
+
+interface ToolLoad {
+  /** One label for each rate that the tool prints. */
+  readonly labels: readonly string[]
+  readonly args: string
+  readonly usesTls?: true
+}
+
+interface ToolResult {
+  readonly rates: readonly number[]
+  /** The server's processor time while the tool ran, which includes accepting its connections. */
+  readonly cpuSeconds: number
+}
+
+const smallPuts =
+  '--conns 100 --clients 1000 put --key-size 8 --sequential-keys --key-space-size 50000 --total 50000 --val-size 256'
+const reads = '--conns 100 --clients 1000 range foo --total 50000'
+
+const loads: readonly ToolLoad[] = [
+  { labels: ['small puts'], args: smallPuts },
+  { labels: ['small puts over TLS'], args: smallPuts, usesTls: true },
+  {
+    labels: ['small puts, one at a time'],
+    args: '--conns 1 --clients 1 put --key-size 8 --sequential-keys --total 3000 --val-size 256',
+  },
+  { labels: ['reads'], args: reads },
+  { labels: ['reads over TLS'], args: reads, usesTls: true },
+  { labels: ['STM transactions'], args: '--conns 10 --clients 50 stm --total 5000 --keys 1000' },
+  { labels: ['lease keep-alives'], args: '--conns 10 --clients 100 lease-keepalive --total 30000' },
+  {
+    labels: ['watches created', 'events delivered'],
+    args: '--conns 10 --clients 10 watch --streams 100 --watch-per-stream 100 --watched-key-total 1000 --key-space-size 1000 --put-total 2000 --put-rate 100000',
+  },
+  {
+    labels: ['puts of 64 kB'],
+    args: '--conns 10 --clients 50 put --key-size 8 --key-space-size 5000 --sequential-keys --total 3000 --val-size 65536',
+  },
+]
+
+export async function benchEtcdTool({ print }: BenchContext): Promise<void> {
+  if (!isInstalled(tool)) {
+    print(`etcd-tool: SKIPPED, etcd's ${tool} tool is not on the PATH`)
+    return
+  }
+  for (const load of loads) await compareServers(load, print)
+}
+
+async function compareServers(load: ToolLoad, print: Print): Promise<void> {
+  await using ours = await startServer(load.usesTls ? withTls(bundledServer) : bundledServer)
+  await using theirs = await startServer(
+    load.usesTls ? withTls(baselineServer()) : baselineServer(),
+  )
+  const results: { ours: ToolResult; theirs: ToolResult }[] = []
+  for (let round = 0; round < rounds; round++) {
+    results.push({ ours: await runTool(ours, load), theirs: await runTool(theirs, load) })
+  }
+  const sides = (metric: (result: ToolResult) => number, selected = results) =>
+    [
+      { name: ours.name, samples: selected.map((round) => metric(round.ours)) },
+      { name: theirs.name, samples: selected.map((round) => metric(round.theirs)) },
+    ] as const
+  for (const [index, label] of load.labels.entries()) {
+    const rateOf = ({ rates }: ToolResult) => rates[index] ?? Number.NaN
+    const format = { digits: 0, unit: '/s' }
+    print(compareSamples(label, ...sides(rateOf), format))
+    print(compareSamples('  first run', ...sides(rateOf, results.slice(0, 1)), format))
+  }
+  const costs = sides((result) => result.cpuSeconds)
+  print(compareSamples('  processor time of the server', ...costs, { digits: 2, unit: 's' }))
+}
+
+async function runTool(server: MeasuredServer, load: ToolLoad): Promise<ToolResult> {
+  const connectionFlags = load.usesTls
+    ? [`--endpoints=https://127.0.0.1:${server.tlsPort}`, ...tlsFlags]
+    : [`--endpoints=127.0.0.1:${server.port}`]
+  const cpuSecondsBefore = cpuSeconds(server.pid)
+  const { stdout } = await run(tool, [...connectionFlags, ...load.args.split(' ')], {
+    timeout: runTimeoutMs,
+    // gRPC logs every change of a connection's state on standard error.
+    maxBuffer: 64 * 1024 * 1024,
+  })
+  const rates = [...stdout.matchAll(/Requests\/sec:\s*([\d.]+)/g)].map(([, rate]) => Number(rate))
+  // The tool exits with 0 even if requests have failed.
+  if (stdout.includes('Error distribution') || rates.length !== load.labels.length) {
+    throw new Error(`${tool} ${load.args} failed on ${server.name}:\n${stdout}`)
+  }
+  return { rates, cpuSeconds: cpuSeconds(server.pid) - cpuSecondsBefore }
+}
