@@ -15,8 +15,6 @@
 // `Login` never retries. A call that needs a token starts an attempt or joins the current one, and
 // treats a failure as a failed attempt of its own. A login therefore has the deadline and the
 // retries of the call that needs it.
-//
-// No login is possible without a quorum, so reads then use the suspect token.
 import type { Clock } from '../platform/clock.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode } from '../protocol/etcd/rpc-errors.js'

@@ -7,8 +7,6 @@
 //   permission denied        The oldest one is the cause and fails. The others are sent again.
 //   no response in time      All fail, and later streams avoid the member.
 //   any other failure        All fail.
-//
-// A denied renewal ends its stream, so that lease is retried on a separate one.
 
 import type { Timer } from '../platform/clock.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../protocol/etcd/gen/rpc.js'
