@@ -4,6 +4,10 @@
 //
 // The mixed loads take minutes and gigabytes, so they run only if they are named. --megabytes,
 // --seconds and --compact-every (in seconds) change their size.
+//
+// The baseline is the first etcd on the PATH. NEWER_ETCDCTL=FILE adds a second etcdctl.
+// TSCTL_CHECKOUT=FOLDER measures the build of another checkout, and OTHER_TSCTL=FOLDER compares the
+// server with such a build instead of etcd.
 import '../test/support/aws-isolation.mjs'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'

@@ -1,6 +1,10 @@
 // This benchmark measures the total run time of short commands, which is what a user or a script
 // waits for. It compares tsctl (as the single executable and on Node) with etcdctl, and with a
 // second etcdctl if NEWER_ETCDCTL names one. The programs take turns against one server.
+//
+// Two copies of one executable can differ by 10%, depending on their layout in the page cache, so
+// compare several copies of each build. To profile a command, set BUN_OPTIONS=--cpu-prof-md for the
+// executable, or run it with `node --cpu-prof`.
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, copyFileSync, existsSync, openSync, read, writeSync } from 'node:fs'
