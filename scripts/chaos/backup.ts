@@ -3,6 +3,9 @@
 // etcd on the PATH.
 //
 //     npx tsx scripts/chaos/backup.ts --program etcd --writes 10000 --seed 1 --bucket
+//
+// Sometimes the agent stays down until changes have been compacted, which the backup must report as
+// a gap.
 import '../../test/support/aws-isolation.mjs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

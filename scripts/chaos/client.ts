@@ -4,6 +4,9 @@
 //
 //     npx tsx scripts/chaos/client.ts --program etcd --tokens jwt --rounds 200 --seed 1
 //     npx tsx scripts/chaos/client.ts --program etcd --rounds 10 --faults learner,removal
+//
+// At the end, it prints how often each fault, effect and error has occurred. A failure prints the
+// seed, the round, the last events and the members' warnings.
 import '../../test/support/aws-isolation.mjs'
 import { inspect, parseArgs } from 'node:util'
 import {

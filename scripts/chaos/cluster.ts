@@ -3,6 +3,9 @@
 // Then it checks the responses that the clients received.
 //
 //     npx tsx scripts/chaos/cluster.ts --rounds 200 --seed 1
+//
+// In every fifth round, a member loses its disk; half of the time, all members are killed at that
+// moment. The member restarts with its original flags, must be refused, and is replaced.
 import '../../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import { runChaos } from '../../test/support/chaos.js'

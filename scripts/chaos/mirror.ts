@@ -2,6 +2,10 @@
 // build. docs/internals/simulation.md describes it.
 //
 //     npx tsx scripts/chaos/mirror.ts --other-etcd FOLDER --rounds 12 --seed 1
+//
+// Both clusters have three members, TLS, and tokens that expire after 5 s, which are JWTs with
+// `--jwt`. Two agents run at once. A run ends with a write of another client, a reset and a
+// promotion.
 import '../../test/support/aws-isolation.mjs'
 import { accessSync } from 'node:fs'
 import path from 'node:path'

@@ -1,5 +1,8 @@
 // This module injects random faults and operator actions into a simulated cluster. The design must
 // survive each of them, in any order and at any time.
+//
+// Each seed omits a quarter of the faults, and has its own fault rate. A disk is corrupted or lost
+// only in a cluster of at least three voters. That member must not start again, and is removed.
 import { type Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
 import { ignoreRejection, type SimulatedCluster } from './cluster.js'
 import type { NetworkConditions } from './network.js'

@@ -4,6 +4,9 @@
 //
 // A scenario is a generator that yields the condition for its next step. Conditions are evaluated
 // after every event, so a message that was just sent can still be intercepted.
+//
+// Some mutations are found only in a scenario. `old-term-commit.txt` and `late-answers.txt` in
+// fixtures/raft/ test the same rules step by step.
 import { type Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
 import { PutRequest } from '../../src/protocol/etcd/gen/rpc.js'
 import { requestField } from '../../src/server/proposer.js'

@@ -1,6 +1,10 @@
 // This module runs one deterministic simulation of a cluster. The seed decides the number of
 // members, the faults and their timing, and the client requests, so a run replays exactly. Faults
 // are injected for a while; then they stop, and the cluster must make progress and converge.
+//
+// The seed also varies the settings. Members keep few entries for slow followers, so that snapshots
+// are frequent, and log files may be small, so that crashes also happen between two files. Some
+// seeds run without pre-vote, or send only one entry in each append.
 import assert from 'node:assert/strict'
 import { Log } from '../../src/server/raft/log.js'
 import type { RecoveredMember } from '../../src/server/recovery/recover.js'

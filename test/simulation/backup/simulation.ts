@@ -1,6 +1,10 @@
 // This module simulates a continuous backup from a seed. The agent, its lock, `prune`, `verify` and
 // the readers are the real ones; the cluster, the clock and the folder or bucket are simulated.
 // Each step applies one fault or lets time pass, and `BackupChecker` then checks all invariants.
+//
+// Even seeds write to a folder, and odd ones to a bucket. Restores of the cluster are made hard to
+// detect: the log position usually does not fall, clients may reach the old revision again with an
+// identical last write, and the users may differ at the same auth revision.
 
 import assert from 'node:assert'
 import { runBackupAgent } from '../../../src/data/backup/agent/backup-agent.js'

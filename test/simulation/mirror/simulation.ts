@@ -1,4 +1,7 @@
 // This module runs one seed of the mirror simulation, which docs/internals/simulation.md describes.
+//
+// The seed chooses the prefixes, the rule for leases, the limits of the destination, and one fault
+// for each step.
 import assert from 'node:assert'
 import { stoppingFaults, transientFaults, writeToSource } from './faults.js'
 import { type Command, World } from './world.js'

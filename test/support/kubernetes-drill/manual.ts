@@ -1,5 +1,7 @@
 // This module reads the code blocks of the Kubernetes guide, and runs them and the commands that
 // an export prints.
+//
+// Only paths, ports, moments and the variables of the restore are replaced in those commands.
 import assert from 'node:assert'
 import { readFileSync } from 'node:fs'
 import type { ControlPlane } from './control-plane.js'

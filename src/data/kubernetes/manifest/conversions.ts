@@ -1,6 +1,9 @@
 // This module converts the manifest of a built-in kind from an alpha or beta version to a later
 // one, as the API server does when it reads the object. Most kinds keep their fields. The kinds of
 // `convertersByKind` are those for which Kubernetes has a conversion of its own.
+//
+// The conversions follow the source of Kubernetes 1.17 to 1.37. For a new release, look for new
+// functions in its `pkg/apis/*/v1{alpha,beta}*/conversion.go`.
 import { ownValue } from '../../../platform/own-value.js'
 import {
   isJsonObject,

@@ -1,4 +1,7 @@
 // A `Scenario` is a recorded data directory with the damage that a seed selects.
+//
+// Two thirds of the seeds purge the log, and each seed applies up to three kinds of damage to the
+// database, the log and the .snap files.
 import { readMetas } from '../bbolt-image.js'
 import { Choices } from '../choices.js'
 import { type Directory, databaseName } from '../directory.js'

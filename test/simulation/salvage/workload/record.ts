@@ -1,5 +1,8 @@
 // This module runs a seeded workload on a real etcd, kills it, and returns its files and history.
 // The seed determines the requests, but the placement of pages also depends on etcd.
+//
+// A workload has puts, deletions, transactions, leases, compactions, users and roles. Some also
+// include authentication, a restart, a defragmentation or a restore.
 import assert from 'node:assert'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

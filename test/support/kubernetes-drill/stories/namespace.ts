@@ -1,4 +1,6 @@
 // This story deletes a namespace with state, and restores it from the backup.
+//
+// Some of its objects are older than an admission rule, or have duplicates in a list.
 import assert from 'node:assert/strict'
 import { eventually } from '../../cluster.js'
 import type { ControlPlane } from '../control-plane.js'

@@ -1,4 +1,6 @@
 // This story salvages the only member after a power loss, without using the backup.
+//
+// Only the meta page of etcd's last commit is on the disk, so etcd panics and `doctor` must fail.
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
