@@ -36,7 +36,8 @@ interface ToolResult {
 }
 
 const smallPuts =
-  '--conns 100 --clients 1000 put --key-size 8 --sequential-keys --key-space-size 50000 --total 50000 --val-size 256'
+  '--conns 100 --clients 1000 put --key-size 8 --sequential-keys --key-space-size 50000 ' +
+  '--total 50000 --val-size 256'
 const reads = '--conns 100 --clients 1000 range foo --total 50000'
 
 const loads: readonly ToolLoad[] = [
@@ -52,11 +53,15 @@ const loads: readonly ToolLoad[] = [
   { labels: ['lease keep-alives'], args: '--conns 10 --clients 100 lease-keepalive --total 30000' },
   {
     labels: ['watches created', 'events delivered'],
-    args: '--conns 10 --clients 10 watch --streams 100 --watch-per-stream 100 --watched-key-total 1000 --key-space-size 1000 --put-total 2000 --put-rate 100000',
+    args:
+      '--conns 10 --clients 10 watch --streams 100 --watch-per-stream 100 ' +
+      '--watched-key-total 1000 --key-space-size 1000 --put-total 2000 --put-rate 100000',
   },
   {
     labels: ['puts of 64 kB'],
-    args: '--conns 10 --clients 50 put --key-size 8 --key-space-size 5000 --sequential-keys --total 3000 --val-size 65536',
+    args:
+      '--conns 10 --clients 50 put --key-size 8 --key-space-size 5000 ' +
+      '--sequential-keys --total 3000 --val-size 65536',
   },
 ]
 
