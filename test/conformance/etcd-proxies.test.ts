@@ -14,7 +14,7 @@ const commandRunner = (tool: Tool, env: Env) => async (line: string, stdin?: str
   return result.stdout
 }
 
-/** Writes, reads and watches `key`, which must not exist, also in a transaction and with a lease. */
+/** Writes, reads and watches a new `key`, also in a transaction and with a lease. */
 async function expectWorkingKey(tool: Tool, env: Env, key: string): Promise<void> {
   const run = commandRunner(tool, env)
   const { header } = JSON.parse(await run(`put ${key} first -w json`))

@@ -89,12 +89,18 @@ describe('a cluster', () => {
 describe('the child command', () => {
   test('gets variables for the temporary server, and no inherited connection variables', async () => {
     const program = `
-      const { ETCDCTL_ENDPOINTS: url, ETCDCTL_USER: user = 'nobody' } = process.env
+      const { ETCDCTL_ENDPOINTS: url, ETCDCTL_USER, ETCDCTL_AUTH_JWT_TOKEN } = process.env
+      const user = ETCDCTL_USER ?? ETCDCTL_AUTH_JWT_TOKEN ?? 'nobody'
       fetch(url + '/health').then((answer) => answer.json()).then(({ health }) => {
         const same = url === process.env.TSCTL_SERVER_URL
         require('fs').writeFileSync(${quotedPath('found')}, [health, same, user].join(' '))
       })`
-    const outer = { ...env, ETCDCTL_USER: 'root:x', ETCDCTL_CACERT: '/no/such/file' }
+    const outer = {
+      ...env,
+      ETCDCTL_USER: 'root:x',
+      ETCDCTL_AUTH_JWT_TOKEN: 'a.b.c',
+      ETCDCTL_CACERT: '/no/such/file',
+    }
     expect((await run(nodeArgs(program), { env: outer })).code).toBe(0)
     expect(await readFile(path.join(dir, 'found'), 'utf8')).toBe('true true nobody')
   })
