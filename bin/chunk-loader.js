@@ -7,8 +7,12 @@
 const fs = require('node:fs')
 const path = require('node:path')
 
-/** Returns the folder with the code caches that this version of V8 accepts. */
-const cacheFolder = (folder) => path.join(folder, `cache-${process.versions.v8}`)
+/**
+ * Returns the folder with the code caches for this build of V8. A package is built on one system
+ * and installed on others, and a cache is not portable between them.
+ */
+const cacheFolder = (folder) =>
+  path.join(folder, `cache-${process.versions.v8}-${process.platform}-${process.arch}`)
 
 /** The flags that `setV8Flag` has set, by the flag that restores the default. */
 const changedFlags = new Map()
@@ -77,7 +81,7 @@ function readIfPresent(file) {
 function chooseLoader(folder) {
   if (fs.existsSync(cacheFolder(folder))) return createChunkLoader(folder)
   if (!fs.existsSync(folder)) return undefined
-  // The build ran on another version of Node. From version 22.8, Node can keep a cache of its own.
+  // The build ran on another Node or system. From version 22.8, Node can keep a cache of its own.
   require('node:module').enableCompileCache?.()
   return (id) => withDefaultFlags(() => require(path.join(folder, id)))
 }

@@ -57,8 +57,8 @@ const otherEntryPointsExternal = (extension) => ({
   name: 'other-entry-points-external',
   setup(context) {
     context.onResolve({ filter: /^\..*\.js$/ }, ({ path: id, resolveDir }) => {
-      const source = path.relative(root, path.join(resolveDir, id)).replace(/\.js$/, '.ts')
-      const name = Object.keys(bundles).find((key) => bundles[key].source === source)
+      const file = path.join(resolveDir, id).replace(/\.js$/, '.ts')
+      const name = Object.keys(bundles).find((key) => path.join(root, bundles[key].source) === file)
       return name && { path: `./${name}.${extension}`, external: true }
     })
   },

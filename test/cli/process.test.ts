@@ -114,7 +114,8 @@ test.each(['version', 'server --help'])(
     const runCopy = () => runShell(`'${process.execPath}' '${copy}/bin/tsctl.js' ${line}`)
     const withCaches = await runCopy()
     expect(withCaches).toMatchObject({ code: 0, stderr: '' })
-    const caches = path.join(copy, `dist/cli/cache-${process.versions.v8}`)
+    const { versions, platform, arch } = process
+    const caches = path.join(copy, `dist/cli/cache-${versions.v8}-${platform}-${arch}`)
     for (const name of readdirSync(caches)) writeFileSync(path.join(caches, name), 'not a cache')
     expect(await runCopy()).toEqual(withCaches)
     rmSync(caches, { recursive: true })
