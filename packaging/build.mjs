@@ -30,7 +30,7 @@ const requireInModule =
 
 /** Provides `import.meta.url` in a CommonJS bundle. */
 const importMetaUrl = {
-  define: { 'import.meta.url': 'moduleUrl' },
+  define: { ...common.define, 'import.meta.url': 'moduleUrl' },
   banner: { js: "const moduleUrl = require('url').pathToFileURL(__filename).href;" },
 }
 

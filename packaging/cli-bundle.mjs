@@ -5,7 +5,7 @@
 import { createRequire } from 'node:module'
 import path from 'node:path'
 import { build } from 'rolldown'
-import { root } from './options.mjs'
+import { buildConstants, root } from './options.mjs'
 import { embeddedPage } from './page.mjs'
 
 /**
@@ -59,7 +59,7 @@ export async function bundleCli({ input, plugins = [], define = {}, output }) {
     external: ['etcd3', 'vitest'],
     // Only the ES modules of the AWS SDK let the bundler leave out unused operations.
     resolve: { mainFields: ['module', 'main'] },
-    transform: { target: 'node20', define },
+    transform: { target: 'node20', define: { ...buildConstants, ...define } },
     // Without this, a chunk that imports gen/rpc.ts would load the codecs of every service.
     treeshake: { moduleSideEffects: [{ test: /[\\/]etcd[\\/]gen[\\/]/, sideEffects: false }] },
     preserveEntrySignatures: 'allow-extension',

@@ -1,7 +1,15 @@
-// The root of the checkout, and the esbuild options for the entry points that programs import.
+// This module locates the checkout, and has the options that the bundles share.
+import fs from 'node:fs'
 import path from 'node:path'
+import { fileURLToPath } from 'node:url'
 
-export const root = path.join(import.meta.dirname, '..')
+/** The smoke test imports this on Node 20.5, which has no `import.meta.dirname`. */
+export const root = path.join(fileURLToPath(import.meta.url), '../..')
+
+export const manifest = JSON.parse(fs.readFileSync(path.join(root, 'package.json'), 'utf8'))
+
+/** The names that every bundle replaces with a value. */
+export const buildConstants = { BUILT_VERSION: JSON.stringify(manifest.version) }
 
 /**
  * Whitespace and comments are removed, because Node parses a whole bundle at every start.
@@ -10,6 +18,7 @@ export const root = path.join(import.meta.dirname, '..')
 export const common = {
   absWorkingDir: root,
   bundle: true,
+  define: buildConstants,
   platform: 'node',
   target: 'node20',
   // Only the ES modules of the AWS SDK let esbuild leave out unused operations.

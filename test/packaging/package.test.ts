@@ -39,6 +39,12 @@ test('a global install can start a server and connect to it', async () => {
   expect(await run(tsctl, 'run', '--', 'sh', '-c', job)).toBe('OK\ngreeting\nhello\n')
 })
 
+test('the command reports the version in package.json', async () => {
+  const { version } = JSON.parse(await readFile(path.join(checkout, 'package.json'), 'utf8'))
+  const output = await run(path.join(project, 'global/bin/tsctl'), '--version')
+  expect(output).toContain(`tsctl version: ${version}\n`)
+})
+
 test.each(['get k --prefix', 'member list -w table'])(
   'the installed command uses its code caches for `%s`',
   async (line) => {

@@ -1,8 +1,16 @@
 // This module defines the version numbers that this build reports. The server identifies itself as
 // etcd 3.7.4, because clients use that number to decide which features to use.
 
-/** The version of the tsctl package. */
-export const tsctlVersion = '0.1.0'
+import { readFileSync } from 'node:fs'
+
+/** The build replaces this name with the version. It is undefined when the source runs directly. */
+declare const BUILT_VERSION: string | undefined
+
+/** The version of the tsctl package, which is set only in package.json. */
+export const tsctlVersion: string =
+  typeof BUILT_VERSION === 'string'
+    ? BUILT_VERSION
+    : JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8')).version
 
 /** The version of the etcd API and tools that this build is compatible with. */
 export const etcdVersion = '3.7.4'
