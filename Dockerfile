@@ -9,6 +9,9 @@ COPY tsconfig.json ./
 COPY packaging ./packaging
 COPY src ./src
 RUN node packaging/binary.mjs
+COPY LICENSE *.md ./
+COPY docs ./docs
+COPY schemas ./schemas
 RUN node packaging/root-folder.mjs /image /bin/busybox \
   /usr/share/doc/busybox-static/copyright /usr/share/doc/libc6/copyright
 RUN ln -s busybox /image/bin/sh

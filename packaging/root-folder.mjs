@@ -1,11 +1,12 @@
 // This script creates a minimal root file system that contains only the single executable, its
-// aliases, its licenses and the shared libraries that it needs. The Dockerfile uses it for the
-// image.
+// aliases, its manual and licenses, and the shared libraries that it needs. The Dockerfile uses it
+// for the image.
 //
 //   node packaging/root-folder.mjs FOLDER [FILE ...]     also copies these local files into FOLDER
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
+import { copyDocuments } from './documents.mjs'
 import { root } from './options.mjs'
 
 const binaries = 'usr/local/bin'
@@ -17,8 +18,7 @@ export function makeRootFolder(folder, files = []) {
   for (const name of ['etcd', 'etcdctl', 'etcdutl']) {
     fs.symlinkSync('tsctl', path.join(folder, binaries, name))
   }
-  const licenses = path.join(root, 'dist/bin/LICENSES.txt')
-  copy(licenses, path.join(folder, 'usr/share/doc/tsctl/LICENSES.txt'))
+  copyDocuments(path.join(folder, 'usr/share/doc/tsctl'))
   for (const file of [...librariesOf(executable), ...files]) copy(file, path.join(folder, file))
 }
 

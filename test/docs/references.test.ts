@@ -64,7 +64,7 @@ describe.each(pages)('%s', (page) => {
   })
 })
 
-test.each(['README.md', 'docs/internals/architecture.md', 'docs/internals/contributing.md'])(
+test.each(['README.md', 'docs/internals/architecture.md', 'CONTRIBUTING.md'])(
   'the files that %s names exist',
   (page) => {
     const named = [...textOf(page).matchAll(filePattern)].map(([, name = '']) => name)

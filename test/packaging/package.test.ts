@@ -2,11 +2,13 @@
 // no other packages. Installing from a git URL takes over a minute, so `npm run check:install`
 // tests that instead.
 import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { cp, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { pages } from '../docs/pages.js'
 import { releases } from '../released/releases.js'
 import { startEmbedded } from '../support/embedded.js'
 import { recordChunks, withoutAcceptedCache } from '../support/recorded-start.js'
@@ -43,6 +45,18 @@ test('the command reports the version in package.json', async () => {
   const { version } = JSON.parse(await readFile(path.join(checkout, 'package.json'), 'utf8'))
   const output = await run(path.join(project, 'global/bin/tsctl'), '--version')
   expect(output).toContain(`tsctl version: ${version}\n`)
+})
+
+test('the package has the manual, and every file to which it links', async () => {
+  for (const page of pages) {
+    const file = path.join(project, 'node_modules/tsctl', page)
+    const links = (await readFile(file, 'utf8')).matchAll(/\]\((?!https?:)([^)#\s]+)/g)
+    const targets = [...links].map(([, link = '']) => path.join(file, '..', link))
+    expect(
+      targets.filter((target) => !existsSync(target)),
+      page,
+    ).toEqual([])
+  }
 })
 
 test.each(['get k --prefix', 'member list -w table'])(
