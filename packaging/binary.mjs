@@ -17,20 +17,10 @@ import { licenses } from './licenses.mjs'
 import { root } from './options.mjs'
 import { codeOrders } from './order.mjs'
 import { runtimeLicenses } from './runtime-licenses.mjs'
+import { canSign, needsSignature, signAdHoc } from './signing.mjs'
+import { builtExecutable, bunPackages, hostTarget, parseTargets } from './targets.mjs'
 
 const version = '1.4.5'
-
-/** The suffix of bun's package name for each target. */
-const packages = {
-  'linux-x64': 'linux-x64-baseline',
-  'linux-arm64': 'linux-aarch64',
-  'linux-x64-musl': 'linux-x64-musl-baseline',
-  'linux-arm64-musl': 'linux-aarch64-musl',
-  'darwin-x64': 'darwin-x64',
-  'darwin-arm64': 'darwin-aarch64',
-  'windows-x64': 'windows-x64-baseline',
-  'windows-arm64': 'windows-aarch64',
-}
 
 const v8Replacement = `export const getHeapStatistics = () => {
   const allowedBytes = process.constrainedMemory() || Infinity
@@ -108,7 +98,7 @@ function ensurePackage(name, packageVersion) {
 }
 
 function bunExecutable(target) {
-  const folder = path.join(ensurePackage(`@oven/bun-${packages[target]}`, version), 'bin')
+  const folder = path.join(ensurePackage(`@oven/bun-${bunPackages[target]}`, version), 'bin')
   return path.join(
     folder,
     fs.readdirSync(folder).find((file) => /^bun(\.exe)?$/.test(file)),
@@ -120,12 +110,6 @@ async function writeLicenses(file) {
   const separator = '='.repeat(78)
   const sections = [await licenses(), runtimeLicenses({ texts, version })]
   fs.writeFileSync(file, sections.join(`\n${separator}\n\n`))
-}
-
-function hostTarget() {
-  const isMusl =
-    process.platform === 'linux' && !process.report.getReport().header.glibcVersionRuntime
-  return `${process.platform.replace('win32', 'windows')}-${process.arch}${isMusl ? '-musl' : ''}`
 }
 
 /** Compiles the bundles into `outfile`. `orders` are the bytecode order files from `codeOrders`. */
@@ -158,23 +142,30 @@ function compile(target, { bundles, outfile, orders = [] }) {
 }
 
 function publish(target, inputs) {
-  const isHost = target === hostTarget()
-  const extension = target.startsWith('windows') ? '.exe' : ''
-  const file = path.join(root, 'dist/bin', `tsctl${isHost ? '' : `-${target}`}${extension}`)
+  const file = builtExecutable(target)
   const stagedFile = `${file}.next`
   compile(target, { ...inputs, outfile: stagedFile })
+  if (needsSignature(target)) {
+    if (canSign()) signAdHoc(stagedFile)
+    else
+      console.error(`codesign is missing; on the Mac, run: codesign -f -s - ${path.basename(file)}`)
+  }
   fs.renameSync(stagedFile, file)
   const size = (fs.statSync(file).size / 2 ** 20).toFixed(0)
   console.log(`${path.relative(process.cwd(), file)}: ${size} MiB`)
 }
 
-const { values } = parseArgs({ options: { target: { type: 'string', default: hostTarget() } } })
-const targets = values.target === 'all' ? Object.keys(packages) : values.target.split(',')
-const unknown = targets.find((target) => !Object.hasOwn(packages, target))
-if (unknown !== undefined) {
-  console.error(`unknown target ${unknown}; use ${Object.keys(packages).join(', ')}, or all`)
-  process.exit(1)
+function parseArguments() {
+  try {
+    const options = { target: { type: 'string', default: hostTarget() } }
+    return parseTargets(parseArgs({ options }).values.target)
+  } catch (error) {
+    console.error(error.message)
+    process.exit(1)
+  }
 }
+
+const targets = parseArguments()
 const bundles = path.join(root, '.cache', `binary-${process.pid}`)
 try {
   await bundle(bundles)
