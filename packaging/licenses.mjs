@@ -3,56 +3,18 @@
 // so the package ships them in dist/LICENSES.txt.
 import fs from 'node:fs'
 import path from 'node:path'
-import { build } from 'esbuild'
-import { peerDependenciesExternal } from './entry-points.mjs'
-import { common, root } from './options.mjs'
-
-/** All bundled code is reachable from these files. */
-const entryPoints = [
-  ...[
-    'src/cli/main.ts',
-    'src/sdk/index.ts',
-    'src/cli/commands/server.ts',
-    'src/cli/ui/web/main.tsx',
-  ],
-  ...['worker', 'vitest', 'jest', 'node-test'].map((name) => `src/sdk/test-server/${name}.ts`),
-]
+import { bundledPackages } from './bundled-packages.mjs'
+import { root } from './options.mjs'
 
 /**
  * Returns the text of dist/LICENSES.txt.
  * @throws Error if a bundled package has no license text
  */
 export async function licenses() {
-  const folders = new Map()
-  for (const file of await bundledFiles()) {
-    // For nested packages, take the innermost one: node_modules/a/node_modules/@b/c/index.js.
-    const folder = /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(file)?.[1]
-    if (folder !== undefined) folders.set(folder, [...(folders.get(folder) ?? []), file])
-  }
+  const folders = await bundledPackages()
   const sections = [...folders].sort().map(([folder, usedFiles]) => licenseOf(folder, usedFiles))
   const separator = `\n\n${'-'.repeat(78)}\n\n`
   return `tsctl contains parts of these packages.\n\n${sections.join(separator)}\n`
-}
-
-async function bundledFiles() {
-  const { metafile } = await build({
-    ...common,
-    entryPoints,
-    outdir: 'dist',
-    plugins: [peerDependenciesExternal],
-    format: 'esm',
-    jsx: 'automatic',
-    jsxImportSource: 'preact',
-    write: false,
-    metafile: true,
-  })
-  const bundledInputs = Object.values(metafile.outputs).flatMap(({ inputs }) =>
-    Object.entries(inputs),
-  )
-  const names = bundledInputs
-    .filter(([, { bytesInOutput }]) => bytesInOutput > 0)
-    .map(([name]) => name)
-  return [...new Set(names)].sort()
 }
 
 function licenseOf(folder, usedFiles) {

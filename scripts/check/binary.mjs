@@ -1,17 +1,18 @@
-// This script builds the single executable and tests it in place of the Node CLI. It runs the
-// executable in an otherwise empty root file system, under its aliases and as a user without a home
-// directory, and in the root file system of the Docker image. It then runs the tutorial, golden,
-// crash and mixed-cluster tests with it.
+// This script builds the single executable in a dry run of the release, and tests it in place of
+// the Node CLI. It runs the executable in an otherwise empty root file system, under its aliases
+// and as a user without a home directory, and in the root file system of the Docker image. It then
+// runs the tutorial, golden, crash and mixed-cluster tests with it.
 //
 // It is part of `npm run check:install`, and needs a package registry, root privileges, and
 // Debian's busybox-static, which the image contains.
 import '../../test/support/aws-isolation.mjs'
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { root } from '../../packaging/options.mjs'
 import { makeRootFolder } from '../../packaging/root-folder.mjs'
+import { hostTarget } from '../../packaging/targets.mjs'
+import { inTemporaryFolder } from '../release/programs.mjs'
 
 const binaries = '/usr/local/bin'
 const tsctl = `${binaries}/tsctl`
@@ -34,8 +35,7 @@ const inRootFolder = `mount --rbind /proc "$0/proc" &&
   exec env -i "$(command -v chroot)" --userspec=1000:1000 "$0" "$@"`
 
 function checkInRootFolder(populate, checks) {
-  const folder = fs.mkdtempSync(path.join(tmpdir(), 'tsctl-root-'))
-  try {
+  inTemporaryFolder((folder) => {
     fs.chmodSync(folder, 0o755)
     populate(folder)
     for (const [command, expected] of checks) {
@@ -43,9 +43,7 @@ function checkInRootFolder(populate, checks) {
       const output = execFileSync('unshare', args, { encoding: 'utf8' })
       if (!expected.test(output)) throw new Error(`${command.join(' ')} printed ${output}`)
     }
-  } finally {
-    fs.rmSync(folder, { recursive: true })
-  }
+  })
 }
 
 /** Runs the Dockerfile commands that build /image, with `folder` as the target. */
@@ -59,7 +57,10 @@ function makeImage(folder) {
 
 export function checkBinary() {
   const options = { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] }
-  execFileSync(process.execPath, ['packaging/binary.mjs'], options)
+  inTemporaryFolder((folder) => {
+    const args = ['scripts/release/main.mjs', 'dry-run', hostTarget(), `--folder=${folder}`]
+    execFileSync(process.execPath, args, options)
+  })
   checkInRootFolder(makeRootFolder, standaloneChecks)
   console.log('the single executable, alone in a root folder: works')
   checkInRootFolder(makeImage, [...standaloneChecks, ...imageChecks])

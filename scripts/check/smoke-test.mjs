@@ -1,6 +1,8 @@
-// `node scripts/check/smoke-test.mjs` runs the built command through what differs between operating
-// systems: files, locks and child processes. It needs only Node and npm, so it also runs where the
-// test suite does not. wine.mjs runs it on Windows' Node.
+// This script runs tsctl through what differs between operating systems: files, locks and child
+// processes. It needs only Node and npm, so it also runs where the test suite does not.
+//
+//   node scripts/check/smoke-test.mjs        tests the build of this checkout
+//   node scripts/check/smoke-test.mjs FILE   tests an executable, or the bin/tsctl.js of a package
 import '../../test/support/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
@@ -11,13 +13,15 @@ import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { root } from '../../packaging/options.mjs'
 
+const program = path.resolve(process.argv[2] ?? path.join(root, 'bin/tsctl.js'))
+const [command, ...programArgs] = program.endsWith('.js') ? [process.execPath, program] : [program]
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'tsctl smoke '))
 const children = new Set()
 let endpoint = 'http://127.0.0.1:0'
 
 /** Starts tsctl and collects its standard output and standard error together. */
 function start(...args) {
-  const child = spawn(process.execPath, [path.join(root, 'bin/tsctl.js'), ...args], {
+  const child = spawn(command, [...programArgs, ...args], {
     cwd: directory,
     env: { ...process.env, ETCDCTL_ENDPOINTS: endpoint, XDG_STATE_HOME: directory },
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -165,7 +169,7 @@ function isRunning(pid) {
 }
 
 try {
-  console.log(`Node ${process.version} on ${process.platform}`)
+  console.log(`${program}, tested by Node ${process.version} on ${process.platform}`)
   for (const [name, step] of Object.entries(steps)) {
     const skipReason = await step()
     console.log(skipReason === undefined ? `ok: ${name}` : `skipped: ${name} (${skipReason})`)

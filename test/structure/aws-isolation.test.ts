@@ -24,9 +24,11 @@ test('so does a child process with its own environment, unless it sets the varia
 })
 
 test('the benchmark and every script that runs tsctl import the isolation', () => {
-  // The generators never run tsctl, and `npm start` runs the user's own command.
-  const programs = handwrittenFiles.filter(({ name }) =>
-    /^(bench\/main\.ts|scripts\/(?!gen|start\.))/.test(name),
+  // These never run tsctl, run the user's own command, or are modules of another script.
+  const exempt =
+    /^scripts\/(generate\/(codecs|\w+-schema)|check\/audit|start|record\/access|release\/(?!main))/
+  const programs = handwrittenFiles.filter(
+    ({ name }) => /^(bench\/main\.ts|scripts\/)/.test(name) && !exempt.test(name),
   )
   const importLine = "/test/support/aws-isolation.mjs'"
   expect(programs.length).toBeGreaterThan(10)

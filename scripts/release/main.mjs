@@ -1,0 +1,30 @@
+// This script runs one step of a release. It imports no packages, so that the job that holds the
+// credentials installs none. docs/internals/releasing.md describes the whole procedure.
+import '../../test/support/aws-isolation.mjs'
+import path from 'node:path'
+import { parseArgs } from 'node:util'
+import { manifest, root } from '../../packaging/options.mjs'
+import { describeRelease } from './release.mjs'
+import { steps } from './steps.mjs'
+
+const usage = `usage: npm run release -- STEP [--folder FOLDER]
+
+  dry-run [TARGETS]              builds the files, and tests those that run on this machine
+  build [TARGETS]                builds the tarball, the archives, the checksums and the notes
+  test package|TARGET            installs one of these files, and runs the smoke test with it
+  image                          builds, tests and saves the image for this architecture
+  publish package|image|github   publishes one part, only in the workflow for a tag
+
+TARGETS is a comma-separated list, and all by default. FOLDER is release/ by default.`
+
+try {
+  const options = { folder: { type: 'string', default: path.join(root, 'release') } }
+  const { values, positionals } = parseArgs({ options, allowPositionals: true })
+  const [step, argument] = positionals
+  if (!Object.hasOwn(steps, step) || positionals.length > 2) throw new Error(usage)
+  const folder = path.resolve(values.folder)
+  steps[step](describeRelease(manifest, { env: process.env, folder }), argument)
+} catch (error) {
+  console.error(`Error: ${error.message}`)
+  process.exitCode = 1
+}

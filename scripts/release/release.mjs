@@ -1,0 +1,52 @@
+// This module describes a release. The version comes from package.json, and every address from the
+// variables of the GitHub workflow, so that a fork publishes under its own name.
+import path from 'node:path'
+
+/**
+ * @typedef {object} Release
+ * @property {string} name the name of the npm package
+ * @property {string} version
+ * @property {string} tag
+ * @property {boolean} isPrerelease
+ * @property {boolean} isTagged whether the workflow runs for the tag, and may therefore publish
+ * @property {{ url: string, image: string } | undefined} repository undefined outside a workflow
+ * @property {string} folder the folder for everything that the steps produce
+ * @property {string} assets the folder of the files that users download
+ * @property {string} tarball
+ * @property {string} notes
+ */
+
+/**
+ * @param {{ name: string, version: string }} manifest
+ * @param {{ env: NodeJS.ProcessEnv, folder: string }} options
+ * @returns {Release}
+ */
+export function describeRelease({ name, version }, { env, folder }) {
+  const tag = `v${version}`
+  const isTagged = env.GITHUB_REF_TYPE === 'tag'
+  if (isTagged && env.GITHUB_REF_NAME !== tag) {
+    throw new Error(
+      `the tag is ${env.GITHUB_REF_NAME}, but the version in package.json needs ${tag}`,
+    )
+  }
+  const assets = path.join(folder, 'assets')
+  return {
+    name,
+    version,
+    tag,
+    isPrerelease: version.includes('-'),
+    isTagged,
+    repository: describeRepository(env),
+    folder,
+    assets,
+    tarball: path.join(assets, `tsctl-${version}.tgz`),
+    notes: path.join(folder, 'notes.md'),
+  }
+}
+
+/** @type {(env: NodeJS.ProcessEnv) => Release['repository']} */
+function describeRepository({ GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name }) {
+  if (!server || !name) return undefined
+  // npm's provenance needs the exact spelling, and the name of an image must be in lowercase.
+  return { url: `${server}/${name}`, image: `ghcr.io/${name.toLowerCase()}` }
+}

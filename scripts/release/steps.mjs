@@ -1,0 +1,90 @@
+// This module has the steps of a release, in the order in which the workflow runs them.
+import fs from 'node:fs'
+import path from 'node:path'
+import { root } from '../../packaging/options.mjs'
+import { canSign, needsSignature } from '../../packaging/signing.mjs'
+import { allTargets, hostTarget, parseTargets } from '../../packaging/targets.mjs'
+import { buildArchives, describeArchive, testArchive } from './archives.mjs'
+import { verifyChecksums, writeChecksums } from './checksums.mjs'
+import { buildImage, imageArchitectures, imageFile, publishImage } from './image.mjs'
+import { releaseNotes } from './notes.mjs'
+import { buildPackage, publishPackage, testPackage } from './package.mjs'
+import { run } from './programs.mjs'
+/** @import { Release } from './release.mjs' */
+
+/** @type {Record<string, (release: Release, argument?: string) => void>} */
+export const steps = { build, test, image: buildImage, publish, 'dry-run': dryRun }
+
+/** @type {(release: Release, targetList?: string) => void} */
+function build(release, targetList = 'all') {
+  const targets = parseTargets(targetList)
+  const notes = releaseNotes(fs.readFileSync(path.join(root, 'CHANGELOG.md'), 'utf8'), release)
+  if (targets.some(needsSignature) && !canSign()) {
+    throw new Error('the executables for macOS need codesign; see docs/internals/releasing.md')
+  }
+  if (release.repository === undefined) {
+    console.error('the package names no repository, because this is not a GitHub workflow')
+  }
+  fs.rmSync(release.assets, { recursive: true, force: true })
+  fs.mkdirSync(release.assets, { recursive: true })
+  fs.writeFileSync(release.notes, notes)
+  buildPackage(release)
+  buildArchives(release, targets)
+  writeChecksums(release.assets)
+}
+
+/** @type {(release: Release, subject?: string) => void} */
+function test(release, subject = hostTarget()) {
+  verifyChecksums(release.assets)
+  if (subject === 'package') testPackage(release)
+  else testArchive(release, subject)
+}
+
+const publishers = { package: publishPackage, image: publishImage, github: publishOnGitHub }
+
+/** @type {(release: Release, part?: string) => void} */
+function publish(release, part = '') {
+  if (!Object.hasOwn(publishers, part)) {
+    throw new Error(`specify what to publish: ${Object.keys(publishers).join(', ')}`)
+  }
+  if (!release.isTagged || release.repository === undefined) {
+    throw new Error(`only the workflow for the tag ${release.tag} can publish`)
+  }
+  const missing = [
+    release.tarball,
+    release.notes,
+    ...allTargets.map((target) => describeArchive(release, target).file),
+    ...imageArchitectures.map((architecture) => imageFile(release, architecture)),
+  ].find((file) => !fs.existsSync(file))
+  if (missing !== undefined) throw new Error(`the release is incomplete: ${missing} is missing`)
+  verifyChecksums(release.assets)
+  publishers[part](release)
+}
+
+/**
+ * gh keeps the release a draft until every file is uploaded.
+ * @param {Release} release
+ */
+function publishOnGitHub({ tag, assets, notes, isPrerelease, repository }) {
+  const files = fs.readdirSync(assets).map((name) => path.join(assets, name))
+  const flags = [`--repo=${repository.url}`, '--verify-tag', `--prerelease=${isPrerelease}`]
+  run('gh', [
+    'release',
+    'create',
+    tag,
+    ...flags,
+    `--title=${tag}`,
+    `--notes-file=${notes}`,
+    ...files,
+  ])
+}
+
+/** @type {(release: Release, targetList?: string) => void} */
+function dryRun(release, targetList = 'all') {
+  build(release, targetList)
+  const testable = parseTargets(targetList).filter((target) => target === hostTarget())
+  const subjects = ['package', ...testable]
+  for (const subject of subjects) test(release, subject)
+  console.log(`The files are in ${release.folder}. Tested: ${subjects.join(', ')}.`)
+  console.log('The image was not built, and nothing was published.')
+}

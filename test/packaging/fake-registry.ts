@@ -1,0 +1,39 @@
+// This module runs a script of the project with a real npm that talks only to a local registry.
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer, type IncomingMessage } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { text } from 'node:stream/consumers'
+import { onTestFinished } from 'vitest'
+
+type Respond = (request: IncomingMessage, body: string) => [status: number, json: unknown]
+
+/** Starts a registry for the current test, and returns a function that runs Node with it. */
+export async function startFakeRegistry(respond: Respond) {
+  const server = createServer(async (request, response) => {
+    const [status, json] = respond(request, await text(request))
+    response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(json))
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const home = mkdtempSync(path.join(tmpdir(), 'npm-home-'))
+  onTestFinished(() => {
+    server.close()
+    rmSync(home, { recursive: true })
+  })
+  // No other variable is inherited, so the script sees no credentials and no real workflow.
+  const baseEnv = {
+    PATH: process.env.PATH,
+    HOME: home,
+    npm_config_registry: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`,
+    npm_config_update_notifier: 'false',
+  }
+  return (args: string[], env = {}) =>
+    new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
+      execFile(process.execPath, args, { env: { ...baseEnv, ...env } }, (error, stdout, stderr) =>
+        resolve({ code: error === null ? 0 : error.code, stdout, stderr }),
+      )
+    })
+}
