@@ -1,0 +1,33 @@
+// Tests the GitHub workflows as far as that is possible without running them.
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { manifest } from '../../packaging/options.mjs'
+import { allTargets } from '../../packaging/targets.mjs'
+
+const files = ['ci', 'release'].map((name) => `.github/workflows/${name}.yml`)
+const [ci, release] = files.map((file) => parse(readFileSync(file, 'utf8')))
+
+test('actionlint accepts them', ({ skip }) => {
+  const { error, status, stdout } = spawnSync('actionlint', files, { encoding: 'utf8' })
+  skip(error?.code === 'ENOENT', 'actionlint is not installed')
+  expect([status, stdout]).toEqual([0, ''])
+})
+
+test('the smoke test runs on the oldest Node that the package accepts', () => {
+  const [oldest] = ci.jobs.systems.strategy.matrix.node
+  expect(`>=${oldest.run}`).toBe(`${manifest.engines.node}.0`)
+})
+
+test('a release tests the package and every executable', () => {
+  const subjects = release.jobs.test.strategy.matrix.include.map(({ subject }) => subject)
+  expect(subjects).toEqual(['package', ...allTargets])
+})
+
+test('only the last job may write, and it needs all others', () => {
+  const { publish, ...others } = release.jobs
+  expect(publish.needs).toEqual(Object.keys(others))
+  expect(release.permissions).toEqual({ contents: 'read' })
+  expect(Object.values(others).filter((job) => 'permissions' in job)).toEqual([])
+})
