@@ -5,7 +5,7 @@
 //
 // It writes fixtures/released/NAME/ by running the CLI as a user would. The fixtures include the
 // data of a stopped and of a killed server, a snapshot, exports, contexts, watch state files, a
-// continuous backup and undo data.
+// continuous backup, undo data and access files.
 import '../../test/support/aws-isolation.mjs'
 import { execFile } from 'node:child_process'
 import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -15,10 +15,11 @@ import { promisify } from 'node:util'
 import { currentTypeGraph } from '../../test/released/public-types.js'
 import { currentSurface } from '../../test/released/surface.js'
 import { runTsctl, startServerProcess } from '../../test/support/server-process.js'
+import { recordAccess } from './access.js'
 import { recordBackup } from './backup.js'
 
 const [name] = process.argv.slice(2)
-if (name === undefined || !/^[\w.]+$/.test(name)) {
+if (name === undefined || !/^[\w.-]+$/.test(name)) {
   throw new Error('specify the commit or version of the release')
 }
 const target = path.join(import.meta.dirname, '../../fixtures/released', name)
@@ -150,6 +151,7 @@ async function record(): Promise<void> {
 
 try {
   await record()
+  await recordAccess({ target, work })
   await recordBackup({ target, work })
 } finally {
   await rm(work, { recursive: true, force: true })
