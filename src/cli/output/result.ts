@@ -212,23 +212,24 @@ export interface FormatSettings {
 const tableStyles = ['ascii', 'unicode'] as const
 export type TableStyle = (typeof tableStyles)[number]
 
+/** The help, the completion and the check of --write-out all derive from this list. */
+export const rowFormatNames = ['jsonl', 'yaml', 'csv', 'markdown'] as const
+
 export const formatNames = [
   'simple',
   'json',
   'fields',
   'protobuf',
   'table',
-  'jsonl',
-  'yaml',
-  'csv',
-  'markdown',
+  ...rowFormatNames,
 ] as const
+
 /**
  * Returns whether a format prints each row independently of the others, so that its output can be
  * streamed.
  */
 export const isRowFormat = (name: string): boolean =>
-  ['jsonl', 'yaml', 'csv', 'markdown'].includes(name)
+  rowFormatNames.some((candidate) => candidate === name)
 
 /** Returns whether a format supports --columns. */
 export const hasColumns = (name: string): boolean => name === 'table' || isRowFormat(name)

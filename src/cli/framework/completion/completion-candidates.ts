@@ -4,6 +4,7 @@
 
 import { Command } from 'commander'
 import { ownValue } from '../../../platform/own-value.js'
+import { formatNames } from '../../output/result.js'
 import type { Flag } from '../arguments/parse.js'
 import {
   type CommandEntry,
@@ -42,17 +43,7 @@ export const shellNames = ['bash', 'zsh', 'fish', 'powershell'] as const
  * command that declares the flag, unless `flagChoicesByCommand` overrides them.
  */
 export const flagChoices: Readonly<Record<string, readonly string[]>> = {
-  'write-out': [
-    'csv',
-    'fields',
-    'json',
-    'jsonl',
-    'markdown',
-    'protobuf',
-    'simple',
-    'table',
-    'yaml',
-  ],
+  'write-out': formatNames.toSorted(),
   'table-style': ['ascii', 'unicode'],
   color: ['auto', 'always', 'never'],
   consistency: ['l', 's'],

@@ -5,7 +5,9 @@
 // Each flag has an environment variable: ETCDCTL_ followed by its name in upper case, with `_` for
 // `-`. The exception is --context, which uses TSCTL_CONTEXT. In `globalFlags`, the flags from
 // --table-style onward do not exist in etcdctl.
+
 import type { GuardRules } from '../../../connection/guard.js'
+import { formatNames } from '../../output/result.js'
 import {
   parseBool,
   parseCsvList,
@@ -168,7 +170,7 @@ export const globalFlags: readonly GlobalFlag[] = [
     'write-out',
     'writeOut',
     stringKind('simple'),
-    'output format (csv, fields, json, jsonl, markdown, protobuf, simple, table, yaml)',
+    `output format (${formatNames.toSorted().join(', ')})`,
     { short: 'w' },
   ),
   booleanFlag('hex', 'hex', false, 'print keys and values as hexadecimal bytes'),

@@ -1,5 +1,10 @@
 // This module refuses a --write-out format that a command cannot print, before the command runs.
-import { type FormatName, formatNames, UnsupportedFormatError } from '../../output/result.js'
+import {
+  type FormatName,
+  formatNames,
+  rowFormatNames,
+  UnsupportedFormatError,
+} from '../../output/result.js'
 
 /**
  * The --write-out formats that a command prints:
@@ -12,15 +17,7 @@ import { type FormatName, formatNames, UnsupportedFormatError } from '../../outp
 export type SupportedFormats = 'etcdctl' | 'rows' | 'any' | readonly FormatName[]
 
 /** The formats of `ctx.printRows()`. `fields` and `protobuf` exist only for etcd's responses. */
-const rowListFormats: readonly FormatName[] = [
-  'simple',
-  'json',
-  'table',
-  'jsonl',
-  'yaml',
-  'csv',
-  'markdown',
-]
+const rowListFormats: readonly FormatName[] = ['simple', 'json', 'table', ...rowFormatNames]
 
 /** Throws `UnsupportedFormatError` unless a command with the `supported` formats accepts `name`. */
 export function requireFormat(name: string, supported: SupportedFormats): void {
