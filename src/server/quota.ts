@@ -3,7 +3,7 @@
 // real bbolt file, the estimate only grows until a defragmentation releases the freed pages.
 
 import { totalmem } from 'node:os'
-import { getHeapStatistics } from 'node:v8'
+import { oldGenerationLimitBytes } from '../platform/heap-limit.js'
 import type { Log } from '../platform/log.js'
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -150,18 +150,12 @@ interface MemoryLimits {
   readonly totalBytes: number
 }
 
-/**
- * The size of V8's young generation. It is subtracted from the heap limit, which includes it,
- * because no long-lived object stays there.
- */
-const youngGenerationBytes = 48 * 1024 * 1024
-
 function memoryLimits(): MemoryLimits {
   // Without a container limit, Node.js returns 0 or a number that is larger than the physical
   // memory.
   const constrainedBytes = process.constrainedMemory?.() || Number.POSITIVE_INFINITY
   return {
-    heapBytes: getHeapStatistics().heap_size_limit - youngGenerationBytes,
+    heapBytes: oldGenerationLimitBytes(),
     totalBytes: Math.min(totalmem(), constrainedBytes),
   }
 }

@@ -8,7 +8,7 @@
 // Output to a terminal differs in two ways: `watch` appends rows to one table with fixed column
 // widths, and a table that is too wide is printed as a list of records, with one line for each
 // cell.
-import { getHeapStatistics } from 'node:v8'
+import { oldGenerationLimitBytes } from '../../platform/heap-limit.js'
 import { emptyRangeResponse } from '../../protocol/etcd/range-summary.js'
 import { drawTable } from './box.js'
 import { loadPaint } from './colors.js'
@@ -88,12 +88,6 @@ const maxTableCharacters = 2 ** 27
 const maxHeapFraction = 0.25
 
 /**
- * The part of the heap limit that belongs to the young generation, which is not available for
- * buffered cells.
- */
-const youngGenerationBytes = 48 * 1024 * 1024
-
-/**
  * A table of up to this size fits in any heap. The heap limit is queried only for larger tables,
  * because the query takes time.
  */
@@ -130,7 +124,7 @@ export async function createTableRowFormat(settings: FormatSettings): Promise<Ro
         usedBytes += cells.reduce((sum, cell) => sum + cell.length + cellOverheadBytes, 0)
         const lineWidth = widths.reduce((sum, width) => sum + width, 0)
         if (usedBytes > maxBytes && maxBytes === smallTableBytes) {
-          maxBytes = (getHeapStatistics().heap_size_limit - youngGenerationBytes) * maxHeapFraction
+          maxBytes = oldGenerationLimitBytes() * maxHeapFraction
         }
         if (rows.length * lineWidth > maxTableCharacters || usedBytes > maxBytes) {
           throw UnsupportedFormatError.tableTooLarge(rows.length)
