@@ -42,7 +42,7 @@ const openFlags: Record<OpenMode, number> = {
 /** Opens a file whose reads run on the thread pool. */
 export async function openFile(file: string, mode: OpenMode): Promise<FileHandle> {
   const fd = await openDescriptor(file, mode)
-  return createHandle(fd, file, (...args) => readOnThreadPool(fd, ...args))
+  return createHandle({ fd, file, mode }, (...args) => readOnThreadPool(fd, ...args))
 }
 
 /**
@@ -51,7 +51,7 @@ export async function openFile(file: string, mode: OpenMode): Promise<FileHandle
  */
 export async function openFileBlocking(file: string, mode: OpenMode): Promise<FileHandle> {
   const fd = await openDescriptor(file, mode)
-  return createHandle(fd, file, createBlockingRead(fd))
+  return createHandle({ fd, file, mode }, createBlockingRead(fd))
 }
 
 async function openDescriptor(file: string, mode: OpenMode): Promise<number> {
@@ -148,14 +148,29 @@ async function writeAll(
   }
 }
 
-function createHandle(fd: number, file: string, read: ReadFunction): FileHandle {
+interface OpenedFile {
+  fd: number
+  file: string
+  mode: OpenMode
+}
+
+async function syncFile({ fd, file, mode }: OpenedFile): Promise<void> {
+  if (mode !== 'read' || process.platform !== 'win32')
+    return fdatasync(fd).catch(rethrowWithPath(file))
+  // Windows flushes a file only through a handle that may write to it.
+  await using writable = await openFile(file, 'write')
+  await writable.sync()
+}
+
+function createHandle(opened: OpenedFile, read: ReadFunction): FileHandle {
+  const { fd, file } = opened
   // A second close(2) could close another file that has received the same descriptor.
   let closed: Promise<void> | undefined
   return {
     descriptor: fd,
     read: (buffer, position) => read(buffer, position).catch(rethrowWithPath(file)),
     write: (buffers, position) => writeAll(fd, buffers, position).catch(rethrowWithPath(file)),
-    sync: () => fdatasync(fd).catch(rethrowWithPath(file)),
+    sync: () => syncFile(opened),
     truncate: (length) => ftruncate(fd, length).catch(rethrowWithPath(file)),
     async size() {
       return (await fstat(fd)).size
