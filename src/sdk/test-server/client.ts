@@ -27,6 +27,11 @@ export class ClientSet {
       ...(rootPassword !== undefined && { auth: { username: 'root', password: rootPassword } }),
       ...(ca !== undefined && { credentials: { rootCertificate: Buffer.from(ca) } }),
       ...options,
+      // grpc-js would send the IP address as the TLS server name, which Node 26 rejects. The
+      // self-signed certificate is also valid for localhost.
+      ...(ca !== undefined && {
+        grpcOptions: { 'grpc.ssl_target_name_override': 'localhost', ...options.grpcOptions },
+      }),
     })
     this.#clients.add(client)
     return client
