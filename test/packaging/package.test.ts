@@ -243,7 +243,9 @@ describe('with vitest installed', () => {
       path.join(project, 'b.mjs'),
       testFileFor('node-test', "import { test } from 'node:test'"),
     )
-    expect(await run(process.execPath, '--test', 'b.mjs')).toMatch(/^# pass 1$/m)
+    expect(await run(process.execPath, '--test', '--test-reporter=tap', 'b.mjs')).toMatch(
+      /^# pass 1$/m,
+    )
   })
 
   test('test files share one server that a global setup starts', async () => {
