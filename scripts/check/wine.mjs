@@ -1,6 +1,6 @@
-// `npm run check:wine -- NODE_FOLDER` runs `npm start` and smoke-test.mjs with Windows' Node under
-// Wine, in a fresh copy of this checkout. NODE_FOLDER contains node.exe and npm.cmd. It needs a
-// registry, for the packages that are built for Windows.
+// `npm run check:wine -- NODE_FOLDER` runs `npm start`, smoke-test.mjs and `npm run test:unit` with
+// Windows' Node under Wine, in a fresh copy of this checkout. NODE_FOLDER contains node.exe and
+// npm.cmd. It needs a registry, for the packages that are built for Windows.
 import '../../test/support/aws-isolation.mjs'
 import { execFileSync, spawnSync } from 'node:child_process'
 import fs from 'node:fs'
@@ -20,6 +20,8 @@ const checkout = path.join(prefix, 'drive_c', 'my projects', 'tsctl')
 const outputOf = (file, ...args) => execFileSync(file, args, { cwd: root, encoding: 'utf8' }).trim()
 const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
+  // Wine is slow, so the tests get the longer timeout.
+  CI: 'true',
   WINEPREFIX: prefix,
   WINEDEBUG: '-all',
   WINEPATH: `Z:${nodeFolder.replaceAll('/', '\\')}`,
@@ -81,6 +83,7 @@ try {
   fillNpmCache()
   runInWine('npm start')
   runInWine('node scripts/check/smoke-test.mjs')
+  runInWine('npm run test:unit')
 } finally {
   // This ends only the processes of our own Wine prefix.
   spawnSync('wineserver', ['--kill'], { env })

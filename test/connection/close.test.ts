@@ -45,23 +45,22 @@ function startQuietServer() {
   })
 }
 
-/**
- * Starts one operation of each kind, and resolves once the watch and the keepalive stream have
- * their first responses.
- */
-async function startOperations(connection: Connection) {
+/** Starts a watch and a keepalive stream, and returns the reads of their second responses. */
+async function startStreams(connection: Connection) {
   const watch = connection.watch({ key })[Symbol.asyncIterator]()
   const renewals = connection.keepAlive('5')[Symbol.asyncIterator]()
   await Promise.all([watch.next(), renewals.next()])
-  return {
-    pendingReads: [watch.next(), renewals.next()],
-    callErrors: [
-      failure(connection.kv.range({ key })),
-      failure(connection.rangeRaw({ key })),
-      failure(connection.rangeStream({ key })[Symbol.asyncIterator]().next()),
-      failure(connection.snapshot()[Symbol.asyncIterator]().next()),
-    ],
-  }
+  return [watch.next(), renewals.next()]
+}
+
+/** Starts one call of each kind, and returns their errors. */
+function startCalls(connection: Connection) {
+  return [
+    failure(connection.kv.range({ key })),
+    failure(connection.rangeRaw({ key })),
+    failure(connection.rangeStream({ key })[Symbol.asyncIterator]().next()),
+    failure(connection.snapshot()[Symbol.asyncIterator]().next()),
+  ]
 }
 
 const iteratorDone = { done: true, value: undefined }
@@ -70,7 +69,8 @@ const closing = expect.stringContaining('client connection is closing')
 test('closing ends operations that wait for a response', async () => {
   await using server = await startQuietServer()
   await using connection = await connected(server.endpoint)
-  const { pendingReads, callErrors } = await startOperations(connection)
+  const pendingReads = await startStreams(connection)
+  const callErrors = startCalls(connection)
   await connection.close()
   expect(await Promise.all(pendingReads)).toEqual([iteratorDone, iteratorDone])
   for (const error of await Promise.all(callErrors)) expect(error.message).toEqual(closing)
@@ -91,8 +91,11 @@ test('finished calls and streams leave no listener on any signal', async () => {
 test('closing ends operations that wait for a server to come back', async () => {
   const server = await startQuietServer()
   await using connection = await connected(server.endpoint)
-  const { pendingReads, callErrors } = await startOperations(connection)
+  const pendingReads = await startStreams(connection)
   await server[Symbol.asyncDispose]()
+  // A call that is sent before the client notices the loss waits for its next retry instead.
+  await failure(connection.kv.range({ key }, { deadlineMs: 50 }))
+  const callErrors = startCalls(connection)
   await connection.close()
   expect(await Promise.all(pendingReads)).toEqual([iteratorDone, iteratorDone])
   for (const error of await Promise.all(callErrors)) expect(error.message).toEqual(closing)
@@ -138,7 +141,10 @@ test('many watches and calls without their own signals cause no process warning'
   process.on('warning', recordWarning)
   await using server = await startQuietServer()
   await using connection = await connected(server.endpoint)
-  const operations = Array.from({ length: 12 }, () => startOperations(connection))
+  const operations = Array.from({ length: 12 }, async () => ({
+    pendingReads: await startStreams(connection),
+    callErrors: startCalls(connection),
+  }))
   await Promise.all(operations)
   await connection.close()
   for (const { pendingReads, callErrors } of await Promise.all(operations)) {
@@ -165,7 +171,8 @@ test('aborting the signal of the connection ends operations that have no signal 
   const controller = new AbortController()
   const deps = { clock: createManualClock(), random: systemRandom, signal: controller.signal }
   const connection = await connect({ ...defaults, endpoints: [server.endpoint] }, deps)
-  const { pendingReads, callErrors } = await startOperations(connection)
+  const pendingReads = await startStreams(connection)
+  const callErrors = startCalls(connection)
   controller.abort()
   expect(await Promise.all(pendingReads)).toEqual([iteratorDone, iteratorDone])
   for (const error of await Promise.all(callErrors)) expect(error.message).toBe('context canceled')

@@ -1,6 +1,14 @@
 // Tests log files, which are appended to and rotated as by etcd's logging library, with the file
 // names that log collectors expect.
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { gunzipSync } from 'node:zlib'
@@ -80,7 +88,7 @@ test('reports a write error once and does not throw', async () => {
   const problems: string[] = []
   const log = open(defaultRotation, () => start, problems)
   log.write('123456789\n')
-  rmSync(dir, { recursive: true })
+  renameSync(file(), path.join(dir, 'moved'))
   for (const line of ['a\n', 'b\n']) log.write(line)
   await log.close()
   expect(problems).toHaveLength(1)

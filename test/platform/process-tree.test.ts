@@ -7,7 +7,7 @@ import {
   systemProcesses,
 } from '../../src/platform/process-tree.js'
 import { createManualClock } from '../support/manual-clock.js'
-import { usePlatform } from '../support/other-systems.js'
+import { isWindows, usePlatform } from '../support/other-systems.js'
 
 /** Process 10 has the child 11 and the grandchild 12. Process 20 is unrelated. */
 function fakeProcesses(platform: NodeJS.Platform, { ignoresTerm = 0, hasTools = true } = {}) {
@@ -65,7 +65,12 @@ test.each([
   expect(calls).toEqual(expected)
 })
 
-test.each(['linux', 'darwin'] as const)('lists the real processes as on %s', async (platform) => {
-  usePlatform(platform)
-  expect((await systemProcesses.listParents())?.get(process.pid)).toBe(process.ppid)
-})
+test.for(['linux', 'darwin'] as const)(
+  'lists the real processes as on %s',
+  async (platform, { skip }) => {
+    skip(isWindows, 'on Windows, taskkill finds the descendants itself')
+    skip(platform === 'linux' && process.platform !== 'linux', 'this system has no /proc')
+    usePlatform(platform)
+    expect((await systemProcesses.listParents())?.get(process.pid)).toBe(process.ppid)
+  },
+)

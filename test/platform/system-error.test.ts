@@ -4,6 +4,7 @@ import { constants, tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { formatFileError, rethrowWithPath } from '../../src/platform/system-error.js'
+import { isWindows } from '../support/other-systems.js'
 
 function thrownBy(work: () => unknown): unknown {
   try {
@@ -24,7 +25,10 @@ test('a file error names the operation, the path and the problem', () => {
   )
 })
 
-test('an exceeded disk quota is treated as a full disk, although Node has no code for it', () => {
+test('an exceeded disk quota is treated as a full disk, although Node has no code for it', ({
+  skip,
+}) => {
+  skip(isWindows, 'Windows has no EDQUOT')
   const error = { code: 'UNKNOWN', errno: -constants.errno.EDQUOT, syscall: 'write' }
   const thrown = Object.assign(new Error('UNKNOWN: unknown error, write'), error)
   expect(thrownBy(() => rethrowWithPath('wal')(thrown))).toMatchObject({

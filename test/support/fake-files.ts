@@ -264,7 +264,13 @@ export class FakeFiles implements Files {
   }
 }
 
-const pathSegments = (file: string): string[] => file.split('/').filter((part) => part !== '')
+/** On Windows, both kinds of slash separate the segments, and the drive is ignored. */
+const pathSegments = (file: string): string[] =>
+  file
+    .slice(path.parse(file).root.length)
+    .replaceAll(path.sep, '/')
+    .split('/')
+    .filter((part) => part !== '')
 
 function fsError(code: string, reason: string, file: string): Error {
   return Object.assign(new Error(`${code}: ${reason}, '${file}'`), { code })

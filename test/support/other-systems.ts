@@ -1,7 +1,29 @@
-// These helpers imitate how macOS and Windows differ from Linux.
-import { onTestFinished } from 'vitest'
+// These helpers describe and imitate how macOS and Windows differ from Linux.
+import { existsSync } from 'node:fs'
+import { symlink } from 'node:fs/promises'
+import { onTestFinished, type TestContext } from 'vitest'
 import { createFileLocks, type OpenWithFlags } from '../../src/platform/file-locks.js'
 import { type Files, systemFiles } from '../../src/platform/files.js'
+
+export const isWindows = process.platform === 'win32'
+
+/** The mode of a file that was created with 0600. Windows reports 0666 for every writable file. */
+export const privateFileMode = isWindows ? 0o666 : 0o600
+
+/**
+ * Creates a symbolic link to an existing file, or skips the test. Windows requires a privilege for
+ * links, and Wine reports success without creating one.
+ */
+export async function symlinkOrSkip(
+  target: string,
+  link: string,
+  skip: TestContext['skip'],
+): Promise<void> {
+  await symlink(target, link).catch((error: NodeJS.ErrnoException) => {
+    if (!isWindows || error.code !== 'EPERM') throw error
+  })
+  skip(isWindows && !existsSync(link), 'symbolic links cannot be created on this machine')
+}
 
 /** Sets `process.platform` until the end of the current test. */
 export function usePlatform(platform: NodeJS.Platform): void {

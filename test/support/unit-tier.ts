@@ -8,6 +8,8 @@ const testDir = path.join(import.meta.dirname, '..')
 
 const slowImports = [
   /^node:(child_process|https?|http2|net|tls|worker_threads)$/,
+  // TypeScript's API starts the compiler as a process.
+  /^typescript\//,
   /\/src\/(server\/server\.js|sdk\/test-server\/)/,
   /\/(program|timeouts)\.js$/,
 ]

@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/argument.js'
+import { isWindows, usePlatform } from '../../support/other-systems.js'
 import { connectOptionsFor, withContexts } from '../framework/contexts/with-contexts.js'
 
 const splitArgs = (line: string): string[] => line.split(' ')
@@ -94,18 +95,19 @@ describe('a password command', () => {
     `current: a\ncontexts:\n  a: { endpoints: a:1, user: u, passwordCommand: ${command} }\n`
 
   test.each([
-    ["printf 'pw\\r\\nmore'", { name: 'u', password: 'pw' }],
-    ['echo "p w"', { name: 'u', password: 'p w' }],
+    [isWindows ? 'echo pw&echo more' : "printf 'pw\\r\\nmore'", { name: 'u', password: 'pw' }],
+    [isWindows ? 'echo p w' : 'echo "p w"', { name: 'u', password: 'p w' }],
   ])('%s supplies its first output line as the password', async (command, user) => {
     using contexts = await withContexts(file(JSON.stringify(command)))
     expect((await connectOptionsFor(contexts)).user).toEqual(user)
   })
 
-  test.each([
+  test.for([
     ['exit 3', 'failed with exit code 3'],
-    ['true', 'printed nothing'],
+    ['exit 0', 'printed nothing'],
     ['kill -9 $$', 'failed with SIGKILL'],
-  ])('%s is reported as a failure', async (command, reason) => {
+  ] as const)('%s is reported as a failure', async ([command, reason], { skip }) => {
+    skip(isWindows && command.startsWith('kill'), 'Windows has no signals')
     using contexts = await withContexts(file(command))
     const error = `Error: the passwordCommand of the context a ${reason}`
     expect(await connectOptionsFor(contexts)).toEqual({ error })
@@ -195,9 +197,9 @@ spec:
     expect(await connectOptionsFor(contexts, ['--context=kubernetes'])).toMatchObject({
       endpoints: ['https://127.0.0.1:2379'],
       tls: {
-        cacert: `${folder}/pki/etcd/ca.crt`,
-        cert: `${folder}/pki/etcd/${name}.crt`,
-        key: `${folder}/pki/etcd/${name}.key`,
+        cacert: path.join(folder, 'pki/etcd/ca.crt'),
+        cert: path.join(folder, `pki/etcd/${name}.crt`),
+        key: path.join(folder, `pki/etcd/${name}.key`),
       },
       guard: { context: 'kubernetes', isReadOnly: false, protected: [{ prefix: '/registry/' }] },
     })
@@ -219,7 +221,7 @@ spec:
     - --etcd-keyfile=/etc/kubernetes/pki/apiserver-etcd-client.key
     - --etcd-servers=https://10.0.0.11:2379,https://10.0.0.12:2379
     volumeMounts: [{ mountPath: /etc/kubernetes/pki, name: k8s-certs }]
-  volumes: [{ hostPath: { path: "${folder}/pki" }, name: k8s-certs }]
+  volumes: [{ hostPath: { path: '${folder}/pki' }, name: k8s-certs }]
 `
       await writeFile(path.join(folder, 'manifests/kube-apiserver.yaml'), apiServer)
       const result = await contexts.run([
@@ -232,9 +234,9 @@ spec:
       expect(await connectOptionsFor(contexts, ['--context=kubernetes'])).toMatchObject({
         endpoints: ['https://10.0.0.11:2379', 'https://10.0.0.12:2379'],
         tls: {
-          cacert: `${folder}/pki/etcd/ca.crt`,
-          cert: `${folder}/pki/apiserver-etcd-client.crt`,
-          key: `${folder}/pki/apiserver-etcd-client.key`,
+          cacert: path.join(folder, 'pki/etcd/ca.crt'),
+          cert: path.join(folder, 'pki/apiserver-etcd-client.crt'),
+          key: path.join(folder, 'pki/apiserver-etcd-client.key'),
         },
       })
     },
@@ -283,6 +285,7 @@ test.each([
   ],
   ['[/a/, "/b,c/"]', 'remove /a/ from the context in the configuration file'],
 ])('a refused deletion under one of %s suggests lifting only that one', async (list, hint) => {
+  usePlatform('linux') // The expected commands are quoted for a POSIX shell.
   using contexts = await withContexts(
     `contexts:\n  p:\n    endpoints: [127.0.0.1:1]\n    protect: ${list}\n`,
   )

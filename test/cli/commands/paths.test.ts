@@ -5,6 +5,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { isWindows } from '../../support/other-systems.js'
 import { run } from '../framework/run.js'
 
 let dir = ''
@@ -21,11 +22,14 @@ afterAll(() => rm(dir, { recursive: true }))
  */
 const bucketError = 'must be a local path, not an S3 URL'
 
+/** The system's error for a path that leads through a file. */
+const belowFileError = isWindows ? 'no such file or directory' : 'not a directory'
+
 test.each([
   ['snapshot restore FOLDER --data-dir NEW', 'open FOLDER: is a directory'],
   ['snapshot verify FOLDER', 'open FOLDER: is a directory'],
   ['get a --decode --encryption-provider-config FOLDER', 'read FOLDER: is a directory'],
-  ['defrag --data-dir FILE', 'stat FILE/member/snap/db: not a directory'],
+  ['defrag --data-dir FILE', `stat FILE/member/snap/db: ${belowFileError}`],
   ['backup follow FILE', 'mkdir FILE: not a directory'],
   ['server --data-dir s3://b/x', bucketError],
   ['server --wal-dir s3://b/x', bucketError],

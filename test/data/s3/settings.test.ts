@@ -1,15 +1,18 @@
 // Tests that the endpoint, region and credentials of a bucket are read from the same environment
 // variables and files as in the AWS tools.
+
+import path from 'node:path'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { testSettings } from './test-settings.js'
 
 afterEach(() => void vi.unstubAllEnvs())
 
 const [accessKeyId, secretAccessKey] = ['AKIA1', 'se/cr+et=']
+const configFile = path.normalize('/home/me/.aws/config')
 
 function settingsOf(env: Record<string, string>, texts: Record<string, string> = {}) {
   const readFile = async (file: string): Promise<Buffer> => {
-    const text = texts[file]
+    const text = texts[file.replaceAll(path.sep, '/')]
     if (text === undefined) throw Object.assign(new Error(file), { code: 'ENOENT' })
     return Buffer.from(text)
   }
@@ -115,12 +118,13 @@ describe('credentials', () => {
   test('that are missing cause an error that lists every source', async () => {
     const { credentials } = await settingsOf({})
     await expect(credentials.get()).rejects.toThrow(
-      /AWS_ACCESS_KEY_ID.*"default" in \/home\/me\/.aws\/config.*WEB_IDENTITY.*CONTAINER.*instance role/,
+      /AWS_ACCESS_KEY_ID.*"default" in .*WEB_IDENTITY.*CONTAINER.*instance role/,
     )
+    await expect(credentials.get()).rejects.toThrow(`"default" in ${configFile}`)
   })
 
   test.each([
-    [{ AWS_PROFILE: 'p' }, 'the profile "p" is not in /home/me/.aws/config or'],
+    [{ AWS_PROFILE: 'p' }, `the profile "p" is not in ${configFile} or`],
     [{ AWS_ACCESS_KEY_ID: 'a' }, 'but AWS_SECRET_ACCESS_KEY is not'],
   ])('are not taken from another source with %o', async (env, message) => {
     await expect(settingsOf(env)).rejects.toThrow(message)

@@ -2,6 +2,7 @@
 // place the damage exactly. test/simulation/salvage/ uses directories that a real etcd has written.
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
+import path from 'node:path'
 import { onTestFinished } from 'vitest'
 import { salvage } from '../../../src/data/salvage/salvage.js'
 import {
@@ -53,9 +54,9 @@ interface MemberOptions {
 
 export async function createMember(requests: readonly object[], options: MemberOptions = {}) {
   const { stored = requests.length, committed = requests.length, purged, voters = 1 } = options
-  const parent = await mkdtemp(`${tmpdir()}/salvage-`)
+  const parent = await mkdtemp(path.join(tmpdir(), 'salvage-'))
   onTestFinished(() => rm(parent, { recursive: true, force: true }))
-  const dir = `${parent}/data`
+  const dir = path.join(parent, 'data')
   for (const name of ['snap', 'wal']) await mkdir(`${dir}/member/${name}`, { recursive: true })
   const members = Array.from({ length: voters }, (_, i) => ({
     id: BigInt(0xa1 + i),

@@ -1,7 +1,9 @@
 // Tests `snapshot save --salvage`, and the findings and remedies of `doctor --from` that lead to
 // it.
-import { readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import path from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { quoteForLocalShell as quote } from '../../../../src/cli/framework/hints/suggested-command.js'
 import {
   createMember,
   editFile,
@@ -12,6 +14,7 @@ import {
   readSnapshot,
   zeroAround,
 } from '../../../data/salvage/member.js'
+import { isWindows, symlinkOrSkip } from '../../../support/other-systems.js'
 import { lastLine, run } from '../../framework/run.js'
 
 const salvage = (target: string, from: string, ...flags: string[]) =>
@@ -28,7 +31,9 @@ test('an exact result exits with 0, and its printed command restores the member'
   expect(result.stderr).toMatch(
     /^Recovered 39 keys at revision 40, from 40 WAL entries. Nothing is missing.\n/,
   )
-  const [, ...args] = lastLine(result).trim().split(' ')
+  // On Windows, every path is printed in quotes.
+  const command = isWindows ? lastLine(result).replaceAll('"', '') : lastLine(result)
+  const [, ...args] = command.trim().split(' ')
   expect(args.join(' ')).toContain('--name m1 --initial-cluster m1=http://127.0.0.1:2380')
   expect((await run(args)).code).toBe(0)
   expect(`${(await salvage(target, `${dir}.new`)).stderr}`).toContain(
@@ -68,23 +73,26 @@ test('--wal-dir names a log outside the data directory', async () => {
   const { dir, parent, target } = await createMember(puts(40), { stored: 9 })
   await rename(`${dir}/member/wal`, `${parent}/wal`)
   const { code, stdout, stderr } = await salvage(target, dir, '--wal-dir', `${parent}/wal`)
-  expect(stderr).toContain(`--wal-dir ${parent}/wal.new`)
+  expect(stderr).toContain(`--wal-dir ${quote(path.join(parent, 'wal.new'))}`)
   expect([code, `${stdout}`]).toEqual([0, expect.stringContaining('Revision 40')])
   expect((await run(['doctor', '--from', dir, '--wal-dir', `${parent}/wal`])).code).toBe(0)
 })
 
 test('a target within the source and a source without keys are refused', async () => {
   const { dir, db, parent, target } = await createMember(puts(4))
-  await symlink(dir, `${parent}/link`)
-  for (const [to, from] of [
-    [db, dir],
-    [db, db],
-    [`${parent}/link/out.db`, dir],
-  ] as const) {
-    expect(lastLine(await salvage(to, from))).toContain('save the snapshot elsewhere')
+  for (const from of [dir, db]) {
+    expect(lastLine(await salvage(db, from))).toContain('save the snapshot elsewhere')
   }
   await writeFile(db, 'text')
   expect(lastLine(await salvage(target, db))).toContain('no etcd key could be read')
+  expect(await readdir(parent)).toEqual(['data'])
+})
+
+test('a target that a link leads into the source is refused', async ({ skip }) => {
+  const { dir, parent } = await createMember(puts(4))
+  await symlinkOrSkip(dir, `${parent}/link`, skip)
+  const result = await salvage(`${parent}/link/out.db`, dir)
+  expect(lastLine(result)).toContain('save the snapshot elsewhere')
   expect(await readdir(parent)).toEqual(['data', 'link'])
 })
 
@@ -132,9 +140,11 @@ describe('doctor --from', () => {
     },
   )
 
+  const otherMembers = 'http://127.0.0.2:2379,http://127.0.0.3:2379'
+
   test.each([
     [2, '--force-new-cluster'],
-    [3, 'tsctl --endpoints http://127.0.0.2:2379,http://127.0.0.3:2379 member replace a1'],
+    [3, `tsctl --endpoints ${quote(otherMembers)} member replace a1`],
   ])('first relies on the other members of a cluster of %d', async (voters, advice) => {
     const { dir, db } = await createMember(puts(20), { voters })
     await rm(db)
@@ -149,14 +159,12 @@ describe('doctor --from', () => {
     const { dir, db, parent } = await createMember(puts(20))
     await rm(db)
     const env = { HOME: parent }
-    await run(
-      ['context', 'set', 'prod', '--endpoints', '127.0.0.1:1', '--backup', '/backup/prod'],
-      { env },
-    )
+    const backup = path.resolve('/backup/prod')
+    await run(['context', 'set', 'prod', '--endpoints', '127.0.0.1:1', '--backup', backup], { env })
     await run(['context', 'use', 'prod'], { env })
     const [{ remedy }] = await findFailures(dir, env)
     expect(remedy.split('\n')[0]).toContain(
-      `tsctl snapshot restore /backup/prod --data-dir ${dir}.new --name m1`,
+      `tsctl snapshot restore ${quote(backup)} --data-dir ${quote(`${dir}.new`)} --name m1`,
     )
   })
 })

@@ -1,9 +1,10 @@
 // These tests read and edit contexts files as they occur in practice: saved by a Windows editor,
 // invalid, with fields of a newer version, or unreadable. They also check what an edit preserves.
-import { chmod, lstat, mkdir, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { chmod, lstat, mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { applyContextEdit } from '../../../../src/cli/framework/contexts/edit.js'
+import { isWindows, privateFileMode, symlinkOrSkip } from '../../../support/other-systems.js'
 import { type ContextsFixture, connectOptionsFor, withContexts } from './with-contexts.js'
 
 const unixText = `# ours
@@ -128,7 +129,7 @@ contexts:
 test('expands ~ to the home directory', async () => {
   using contexts = await withContexts('contexts: { a: { endpoints: a:1, cacert: ~/ca.crt } }')
   const { tls } = await connectOptionsFor(contexts, ['--context=a'], { HOME: '/home/me' })
-  expect(tls?.cacert).toBe('/home/me/ca.crt')
+  expect(tls?.cacert).toBe(path.normalize('/home/me/ca.crt'))
 })
 
 describe('an unreadable file', () => {
@@ -139,7 +140,8 @@ describe('an unreadable file', () => {
     expect(await connectOptionsFor(contexts)).toEqual({ error })
   })
 
-  test.skipIf(process.getuid?.() === 0)('is reported if permission is denied', async () => {
+  test('is reported if permission is denied', async ({ skip }) => {
+    skip(isWindows || process.getuid?.() === 0, 'no file mode keeps this user from reading')
     using contexts = await withContexts(unixText)
     await chmod(contexts.file, 0)
     const error = `Error: ${contexts.file} cannot be read: permission denied`
@@ -154,19 +156,19 @@ describe('writing', () => {
   test('makes the file readable only by its owner and leaves no temporary file', async () => {
     using contexts = await withContexts()
     expect((await set(contexts)).code).toBe(0)
-    expect((await stat(contexts.file)).mode & 0o777).toBe(0o600)
+    expect((await stat(contexts.file)).mode & 0o777).toBe(privateFileMode)
     await chmod(contexts.file, 0o644)
     await set(contexts)
-    expect((await stat(contexts.file)).mode & 0o777).toBe(0o600)
+    expect((await stat(contexts.file)).mode & 0o777).toBe(privateFileMode)
     expect(await readdir(path.dirname(contexts.file))).toEqual(['config.yaml'])
   })
 
-  test('preserves a symbolic link', async () => {
+  test('preserves a symbolic link', async ({ skip }) => {
     using contexts = await withContexts('')
     const real = path.join(contexts.folder, 'real.yaml')
     await writeFile(real, '')
     await rm(contexts.file)
-    await symlink(real, contexts.file)
+    await symlinkOrSkip(real, contexts.file, skip)
     expect((await set(contexts)).code).toBe(0)
     expect((await lstat(contexts.file)).isSymbolicLink()).toBe(true)
     expect(await connectOptionsFor(contexts, ['--context=a'])).toMatchObject({ endpoints: ['a:1'] })

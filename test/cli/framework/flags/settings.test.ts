@@ -1,5 +1,7 @@
 // These tests check which context is selected, which flags and variables take precedence over it,
 // and that credentials are never sent to a cluster that they were not given for.
+
+import path from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
 import {
@@ -140,7 +142,7 @@ describe('when invoked as etcdctl', () => {
 
 test('resolves relative paths against the directory of the contexts file', async () => {
   const { tls } = await connectOptionsFor(contexts, ['--context=prod'])
-  expect(tls?.cacert).toBe(`${contexts.folder}/tsctl/ca.crt`)
+  expect(tls?.cacert).toBe(path.join(contexts.folder, 'tsctl/ca.crt'))
 })
 
 test('rejects an unknown context without connecting, and lists the existing ones', async () => {

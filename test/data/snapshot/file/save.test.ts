@@ -1,5 +1,5 @@
 // Tests saving a snapshot stream: the result is either a complete snapshot file or no file at all.
-import { mkdir, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { StreamingDigest } from '../../../../src/data/snapshot/file/digest.js'
@@ -10,6 +10,7 @@ import {
 } from '../../../../src/data/snapshot/file/save.js'
 import { type FileHandle, type Files, systemFiles } from '../../../../src/platform/files.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { privateFileMode, symlinkOrSkip } from '../../../support/other-systems.js'
 import { blobsOf, withDigest } from '../snapshot-files.js'
 
 const files = systemFiles
@@ -23,7 +24,7 @@ test('saves the stream to a file with mode 0600 that replaces the previous one',
   const saved = await saveSnapshot(withReusedBuffers(blobsOf(snapshot)), file, { files })
   expect(saved).toEqual({ sizeBytes: snapshot.length, version: '3.7.0' })
   expect((await readFile(file)).equals(snapshot)).toBe(true)
-  expect((await stat(file)).mode & 0o777).toBe(0o600)
+  expect((await stat(file)).mode & 0o777).toBe(privateFileMode)
   expect(await readdir(tempDir.dir)).toEqual(['s.db'])
 })
 
@@ -49,10 +50,10 @@ test('overwrites a .part file left by an interrupted run', async () => {
   expect(await readdir(tempDir.dir)).toEqual(['s.db'])
 })
 
-test('does not write through a .part file that is a link', async () => {
+test('does not write through a .part file that is a link', async ({ skip }) => {
   await using tempDir = await temporaryDir()
   await writeFile(tempDir.file('precious'), 'kept')
-  await symlink(tempDir.file('precious'), tempDir.file('s.db.part'))
+  await symlinkOrSkip(tempDir.file('precious'), tempDir.file('s.db.part'), skip)
   await saveSnapshot(blobsOf(snapshot), tempDir.file('s.db'), { files })
   expect((await readFile(tempDir.file('precious'))).length).toBe('kept'.length)
   expect((await readFile(tempDir.file('s.db'))).equals(snapshot)).toBe(true)
