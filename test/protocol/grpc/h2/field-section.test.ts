@@ -137,11 +137,11 @@ test('trailers follow the rules for headers and must have no pseudo headers', ()
 describe('repeated fields', () => {
   /**
    * The first group has the names for which node:http2 keeps only the first value. The last two
-   * lines have other names.
+   * lines have other names. content-encoding is tested apart, because Node 26 joins its values.
    */
   const names = [
     'access-control-allow-credentials access-control-max-age access-control-request-method age',
-    'authorization content-encoding content-language content-length content-location content-md5',
+    'authorization content-language content-length content-location content-md5',
     'content-range content-type date dnt etag expires from host if-match if-modified-since',
     'if-none-match if-range if-unmodified-since last-modified location max-forwards',
     'proxy-authorization range referer retry-after tk upgrade-insecure-requests user-agent',
@@ -162,6 +162,11 @@ describe('repeated fields', () => {
     requests.forEach((fields, at) => {
       expect({ ...sectionOf(fields).headers }, doubled[at]).toEqual(seen[at])
     })
+  })
+
+  test('keep only the first content-encoding, as in Node 20', () => {
+    const { headers } = sectionOf(['a', 'b'].map((value) => ['content-encoding', value] as const))
+    expect({ ...headers }).toEqual({ 'content-encoding': 'a' })
   })
 
   test('are joined even when other fields come between them', () => {
