@@ -20,8 +20,8 @@ interface ApplyContext {
   index: number
 }
 
-/** The requests that require the root role. */
-const adminRequests = [
+/** The requests that change users, roles or whether authentication is enabled. */
+export const authChanges = [
   'auth_enable',
   'auth_disable',
   'auth_user_add',
@@ -29,13 +29,14 @@ const adminRequests = [
   'auth_user_change_password',
   'auth_user_grant_role',
   'auth_user_revoke_role',
-  'auth_user_list',
   'auth_role_add',
   'auth_role_delete',
   'auth_role_grant_permission',
   'auth_role_revoke_permission',
-  'auth_role_list',
 ] as const satisfies readonly (keyof InternalRaftRequest)[]
+
+/** The requests that require the root role. */
+const adminRequests = [...authChanges, 'auth_user_list', 'auth_role_list'] as const
 
 const doneResult = { kind: 'done' } as const
 

@@ -8,6 +8,7 @@ import type {
   RequestOp,
   TxnRequest,
 } from '../../../protocol/etcd/gen/rpc.js'
+import { authChanges } from '../../../storage/apply/auth.js'
 import { decodeV2Request } from '../../../storage/v2-request.js'
 
 /** Returns the v3 request of an entry, or undefined if it has none. */
@@ -42,20 +43,6 @@ function visitOperation(operation: RequestOp, visitor: OperationVisitor): void {
 
 export const canChangeKeys = (request: InternalRaftRequest): boolean =>
   (request.put ?? request.txn ?? request.delete_range ?? request.lease_revoke) !== undefined
-
-const authChanges = [
-  'auth_enable',
-  'auth_disable',
-  'auth_user_add',
-  'auth_user_delete',
-  'auth_user_change_password',
-  'auth_user_grant_role',
-  'auth_user_revoke_role',
-  'auth_role_add',
-  'auth_role_delete',
-  'auth_role_grant_permission',
-  'auth_role_revoke_permission',
-] as const satisfies readonly (keyof InternalRaftRequest)[]
 
 export const canChangeAuth = (request: InternalRaftRequest): boolean =>
   authChanges.some((name) => request[name] !== undefined)
