@@ -108,17 +108,6 @@ function documentCommand(
 const findSection = (previousText: string, name: string): string | undefined =>
   previousText.split(/\n(?=###? )/).find((text) => text.startsWith(`### ${name}\n`))
 
-/** The page omits these notes for scripts, because exit-codes.md or a flag's row says the same. */
-const redundantNotes = [
-  "tsctl exits with the command's exit code.",
-  'Deleting a missing key prints 0, and the exit code is 0.',
-  'On a terminal, it asks for confirmation if quorum would be lost. Declining exits with code 7.',
-  'Any command that the context forbids exits with code 7 and sends nothing.',
-  'With --dry-run --exit-code, the exit code is 7 if the plan has changes.',
-  'With --exit-code, the exit code is 7 if there are differences. Errors use other codes.',
-  'The exit code is 1 if the backup is further behind than --max-lag, or cannot be restored.',
-]
-
 async function section(
   { path, operands, options, page }: DocumentedCommand,
   sharedRows: readonly string[],
@@ -130,7 +119,7 @@ async function section(
   if (operands !== '') parts.push(`\`\`\`\ntsctl ${name} ${operands}\n\`\`\`\n`)
   parts.push(...describeFlags(options, sharedRows))
   parts.push(...(await examplesOf(selectExamples(name, page), previousText)))
-  const notes = (page.scriptNotes ?? []).filter((note) => !redundantNotes.includes(note))
+  const notes = page.scriptNotes ?? []
   if (notes.length > 0) {
     parts.push(`For scripts:\n\n${notes.map((note) => `- ${note}\n`).join('')}`)
   }
