@@ -2,7 +2,7 @@
 //
 //     simple, table, markdown    tables of members, calls, prefixes and keys, and the findings
 //     json, yaml                 one object with a list for each of these
-//     jsonl, csv, --columns      one list of rows, whose column `kind` says which they are
+//     other formats, --columns   one list of rows, whose column `kind` says which they are
 
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -38,6 +38,8 @@ export async function checkReportFormat(ctx: CommandContext): Promise<void> {
   selectColumns(flatColumns, columns)
 }
 
+const formatsWithSections = ['simple', 'table', 'markdown', 'json', 'yaml']
+
 /** `clusterName` is undefined for a report on a backup. The formats for programs omit it. */
 export async function printReport(
   ctx: CommandContext,
@@ -45,7 +47,7 @@ export async function printReport(
   clusterName?: string,
 ): Promise<void> {
   const { writeOut, columns } = ctx.globals
-  if (columns.length > 0 || writeOut === 'jsonl' || writeOut === 'csv') {
+  if (columns.length > 0 || !formatsWithSections.includes(writeOut)) {
     return ctx.printRows(flatColumns, [toFlatRows(report)], noSimpleFormat)
   }
   if (writeOut === 'json') return ctx.write(`${formatJson(toDocument(report))}\n`)
