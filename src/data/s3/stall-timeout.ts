@@ -17,7 +17,7 @@ const drainBytesPerMs = 50
 
 export const stallCode = 'Stalled'
 
-const stallError = (): Error =>
+export const stallError = (): Error =>
   Object.assign(new Error('the connection stalled'), { code: stallCode })
 
 /**

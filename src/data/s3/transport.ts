@@ -1,13 +1,15 @@
 // This module builds the HTTP transport for S3, STS and SSO. It adds what the AWS SDK lacks: the
 // proxy variables, a CA bundle, and a timeout for transfers that stall.
+import { once } from 'node:events'
 import type { AgentOptions } from 'node:https'
 import net from 'node:net'
+import { TLSSocket } from 'node:tls'
 import { NodeHttpHandler } from '@smithy/node-http-handler'
 import { HttpsProxyAgent } from 'https-proxy-agent'
 import { systemClock } from '../../platform/clock.js'
 import { BucketError, redactUrl } from './errors.js'
 import type { Env } from './profile.js'
-import { type RequestHandler, withStallTimeout } from './stall-timeout.js'
+import { type RequestHandler, stallError, withStallTimeout } from './stall-timeout.js'
 
 interface TransportOptions {
   readonly env: Env
@@ -24,7 +26,7 @@ export function createRequestHandler(options: TransportOptions): RequestHandler 
   return withStallTimeout(createProxyAwareHandler(options), timeout)
 }
 
-function createProxyAwareHandler({ env, ca }: TransportOptions): RequestHandler {
+function createProxyAwareHandler({ env, ca, stallTimeoutMs }: TransportOptions): RequestHandler {
   const agentOptions = { keepAlive: true, ...(ca && { ca }) }
   const direct = new NodeHttpHandler({ httpsAgent: agentOptions })
   const proxy = env.https_proxy || env.HTTPS_PROXY
@@ -38,13 +40,19 @@ function createProxyAwareHandler({ env, ca }: TransportOptions): RequestHandler 
         return direct.handle(request, requestOptions)
       }
       // The agent is created at its first use, so that an invalid URL fails only if it matters.
-      proxied ??= new NodeHttpHandler({ httpsAgent: proxyAgent(proxy, agentOptions) })
+      proxied ??= new NodeHttpHandler({
+        httpsAgent: proxyAgent(proxy, agentOptions, stallTimeoutMs),
+      })
       return proxied.handle(request, requestOptions)
     },
   }
 }
 
-function proxyAgent(proxy: string, options: AgentOptions): HttpsProxyAgent<string> {
+function proxyAgent(
+  proxy: string,
+  options: AgentOptions,
+  timeoutMs: number,
+): HttpsProxyAgent<string> {
   const url = proxy.includes('://') ? proxy : `http://${proxy}`
   if (!/^https?:/i.test(url) || !URL.canParse(url)) {
     const problem = 'HTTPS_PROXY must be a URL such as http://proxy.example.com:3128'
@@ -54,7 +62,22 @@ function proxyAgent(proxy: string, options: AgentOptions): HttpsProxyAgent<strin
   // The constructor applies the options only to the connection to the proxy. The connection inside
   // the tunnel needs the CA bundle too.
   Object.assign(agent.options, options)
+  const connect = agent.connect.bind(agent)
+  agent.connect = async (...args) => waitForHandshake(await connect(...args), timeoutMs)
   return agent
+}
+
+/**
+ * Node 26 fails a request with "socket hang up" if its socket has unread data. In a new tunnel,
+ * that can be the server's part of the TLS handshake, so the request gets the socket only after it.
+ */
+async function waitForHandshake(socket: net.Socket, timeoutMs: number): Promise<net.Socket> {
+  // If the proxy refused the tunnel, the socket only replays its response.
+  if (!(socket instanceof TLSSocket)) return socket
+  // Aborting the request cannot close a socket that it does not have yet.
+  const timer = systemClock.after(timeoutMs, () => socket.destroy(stallError()))
+  await once(socket, 'secureConnect').finally(() => timer.cancel())
+  return socket
 }
 
 /**

@@ -119,6 +119,12 @@ describe('the built program', () => {
   ])('gets credentials from %s', async (_, variables, accessKeyId) => {
     expect(await lookUp(variables())).toBe(notFound)
     expect(aws.requests.at(-1)?.accessKeyId).toBe(accessKeyId)
+    // A tunnel that was dropped during its handshake would carry no request.
+    expect(tunnelCount).toBeLessThanOrEqual(aws.requests.length)
+  })
+
+  test('trusts the server behind the proxy only with the CA', async () => {
+    expect(await lookUp({ ...madeUpKeys, AWS_CA_BUNDLE: '' })).toMatch(/not trusted.*AWS_CA_BUNDLE/)
   })
 
   test('reports a failing source instead of using the instance role', async () => {
