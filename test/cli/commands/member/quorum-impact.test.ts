@@ -85,7 +85,7 @@ test('prompts on a terminal and changes nothing if declined, but does not prompt
       onInterrupt: () => () => undefined,
       stayAwake: () => () => undefined,
     })
-    return { code, asked: `${stderr.read() ?? ''}` }
+    return { code, asked: `${stderr.read(stderr.readableLength) ?? ''}` }
   }
   const [port, another] = await freePorts(2)
   const args = ['member', 'add', 'b', `--peer-urls=http://127.0.0.1:${port}`]
