@@ -47,10 +47,12 @@ export async function runInteractiveWatch(
 ) {
   const allFlags = collectFlags(declareWatchFlags)
   for (const { name } of allFlags) {
+    if (!explicitFlags.has(name) || name === 'interactive' || sessionFlags.includes(name)) continue
+    const isLineFlag = lineFlags.includes(name)
     // etcdctl silently ignores its own flags on the command line.
-    if (!explicitFlags.has(name) || lineFlags.includes(name) || sessionFlags.includes(name))
-      continue
-    ctx.warn(`--${name} has no effect with --interactive\n`)
+    if (isLineFlag && ctx.program === 'etcdctl') continue
+    const advice = isLineFlag ? '; add it to each "watch" line of the input instead' : ''
+    ctx.warn(`--${name} has no effect with --interactive${advice}\n`)
   }
   const connection = await ctx.connect()
   using _outages = reportOutages(ctx, connection)

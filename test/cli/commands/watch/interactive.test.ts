@@ -3,16 +3,17 @@
 import { expect, test } from 'vitest'
 import { declareWatchFlags } from '../../../../src/cli/commands/watch/single-watch.js'
 import { collectFlags, type Flag } from '../../../../src/cli/framework/arguments/parse.js'
+import type { ProgramName } from '../../../../src/cli/framework/process/program.js'
 import type { WatchCreate } from '../../../../src/connection/connect.js'
 import { run } from '../../framework/run.js'
 
-async function runSession(args: readonly string[], line: string) {
+async function runSession(args: readonly string[], line: string, program: ProgramName = 'tsctl') {
   const requests: WatchCreate[] = []
   async function* watch(request: WatchCreate): AsyncGenerator<never> {
     requests.push(request)
     yield* []
   }
-  const options = { connection: () => ({ watch }), stdin: `${line}\n` }
+  const options = { program, connection: () => ({ watch }), stdin: `${line}\n` }
   const { code, stderr } = await run(['watch', '-i', ...args], options)
   return { code, requests, stderr: stderr.replace(/Error: .* EOF\n$/, '') }
 }
@@ -50,6 +51,12 @@ const sessionFlags = ['interactive', 'decode', 'encryption-provider-config', 'sh
 test.each(flags)('--$name on the command line', async (flag) => {
   const { name } = flag
   const { stderr } = await runSession([toArg(flag)], 'watch a')
-  const isSilent = sessionFlags.includes(name) || etcdctlFlags.includes(name)
-  expect(stderr).toBe(isSilent ? '' : `--${name} has no effect with --interactive\n`)
+  const isLineFlag = etcdctlFlags.includes(name)
+  const advice = isLineFlag ? '; add it to each "watch" line of the input instead' : ''
+  const warning = `--${name} has no effect with --interactive${advice}\n`
+  expect(stderr).toBe(sessionFlags.includes(name) ? '' : warning)
+  if (!isLineFlag) return
+  expect(await runSession([toArg(flag)], 'watch a', 'etcdctl')).toEqual(
+    await runSession([], 'watch a'),
+  )
 })
