@@ -6,13 +6,23 @@ import { hasErrorCode, type Mirror, MirrorError, positionDirectory, Side } from 
 import { type Position, PositionFormatError, parsePosition } from './position.js'
 
 /** Throws if another active mirror writes to the same keys, which would stop both of them. */
-export async function requireNoOverlap({ destination, positionKey, call }: Mirror): Promise<void> {
+export async function requireNoOverlap({
+  destination,
+  positionKey,
+  call,
+  warn,
+}: Mirror): Promise<void> {
   const { connection, ranges } = destination
   const response = await connection.kv
     .range(prefixRange(positionDirectory), call)
     .catch((error) => {
+      const isDenied = hasErrorCode(error, 'permissionDenied')
+      if (!isDenied && !isTransientFailure(error)) throw error
       // The agent then still detects the other mirror, by its writes.
-      if (!hasErrorCode(error, 'permissionDenied') && !isTransientFailure(error)) throw error
+      const cause = isDenied
+        ? `the user may not read ${positionDirectory} in the destination`
+        : 'the destination is unavailable'
+      warn(`continuing without checking whether another mirror writes to the same keys: ${cause}`)
     })
   for (const kv of response?.kvs.filter(({ key }) => !key.equals(positionKey)) ?? []) {
     const { destinationPrefix: prefix, separator, state } = tryParsePosition(kv) ?? {}
