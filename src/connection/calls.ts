@@ -53,6 +53,8 @@ export interface CallDeps {
   clock: Clock
   random: Random
   signal: AbortSignal | undefined
+  /** Receives each result of `Calls.convertError`. */
+  onError?: ((error: unknown) => void) | undefined
   /** An existing auth token, for a connection without a user. */
   token: string | undefined
   /** Creates the login of the user. Undefined if there is no user. */
@@ -398,10 +400,12 @@ class Caller implements Calls {
   }
 
   convertError(error: unknown, { signal }: CallOptions = {}): unknown {
-    return convertCallError(error, {
+    const converted = convertCallError(error, {
       aborted: signal?.aborted === true || this.#deps.signal?.aborted === true,
       lastConnectError: this.#deps.channel?.lastConnectError,
     })
+    this.#deps.onError?.(converted)
+    return converted
   }
 
   #channel(): Channel {

@@ -37,6 +37,7 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
     clock: deps.clock,
     random: deps.random,
     signal: deps.signal,
+    onError: deps.onError,
     token: options.token || undefined,
     createLogin,
   })

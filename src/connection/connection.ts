@@ -106,6 +106,8 @@ export interface ConnectDeps {
   logsInLazily?: boolean
   /** Receives the revision of each response of the service clients. */
   seenRevision?: SeenRevision
+  /** @internal Receives each error of a call or stream, before its caller does. */
+  onError?: ((error: unknown) => void) | undefined
   /** Wraps the channel, for example to observe the calls. */
   wrapChannel?: ((channel: Channel) => Channel) | undefined
   /** Cancels every call and stream of the connection when aborted. */

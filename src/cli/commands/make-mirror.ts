@@ -134,8 +134,7 @@ async function connectToDestination(
   if (!hasFlags && (await ctx.hasContext(name))) return ctx.connectTo({ context: name })
   const prompts = { password: (prompt: string) => ctx.promptPassword(prompt) }
   const user = await resolveCredentials(credentials, prompts, 'Destination Password: ')
-  const destinationAuth = { user, token: undefined, guard: undefined, isSpread: true }
-  return ctx.connect({ ...destination, ...destinationAuth })
+  return ctx.connectTo({ endpoints, access: { tls, user } }, { isSpread: true })
 }
 
 interface MirrorDeps {

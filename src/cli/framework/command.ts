@@ -59,9 +59,11 @@ export interface CommandContext extends HostDeps {
    * Returns a shared connection to another cluster, which may have its own credentials. With
    * `overrides`, opens a separate connection.
    */
-  connectTo(cluster: OtherCluster, overrides?: Partial<ConnectOptions>): Promise<Connection>
-  /** The clusters for which `connectTo` has been called. */
-  otherClusters(): readonly OtherCluster[]
+  connectTo(cluster: SecondCluster, overrides?: Partial<ConnectOptions>): Promise<Connection>
+  /** Returns the cluster of `connectTo` that caused `error`, or undefined if none did. */
+  clusterOf(error: unknown): SecondCluster | undefined
+  /** Returns the settings that a command would have if `cluster` were its own. */
+  settingsOf(cluster: SecondCluster): Promise<CommandContext['settings']>
   /** Returns the endpoints from --endpoints, or those that --discovery-srv finds. */
   endpoints(): Promise<readonly string[]>
   /**
@@ -381,3 +383,8 @@ export function parseHex(text: string): bigint {
   const magnitude = BigInt(`0x${text.replace(/^[+-]/, '')}`)
   return text.startsWith('-') ? -magnitude : magnitude
 }
+
+/** A cluster besides the command's own. That of `make-mirror` has flags for its `access`. */
+export type SecondCluster =
+  | OtherCluster
+  | { readonly endpoints: readonly string[]; readonly access: Pick<ConnectOptions, 'tls' | 'user'> }

@@ -8,9 +8,14 @@ import type { ConnectOptions } from '../../../connection/connect.js'
 import type { GuardRules } from '../../../connection/guard.js'
 import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
-import { type CommandContext, CommandError, type Environment } from '../command.js'
+import {
+  type CommandContext,
+  CommandError,
+  type Environment,
+  type SecondCluster,
+} from '../command.js'
 import { hasContextsFile, locateContextsFile } from '../contexts/location.js'
-import type { ClusterContext, Settings } from '../flags/global-flags.js'
+import type { ClusterContext, Setting, Settings } from '../flags/global-flags.js'
 import {
   resolveOtherClusterSettings,
   resolveSettings,
@@ -76,6 +81,40 @@ export async function otherClusterConnectOptions(
     env,
   })
 }
+
+/** Implements `CommandContext.settingsOf`. */
+export async function secondClusterSettings(
+  cluster: SecondCluster,
+  input: SettingsInput,
+): Promise<Settings> {
+  if ('context' in cluster) {
+    const { readContexts } = await import('../contexts/file.js')
+    const contexts = await readContexts(locateContextsFile(input.env))
+    return resolveOtherClusterSettings(input, contexts.getContext(cluster.context, true))
+  }
+  const settings = resolveSettings(input)
+  const access = 'access' in cluster ? accessOptions(cluster.access) : {}
+  const options = { ...settings.options, ...access, endpoints: cluster.endpoints, discoverySrv: '' }
+  const all = settings.all.map((setting): Setting => {
+    const { flag } = setting
+    if (!(flag.key in access)) return setting
+    const value = options[flag.key]
+    return { flag, value, origin: value === flag.defaultValue ? 'default' : 'flag' }
+  })
+  return { ...settings, all, options }
+}
+
+/** Returns the global options that correspond to the --dest- flags, without the password. */
+const accessOptions = ({ tls, user }: Pick<ConnectOptions, 'tls' | 'user'>) => ({
+  user: user?.name ?? '',
+  password: '',
+  authJwtToken: '',
+  cert: tls.cert ?? '',
+  key: tls.key ?? '',
+  cacert: tls.cacert ?? '',
+  insecureTransport: tls.insecureTransport,
+  insecureSkipTlsVerify: tls.insecureSkipVerify,
+})
 
 /**
  * Returns the endpoints of `cluster`, or of the current cluster if it is undefined. For a context

@@ -2,11 +2,10 @@
 // cluster's options are resolved once, so that the user is prompted for its password only once.
 
 import type { ConnectOptions } from '../../../connection/connect.js'
-import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import type { ParsedArgs } from '../arguments/parse.js'
 import { resolveConnectOptions } from '../cluster/connect-options.js'
 import type { SrvRecord } from '../cluster/discovery.js'
-import type { CommandContext } from '../command.js'
+import type { CommandContext, SecondCluster } from '../command.js'
 import type { Io } from './io.js'
 import { once } from './once.js'
 
@@ -16,9 +15,9 @@ interface ClusterOptionsDeps extends Pick<CommandContext, 'promptPassword' | 'wa
 }
 
 export interface ClusterOptions
-  extends Pick<CommandContext, 'endpoints' | 'hasContext' | 'isPasswordMissing'> {
+  extends Pick<CommandContext, 'endpoints' | 'hasContext' | 'isPasswordMissing' | 'settingsOf'> {
   /** Returns the options of `cluster`, or those of the current cluster if it is undefined. */
-  resolve(cluster: OtherCluster | undefined): Promise<ConnectOptions>
+  resolve(cluster: SecondCluster | undefined): Promise<ConnectOptions>
 }
 
 export function createClusterOptions(
@@ -39,7 +38,17 @@ export function createClusterOptions(
     return options
   })
 
-  async function resolveOther(cluster: OtherCluster): Promise<ConnectOptions> {
+  async function resolveOther(cluster: SecondCluster): Promise<ConnectOptions> {
+    if ('access' in cluster) {
+      const { endpoints, access } = cluster
+      return {
+        ...(await resolveCurrent()),
+        endpoints,
+        ...access,
+        token: undefined,
+        guard: undefined,
+      }
+    }
     // If no context is in use, the global flags apply to the other cluster too.
     const usesGlobalFlags = 'endpoints' in cluster && settings().context === undefined
     if (usesGlobalFlags) return { ...(await resolveCurrent()), ...cluster }
@@ -59,6 +68,8 @@ export function createClusterOptions(
       const { discoverySrv, endpoints } = settings().options
       return discoverySrv === '' ? endpoints : (await resolveCurrent()).endpoints
     },
+    settingsOf: async (cluster) =>
+      (await loadContextSupport()).secondClusterSettings(cluster, { parsed, env }),
     hasContext: async (name) => (await loadContextSupport()).hasContext(name, env),
     isPasswordMissing: () => isPasswordMissing,
   }

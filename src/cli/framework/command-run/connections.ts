@@ -2,8 +2,7 @@
 // end. Callers share one connection for each cluster, unless they override an option.
 
 import type { Connection, ConnectOptions } from '../../../connection/connect.js'
-import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
-import type { CommandContext } from '../command.js'
+import type { CommandContext, SecondCluster } from '../command.js'
 import { withFastPathResult } from '../fast-path-result.js'
 import type { ClusterOptions } from './cluster-options.js'
 import type { Io } from './io.js'
@@ -14,7 +13,7 @@ interface RunConnectionsDeps {
   readonly resolveOptions: ClusterOptions['resolve']
 }
 
-interface RunConnections extends Pick<CommandContext, 'connect' | 'connectTo' | 'otherClusters'> {
+interface RunConnections extends Pick<CommandContext, 'connect' | 'connectTo' | 'clusterOf'> {
   closeAll(): Promise<void>
 }
 
@@ -25,7 +24,7 @@ export function createRunConnections(
   const { env, clock, random, lookup } = io
   const openConnections = new Set<Promise<Connection>>()
   const otherConnections = new Map<string, Promise<Connection>>()
-  const otherClusters = new Map<string, OtherCluster>()
+  const clustersByError = new WeakMap<Error, SecondCluster>()
   /**
    * The auth token shared by connections to the current cluster. It is not valid for other
    * clusters.
@@ -38,22 +37,26 @@ export function createRunConnections(
   let { fastPathResult } = io
 
   async function openConnection(
-    cluster: OtherCluster | undefined,
+    cluster: SecondCluster | undefined,
     overrides: Partial<ConnectOptions> = {},
   ): Promise<Connection> {
     const options = { ...(await resolveOptions(cluster)), ...overrides }
     const result = fastPathResult
     fastPathResult = undefined
     const dial = io.connect ?? (await import('../../../connection/connect.js')).connect
+    const onError = (error: unknown): void => {
+      if (cluster !== undefined && error instanceof Error) clustersByError.set(error, cluster)
+    }
     const pendingConnection = dial(options, {
       clock,
       random,
       env,
       lookup,
       wrapChannel: result && ((channel) => withFastPathResult(channel, result)),
-      // Do not share the token with another user or cluster (make-mirror).
+      // Do not share the token with another user or cluster.
       sharedLogin: cluster === undefined && !('user' in overrides) ? sharedLogin : undefined,
       signal,
+      onError,
     })
     openConnections.add(pendingConnection)
     try {
@@ -67,10 +70,17 @@ export function createRunConnections(
         },
       })
     } catch (error) {
+      onError(error)
       openConnections.delete(pendingConnection)
       throw error
     }
   }
+  function clusterOf(error: unknown): SecondCluster | undefined {
+    if (!(error instanceof Error)) return undefined
+    const cause = error instanceof AggregateError ? error.errors[0] : error.cause
+    return clustersByError.get(error) ?? clusterOf(cause)
+  }
+
   const sharedConnection = once(() => openConnection(undefined))
 
   return {
@@ -78,13 +88,12 @@ export function createRunConnections(
       overrides === undefined ? sharedConnection() : openConnection(undefined, overrides),
     connectTo(cluster, overrides) {
       const cacheKey = JSON.stringify(cluster)
-      otherClusters.set(cacheKey, cluster)
       if (overrides !== undefined) return openConnection(cluster, overrides)
       const connection = otherConnections.get(cacheKey) ?? openConnection(cluster)
       otherConnections.set(cacheKey, connection)
       return connection
     },
-    otherClusters: () => [...otherClusters.values()],
+    clusterOf,
     async closeAll() {
       for (const connection of await Promise.allSettled(openConnections)) {
         if (connection.status === 'fulfilled') await connection.value.close()

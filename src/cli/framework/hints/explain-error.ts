@@ -20,9 +20,11 @@ import { diagnoseError, refineObservation } from '../../../connection/diagnosis/
 import { formatExplanation, type Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
 import { findCaller, readCertificateUser } from '../cluster/caller.js'
+import { contextForCluster } from '../cluster/cluster-context.js'
 import { tlsSettingsFromFlags, userNameOf } from '../cluster/connect-options.js'
 import type { CommandContext } from '../command.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
+import { adaptToSecondCluster } from './second-cluster.js'
 import {
   type ClusterSettings,
   formatCommandAtEndpoint,
@@ -55,21 +57,18 @@ const explanationLinesMax = 3
  */
 export async function explainError(error: unknown, ctx: CommandContext): Promise<string> {
   if (error instanceof Error && error.message === '' && !hasCode(error, deadlineCodes)) return ''
+  const cluster = ctx.clusterOf(error)
+  if (cluster === undefined) return explainInCluster(error, ctx)
+  const explanation = await explainInCluster(error, await contextForCluster(ctx, cluster))
+  return explanation && adaptToSecondCluster(explanation, cluster)
+}
+
+/** Explains an error of the cluster of `ctx`. */
+async function explainInCluster(error: unknown, ctx: CommandContext): Promise<string> {
   const { commandTimeoutMs } = ctx.globals
   const endpoints = await ctx.endpoints().catch(() => [])
   const facts = { where: endpoints.join(', '), user: userNameOf(ctx.globals) }
   const errorSymptoms = diagnoseError(error, facts).map((symptom) => withLoginCause(symptom, ctx))
-  // The remedy discards history, and the error does not say which of the clusters is full.
-  if (
-    ctx.otherClusters().length > 0 &&
-    errorSymptoms.some(({ symptom }) => symptom === 'noSpace')
-  ) {
-    const commands = [...ctx.otherClusters(), undefined].map((cluster) =>
-      formatSuggestedCommand(['doctor'], ctx, cluster),
-    )
-    const problem = 'the cluster that this command writes to is full'
-    return `${problem}; for the remedy, run doctor on it: ${commands.join(', or ')}\n`
-  }
   // If the only symptom is that the server had not responded by the deadline, it may just have
   // needed more time. Probe the members to find out.
   const mayBeSlow = ({ symptom }: Observation): boolean =>

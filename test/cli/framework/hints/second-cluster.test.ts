@@ -1,0 +1,41 @@
+// Tests that the hint of a command with two clusters is about the cluster that has failed.
+import { expect, test } from 'vitest'
+import { adaptToSecondCluster } from '../../../../src/cli/framework/hints/second-cluster.js'
+import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { longTimeoutEnv, run } from '../run.js'
+
+const tsctl = async ({ endpoint }: { endpoint: string }, ...args: string[]): Promise<string> =>
+  (await run([...args, '--endpoints', endpoint], { connection: 'real', env: longTimeoutEnv }))
+    .stderr
+
+test.each(['copy /a /b --to', 'make-mirror'])(
+  '%s: only the full cluster is compacted',
+  async (line) => {
+    await using source = await startServer()
+    await using full = await startServer({ limits: { quotaBytes: 1 } })
+    await tsctl(source, 'put', '/a/k', 'v')
+    const stderr = await tsctl(source, ...line.split(' '), full.endpoint)
+    expect(stderr).toContain(`tsctl --endpoints ${full.endpoint} compaction`)
+    expect(stderr).not.toContain(source.endpoint)
+  },
+)
+
+test.each([
+  ['diff /a --to', '--user=NAME'],
+  ['mirror reset /a --to', '--user=NAME'],
+  ['make-mirror', '--dest-user=NAME'],
+])('%s names the cluster that requires a user', async (line, flag) => {
+  await using open = await startServer()
+  await using locked = await startServer({ auth: { rootPassword: 'pw' } })
+  await tsctl(open, 'put', '/a/k', 'v')
+  const stderr = await tsctl(open, ...line.split(' '), locked.endpoint)
+  expect(stderr).toContain(`cluster ${locked.endpoint}: this cluster requires a user`)
+  expect(stderr).toContain(flag)
+  expect(await tsctl(locked, ...line.split(' '), open.endpoint)).toMatch(/^this cluster requires/)
+})
+
+test('the flags for a context belong to `context set`', () => {
+  expect(adaptToSecondCluster('use --user=NAME\n', { context: 'dr' })).toContain(
+    'tsctl context set dr',
+  )
+})
