@@ -10,6 +10,7 @@ import { errorMessage } from '../platform/error-message.js'
  * checksum 1a2b, expected 3c4d)`. The `fileKind` argument is the start of the message, here `wal`.
  */
 export class CorruptionError extends Error {
+  readonly fileKind: string
   /** The path of the damaged file. */
   readonly file: string
   /** The byte offset at which the damage was detected. */
@@ -17,11 +18,16 @@ export class CorruptionError extends Error {
   readonly expected: string
   readonly found: string
 
-  constructor(fileKind: string, details: Omit<CorruptionError, keyof Error>, cause?: unknown) {
+  constructor(
+    fileKind: string,
+    details: Omit<CorruptionError, keyof Error | 'fileKind'>,
+    cause?: unknown,
+  ) {
     const { file, offset, expected, found } = details
     const problem = `${fileKind} ${file} is damaged at byte ${offset}`
     super(`${problem} (found ${found}, expected ${expected})`, { cause })
     this.name = 'CorruptionError'
+    this.fileKind = fileKind
     this.file = file
     this.offset = offset
     this.expected = expected

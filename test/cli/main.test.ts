@@ -239,7 +239,7 @@ describe('exit codes', () => {
     const cause = toDialError(
       { host: '127.0.0.1', port: 1 },
       Object.assign(new Error('no'), { code: 'ECONNREFUSED' }),
-      false,
+      { usesTls: false },
     )
     const rangeRaw = failing(new ContextError('deadlineExceeded', { cause }))
     expect(await run(['get', 'a'], { connection: () => ({ rangeRaw }) })).toMatchObject({

@@ -61,7 +61,10 @@ export const lockCommand = defineCommand({
     const connection = await ctx.connect()
     using _outages = reportOutages(ctx, connection)
     if (ttlSeconds <= 0) {
-      ctx.warn(`--ttl=${ttlSeconds} is not positive: ${defaultSessionTtlSeconds} is used instead\n`)
+      ctx.warn(
+        `--ttl=${ttlSeconds} is not positive, ` +
+          `so the default of ${defaultSessionTtlSeconds} seconds is used\n`,
+      )
     }
     const session = await openSession(
       connection,
@@ -133,7 +136,10 @@ async function handleMissingKey(
     .catch(() => undefined)
   if (lease?.TTL === '-1') session.abandon(sessionExpiredError())
   if (!session.lost.aborted)
-    ctx.warn("Warning: the lock's key is gone, so another client can take the lock\n")
+    ctx.warn(
+      "Warning: the lock's key is gone, " +
+        'so another client can take the lock while the command is still running\n',
+    )
 }
 
 async function holdLock(ctx: CommandContext, lockState: LockState): Promise<void> {

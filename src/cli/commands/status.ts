@@ -34,9 +34,11 @@ export const statusCommand = defineCommand({
     const reports = await surveyMembers(ctx, { timeoutMs })
     await printStatus(ctx, reports)
     await printBackupHealth(ctx, await readBackup(ctx, reports))
-    const { text, isHealthy } = assessHealth(reports)
+    const { problem, isHealthy } = assessHealth(reports)
     if (!isHealthy)
-      throw new CommandError(printsHealthSummary(ctx) ? '' : text, { exitCode: ExitCode.failure })
+      throw new CommandError(printsHealthSummary(ctx) ? '' : problem, {
+        exitCode: ExitCode.failure,
+      })
   },
 })
 

@@ -161,7 +161,9 @@ async function readSection<T>(input: LineReader, parseLine: (line: string) => T 
   for (;;) {
     const next = await input.next()
     if (next.done) {
-      const hint = 'a transaction has three sections, each ended by an empty line'
+      const hint =
+        'nothing was sent: the input needs three sections (comparisons, success requests, ' +
+        'failure requests), each ended by an empty line'
       throw Object.assign(new CommandError('EOF', { exitCode: ExitCode.invalidInput }), { hint })
     }
     const line = next.value.replace(surroundingWhitespace, '')

@@ -10,16 +10,15 @@ import { atStep, permanent, transient, variant, warning } from './diagnosis-entr
 /** On a large database, compacting and defragmenting take longer than the default 5 seconds. */
 const longTimeout = '--command-timeout 10m'
 const compactAll = `{tsctl} compaction --keep 0 --physical ${longTimeout}`
-const defragAndDisarm = `{defrag} ${longTimeout} && {tsctl} alarm disarm`
+const defragAndDisarm = `{defrag} ${longTimeout} &&\n  {tsctl} alarm disarm`
 const rollingDefrag = '{tsctl} defrag --cluster --rolling'
-const checkKeys = 'if current keys fill the database ({keysHint}), delete some of them'
+const checkKeys = 'delete the keys that you do not need ({keysHint})'
 const reduceKeys =
-  'compaction alone will not free enough: delete keys (the `du` command lists the largest), ' +
-  'or restart the members with a larger --quota-backend-bytes'
+  'delete keys (`du` lists the largest), or restart the members with a larger --quota-backend-bytes'
 const reduceLeases =
   'stop the client that creates the leases, ' +
   'and revoke them (`lease list` has their IDs) or wait until they expire'
-const unexplained = 'its current keys ({usage}), leases and old revisions do not explain its size'
+const unexplained = 'for an unknown reason'
 const tryAnyway = 'try to compact and defragment'
 
 export const clusterDiagnoses = {
@@ -33,13 +32,12 @@ export const clusterDiagnoses = {
       'authFailed',
       permanent(
         'the password of user root is wrong',
-        'correct it; if it is lost, stop a member and set a new password with ' +
-          '`user passwd --data-dir`',
+        'if it is lost, stop a member and set a new password with `user passwd --data-dir`',
       ),
     ),
     userEmpty: permanent(
       'this cluster requires a user',
-      'log in with --user=NAME; type the password at the prompt, or set ETCDCTL_PASSWORD',
+      'log in with --user=NAME (type the password at the prompt, or set ETCDCTL_PASSWORD)',
     ),
     passwordMissing: permanent(
       'the password of user {user} is missing or empty',
@@ -52,8 +50,8 @@ export const clusterDiagnoses = {
     ),
     loginTimeout: transient(
       '{where} responds, but the login of user {user} does not finish in time',
-      'allow more time with --dial-timeout=30s; logins queue up if clients log in for every ' +
-        'request instead of keeping their token',
+      'allow more time with --dial-timeout=30s (a common cause is other clients that log in ' +
+        'for every request)',
     ),
     slowLogin: warning(
       'a login takes {ms} ms at {where}',
@@ -89,8 +87,8 @@ export const clusterDiagnoses = {
     ),
     noClusterBehind: transient(
       '{where} is a proxy, and the cluster behind it does not respond',
-      'start its members, or correct the endpoints of the proxy; for details, connect to a ' +
-        'member directly: --endpoints=HOST:PORT',
+      "check the members and the proxy's endpoints, or connect to a member directly: " +
+        '--endpoints=HOST:PORT',
     ),
     learnerOnly: permanent(
       '{where} is a learner, which cannot serve this request',
@@ -177,7 +175,7 @@ export const clusterDiagnoses = {
   }),
   ...atStep('watchers', {
     slowWatchers: warning(
-      'member {member} has watchers that lag behind the writes: {count} (warning threshold: 0)',
+      'member {member} has watchers that lag behind the writes: {count}',
       'find the clients that read their events too slowly, and make them watch fewer keys',
     ),
     watcherLeak: warning(
@@ -195,30 +193,32 @@ export const clusterDiagnoses = {
   ...atStep('quota', {
     quotaNearlyFull: warning(
       'the database of {where} uses {percent}% of its quota',
-      `{beforeDefrag}${checkKeys}; then compact and defragment, which removes all history: ` +
-        `${compactAll} && ${rollingDefrag}`,
+      `{beforeDefrag}${checkKeys}\nthen compact and defragment, ` +
+        'which removes all old revisions:\n  ' +
+        `${compactAll} &&\n  ${rollingDefrag}`,
     ),
     nearlyFullOfKeys: variant(
       'quotaNearlyFull',
       warning(
         'the database of {where} uses {percent}% of its quota, mainly for current keys ({usage})',
-        `{beforeDefrag}${reduceKeys}; then compact and defragment, which removes all history: ` +
-          `${compactAll} && ${rollingDefrag}`,
+        `{beforeDefrag}${reduceKeys}\nthen compact and defragment, ` +
+          'which removes all old revisions:\n  ' +
+          `${compactAll} &&\n  ${rollingDefrag}`,
       ),
     ),
     nearlyFullOfHistory: variant(
       'quotaNearlyFull',
       warning(
         'the database of {where} uses {percent}% of its quota, much of it for old revisions',
-        '{beforeDefrag}compact and defragment, which removes all history: ' +
-          `${compactAll} && ${rollingDefrag}`,
+        '{beforeDefrag}compact and defragment, which removes all old revisions:\n  ' +
+          `${compactAll} &&\n  ${rollingDefrag}`,
       ),
     ),
     nearlyFullOfLeases: variant(
       'quotaNearlyFull',
       warning(
         'the database of {where} uses {percent}% of its quota, much of it for {leases} leases',
-        `{beforeDefrag}${reduceLeases}; then defragment, which pauses one member at a time: ` +
+        `{beforeDefrag}${reduceLeases}\nthen defragment, which pauses one member at a time: ` +
           rollingDefrag,
       ),
     ),
@@ -228,15 +228,15 @@ export const clusterDiagnoses = {
         'the database of {where} uses {percent}% of its quota, ' +
           'much of it for old revisions or for pages held by a snapshot download in progress',
         '{beforeDefrag}when the download has ended, compact and defragment, ' +
-          `which removes all history: ${compactAll} && ${rollingDefrag}`,
+          `which removes all old revisions:\n  ${compactAll} &&\n  ${rollingDefrag}`,
       ),
     ),
     nearlyFullUnexplained: variant(
       'quotaNearlyFull',
       warning(
-        `the database of {where} uses {percent}% of its quota, and ${unexplained}`,
-        `{beforeDefrag}${tryAnyway}, which removes all history: ` +
-          `${compactAll} && ${rollingDefrag}`,
+        `the database of {where} uses {percent}% of its quota ${unexplained}`,
+        `{beforeDefrag}${tryAnyway}, which removes all old revisions:\n  ` +
+          `${compactAll} &&\n  ${rollingDefrag}`,
       ),
     ),
     nearlyFullOfFreePages: variant(
@@ -257,31 +257,33 @@ export const clusterDiagnoses = {
   ...atStep('alarms', {
     noSpace: permanent(
       'the database is full, and the cluster refuses writes',
-      `{beforeDefrag}${checkKeys}; then compact and defragment, which removes all history: ` +
-        `${compactAll} && ${defragAndDisarm}`,
+      `{beforeDefrag}${checkKeys}\nthen compact and defragment, ` +
+        'which removes all old revisions:\n  ' +
+        `${compactAll} &&\n  ${defragAndDisarm}`,
     ),
     fullOfKeys: variant(
       'noSpace',
       permanent(
         'the database is full of current keys ({usage}), and the cluster refuses writes',
-        `{beforeDefrag}${reduceKeys}; then compact and defragment, which removes all history: ` +
-          `${compactAll} && ${defragAndDisarm}`,
+        `{beforeDefrag}${reduceKeys}\nthen compact and defragment, ` +
+          'which removes all old revisions:\n  ' +
+          `${compactAll} &&\n  ${defragAndDisarm}`,
       ),
     ),
     fullOfHistory: variant(
       'noSpace',
       permanent(
         'the database is full of old revisions and free pages, and the cluster refuses writes',
-        '{beforeDefrag}compact and defragment, which removes all history: ' +
-          `${compactAll} && ${defragAndDisarm}`,
+        '{beforeDefrag}compact and defragment, which removes all old revisions:\n  ' +
+          `${compactAll} &&\n  ${defragAndDisarm}`,
       ),
     ),
     fullOfLeases: variant(
       'noSpace',
       permanent(
         'the database is full of leases ({leases} exist), and the cluster refuses writes',
-        `{beforeDefrag}${reduceLeases}; then defragment, ` +
-          `which removes no data: ${defragAndDisarm}`,
+        `{beforeDefrag}${reduceLeases}\nthen defragment, ` +
+          `which removes no data:\n  ${defragAndDisarm}`,
       ),
     ),
     fullWithSnapshot: variant(
@@ -290,22 +292,22 @@ export const clusterDiagnoses = {
         'the database is full, and the cluster refuses writes; a client is downloading a ' +
           'snapshot, so even a compaction frees no space',
         '{beforeDefrag}when the download has ended, compact and defragment, ' +
-          `which removes all history: ${compactAll} && ${defragAndDisarm}`,
+          `which removes all old revisions:\n  ${compactAll} &&\n  ${defragAndDisarm}`,
       ),
     ),
     fullUnexplained: variant(
       'noSpace',
       permanent(
-        `the database is full, and the cluster refuses writes, but ${unexplained}`,
-        `{beforeDefrag}${tryAnyway}, which removes all history: ` +
-          `${compactAll} && ${defragAndDisarm}`,
+        `the database is full ${unexplained}, and the cluster refuses writes`,
+        `{beforeDefrag}${tryAnyway}, which removes all old revisions:\n  ` +
+          `${compactAll} &&\n  ${defragAndDisarm}`,
       ),
     ),
     fullOfFreePages: variant(
       'noSpace',
       permanent(
         'the database is full although much of it is free pages, and the cluster refuses writes',
-        `{beforeDefrag}defragment, which removes no data: ${defragAndDisarm}`,
+        `{beforeDefrag}defragment, which removes no data:\n  ${defragAndDisarm}`,
       ),
     ),
     alarmLeft: permanent(
@@ -319,8 +321,9 @@ export const clusterDiagnoses = {
     ),
     memoryFull: permanent(
       'the memory of {member} is full, and the cluster refuses writes',
-      'restart it with more memory (its log shows the heap and memory limits), or delete keys; ' +
-        `then remove all history and allow writes again: ${compactAll} && {tsctl} alarm disarm`,
+      'restart it with more memory (its log shows the heap and memory limits), or delete keys\n' +
+        `then remove all history and allow writes again:\n  ${compactAll} &&\n` +
+        '  {tsctl} alarm disarm',
     ),
     corrupt: permanent(
       'members hold different data (alarm CORRUPT)',
@@ -330,7 +333,7 @@ export const clusterDiagnoses = {
   }),
   ...atStep('clock', {
     clockDiffers: warning(
-      'the clocks of this machine and of {where} differ by {seconds} s',
+      'the clocks of this machine and of {where} differ by {duration}',
       'synchronize both with a time server: sudo timedatectl set-ntp true',
     ),
   }),

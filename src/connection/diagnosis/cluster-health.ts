@@ -62,6 +62,8 @@ export const writeBlockersOf = ({ errors }: StatusResponse): string[] =>
 export interface HealthSummary {
   /** A summary such as `3 of 3 members healthy, tolerates 1 failure`. */
   text: string
+  /** What is wrong, for an error message. It is empty if the cluster is healthy. */
+  problem: string
   /** Whether every member is healthy and no alarm is raised. */
   isHealthy: boolean
   /** Whether enough voters are healthy for writes. It is true if the members are not known. */
@@ -78,10 +80,19 @@ export function assessHealth(views: readonly MemberView[]): HealthSummary {
   const text = listsRealMembers(views)
     ? `${count} members healthy, ${describeTolerance(spareVoters)}`
     : `${count} endpoints healthy (the server does not list its members)`
+  const hasQuorum = spareVoters >= 0 || !listsRealMembers(views)
+  const unhealthy = views.filter((view) => !isHealthy(view)).map(memberLabel)
+  const problems = [
+    !hasQuorum && 'the cluster has no quorum and cannot accept writes',
+    alarms.length > 0 && `the cluster has an active alarm: ${alarms.join(', ')}`,
+    unhealthy.length > 0 &&
+      `${unhealthy.length} of ${views.length} members unhealthy: ${unhealthy.join(', ')}`,
+  ]
   return {
     text: `${text}${alarmSuffix}`,
+    problem: problems.filter(Boolean).join('; '),
     isHealthy: healthy.length === views.length && alarms.length === 0,
-    hasQuorum: spareVoters >= 0 || !listsRealMembers(views),
+    hasQuorum,
   }
 }
 

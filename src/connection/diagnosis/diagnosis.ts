@@ -84,9 +84,14 @@ export function diagnose(
     ...entry,
     symptom,
     cause,
-    remedy: [note, hasPrecondition && precondition, remedy].filter(Boolean).join('; '),
+    remedy: [note, hasPrecondition && precondition, remedy]
+      .filter(Boolean)
+      .join(separatorFor(remedy)),
   }
 }
+
+/** A remedy of several lines also begins on a line of its own. */
+const separatorFor = (remedy: string): string => (remedy.includes('\n') ? '\n' : '; ')
 
 const commandPattern = /\{(tsctl|defrag|atLeader)\}/
 
@@ -94,11 +99,11 @@ const identity = (text: string): string => text
 
 const placeholderPattern = /\{(\w+)\}/g
 
-/** Returns the line printed above a command's error: what failed, why, and what to do. */
+/** Returns the text printed above a command's error: what failed, why, and what to do. */
 export function formatExplanation(
   observation: Observation,
   quote?: (text: string) => string,
 ): string {
   const { cause, remedy } = diagnose(observation, quote)
-  return `${cause}; ${remedy}`
+  return cause + separatorFor(remedy) + remedy
 }

@@ -60,7 +60,7 @@ export async function httpGet(
       import('./diagnose-failure.js'),
       import('./diagnosis.js'),
     ])
-    const observation = await diagnoseHttpError(toDialError(address, fault, secure), {
+    const observation = await diagnoseHttpError(toDialError(address, fault, { usesTls: secure }), {
       clock,
       tls: tlsOptions,
     })

@@ -37,7 +37,7 @@ export function defragPrecaution(readings: readonly MemberReading[]): Observatio
   if (names.length === 0) return {}
   const beforeDefrag =
     `first stop the snapshot download from ${names.join(' and ')}, ` +
-    'or let it finish, because defrag blocks all requests until the download ends; '
+    'or let it finish, because defrag blocks all requests until the download ends\n'
   return { beforeDefrag }
 }
 

@@ -65,7 +65,7 @@ async function readSnapshotAccess(file: string, files: Files): Promise<AccessSta
   })
   await records.close()
   const problem = await findDigestProblem(file, { files })
-  if (problem !== undefined) throw new SourceError(damagedSnapshotMessage(file, problem))
+  if (problem !== undefined) throw new SourceError(damagedSnapshotMessage(file))
   await using database = await openSnapshot(file, { files })
   return await readDatabaseAccess(database)
 }

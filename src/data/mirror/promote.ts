@@ -79,7 +79,7 @@ function requireIdle(side: 'source' | 'destination', isIdle: boolean | undefined
 
 async function readExistingPosition(deps: PositionDeps): Promise<StoredPosition> {
   const stored = await readPosition(deps)
-  if (stored === undefined) throw new MirrorError('the position of the mirror was deleted')
+  if (stored === undefined) throw new MirrorError('the progress record of the mirror was deleted')
   return stored
 }
 

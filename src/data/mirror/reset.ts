@@ -59,7 +59,7 @@ export async function planReset(
       // The writes of the plan do not change the position. This write does, so the last transaction
       // fails if the destination is restored to the middle of the plan.
       const expected = await updatePosition(mirror, stopped, {})
-      if (expected === undefined) throw changedError('the position of the mirror')
+      if (expected === undefined) throw changedError('the progress record of the mirror')
       const revisions = { ...planned, destinationRevision: expected.modRevision }
       const result = await findDifference(mirror, revisions)
       if ('quotedKey' in result) throw changedError(`the key ${result.quotedKey}`)
@@ -72,7 +72,7 @@ export async function planReset(
         checkedRevision: revisions.destinationRevision,
       }
       const commit = await commitPosition(mirror, { expected, next })
-      if (commit === undefined) throw changedError('the position of the mirror')
+      if (commit === undefined) throw changedError('the progress record of the mirror')
     },
   }
 }

@@ -108,7 +108,7 @@ describeWithS3('a bucket', () => {
     expect(await cli('snapshot', 'save', location)).toMatchObject({ code: 0, stderr: '' })
     expect((await cli('ls', '/app/', '--from', `${location}@2`)).stdout).toBe('mode\n')
     const again = await cli('snapshot', 'save', location, '--from', 's3://backups/pre@fix@3')
-    const stderr = expect.stringMatching(/^users and roles come from .*\n$/)
+    const stderr = expect.stringMatching(/^users and roles are as of .*\n$/)
     expect(again).toMatchObject({ code: 0, stderr, stdout: `${saved}Revision 3\n` })
     const dataDir = path.join(folder, 'new.etcd')
     const restored = await cli('snapshot', 'restore', location, '--data-dir', dataDir)

@@ -158,7 +158,7 @@ function lockTests(startServer: () => Promise<RunningServer>): void {
     const result = await tsctl('lock', name, '--ttl=0', ...sh('exit 0'))
     expect(result).toMatchObject({
       code: 0,
-      stderr: '--ttl=0 is not positive: 60 is used instead\n',
+      stderr: '--ttl=0 is not positive, so the default of 60 seconds is used\n',
     })
   })
 

@@ -75,26 +75,31 @@ test('does not log in unless the server requires it, because a login needs a lea
 })
 
 test.each([
-  ['3 of 3 members healthy, tolerates 1 failure', 0, {}],
-  ['2 of 3 members healthy, tolerates no failure', 1, { '3': undefined }],
+  ['3 of 3 members healthy, tolerates 1 failure', '', {}],
+  [
+    '2 of 3 members healthy, tolerates no failure',
+    '1 of 3 members unhealthy: m3',
+    { '3': undefined },
+  ],
   [
     '1 of 3 members healthy, no quorum: the cluster cannot accept writes',
-    1,
+    'the cluster has no quorum and cannot accept writes; 2 of 3 members unhealthy: m1, m3',
     { '1': undefined, '3': undefined },
   ],
   [
     '2 of 3 members healthy, tolerates no failure',
-    1,
+    '1 of 3 members unhealthy: m2',
     { '2': { leader: '0', errors: ['etcdserver: no leader'] } },
   ],
   [
     '3 of 3 members healthy, tolerates 1 failure; alarm: NOSPACE',
-    1,
+    'the cluster has an active alarm: NOSPACE',
     { '2': { errors: ['memberID:3  alarm:NOSPACE '] } },
   ],
 ] as const)(
   'prints the summary "%s"',
-  async (verdict, code, overrides: Record<string, object | undefined>) => {
+  async (verdict, problem, overrides: Record<string, object | undefined>) => {
+    const code = problem === '' ? 0 : 1
     const status = async (ID: string) => {
       if (ID in overrides && overrides[ID] === undefined) throw new Error('refused')
       return statusResponse(ID, overrides[ID])
@@ -107,7 +112,7 @@ test.each([
     const jsonResult = await runStatus(['-w', 'json'], status)
     expect([jsonResult.code, jsonResult.stderr]).toEqual([
       code,
-      code === 0 ? '' : `Error: ${verdict}\n`,
+      code === 0 ? '' : `Error: ${problem}\n`,
     ])
     expect(JSON.parse(`${jsonResult.stdout}`)).toHaveLength(3)
   },

@@ -57,10 +57,10 @@ const ignoredLinePatterns = [
   /^stty: /,
   // These are the hints for interactive users that precede an error.
   ...explanationPatterns.map(({ source }) => new RegExp(source.replaceAll('tsctl', 'etcdctl'))),
-  /^The request may have been applied if it was the one that exceeded the space quota/,
+  /^The request may have been applied if it was the one that filled the database/,
   /^unknown format /,
   /^txn, line \d+: /,
-  /^a transaction has three sections/,
+  /^nothing was sent: the input needs three sections/,
   /^$/,
 ]
 

@@ -24,7 +24,7 @@ export async function applyRemedy(remedy: string, setup: ScenarioSetup): Promise
     await running
   }
   for (const [line] of remedy.matchAll(tsctlCommands)) {
-    for (const command of line.split(' && ')) await runCommandLine(command)
+    for (const command of line.split(/ &&\s+/)) await runCommandLine(command)
   }
   const rest = remedy.replace(tsctlCommands, '').replace(shellCommands, '')
   const flags = new Map(Object.entries(setup.fill ?? {}))

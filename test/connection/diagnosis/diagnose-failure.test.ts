@@ -11,7 +11,7 @@ import { tlsFixture } from '../../support/tls-fixture.js'
 
 test('an etcd that closed one connection is not mistaken for another service because it speaks HTTP/1.1', async () => {
   const { address } = await serve({}, { http1: (_request, response) => response.end('{}') })
-  const failure = toDialError(address, undefined, false)
+  const failure = toDialError(address, undefined, { usesTls: false })
   expect(await diagnoseDialError(failure, { clock: systemClock, tls: undefined })).toMatchObject({
     symptom: 'hungUp',
   })
@@ -36,6 +36,8 @@ test.each([
     ...systemClock,
     after: (ms: number, run: () => void) => systemClock.after(60 * ms, run),
   }
-  const failure = toDialError({ host: '127.0.0.1', port: server.port }, undefined, true)
+  const failure = toDialError({ host: '127.0.0.1', port: server.port }, undefined, {
+    usesTls: true,
+  })
   expect(await diagnoseDialError(failure, { clock, tls })).toMatchObject({ symptom })
 })

@@ -50,8 +50,9 @@ describe('a failure is explained, found by doctor and fixed by its remedy', () =
       if (get !== undefined) lines.set(line, (lines.get(line) ?? new Set()).add(get))
       const finding = await checkDoctorFinding(scenario, setup)
       if (setup.skipRemedyReason !== undefined) return
-      // An explanation consists of the cause, a semicolon and the remedy.
-      const remedy = get === undefined ? (finding.remedy ?? '') : line.slice(line.indexOf('; ') + 2)
+      // An explanation consists of the cause, a semicolon or a line break, and the remedy.
+      const remedy =
+        get === undefined ? (finding.remedy ?? '') : line.slice(line.search(/[;\n]/) + 1)
       const after = await applyRemedy(remedy, setup)
       const again = await runIn([...args, '--command-timeout=30s'], after)
       expect({ code: again.code, stderr: again.stderr }, remedy).toEqual({ code: 0, stderr: '' })
@@ -109,7 +110,7 @@ async function checkExplanation(scenario: Scenario, setup: ScenarioSetup): Promi
     /^The request may have been applied if it was the one .*\n/m,
     '',
   )
-  const [line = '', last, ...more] = stderr.split('\n')
+  const [line = '', last, ...more] = stderr.split(/\n(?=Error: |$)/)
   expect(line).toMatch(explanationPattern(get))
   expect(line).not.toMatch(unfilledPlaceholder)
   expect(line).not.toContain('failed: TLS failed')

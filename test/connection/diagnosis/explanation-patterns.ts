@@ -2,9 +2,15 @@
 // with any values in their placeholders.
 import { diagnosisTable, type Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
 
-export function explanationPattern(sign: Symptom): RegExp {
+export const explanationPattern = (sign: Symptom): RegExp => toPattern(templateOf(sign))
+
+function templateOf(sign: Symptom): string {
   const { cause, remedy } = diagnosisTable[sign]
-  const parts = `${cause}; ${remedy}`
+  return `${cause}${remedy.includes('\n') ? '\n' : '; '}${remedy}`
+}
+
+function toPattern(template: string): RegExp {
+  const parts = template
     .split(/\{\w+\}/)
     .map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, (letter) => `\\${letter}`))
   return new RegExp(`^${parts.join('.*')}$`)
@@ -14,6 +20,8 @@ export function explanationPattern(sign: Symptom): RegExp {
  * The patterns of all diagnosis lines, for tests that ignore them and compare only the output that
  * scripts read.
  */
-export const explanationPatterns: readonly RegExp[] = Object.keys(diagnosisTable).map((sign) =>
-  explanationPattern(sign as Symptom),
+export const explanationPatterns: readonly RegExp[] = Object.keys(diagnosisTable).flatMap((sign) =>
+  templateOf(sign as Symptom)
+    .split('\n')
+    .map(toPattern),
 )

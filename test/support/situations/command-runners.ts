@@ -29,7 +29,7 @@ export const runInShell: CommandRunner = (line, env, input = '') =>
 
 export const runInProcess: CommandRunner = async (line, env, stdin = '') => {
   const total = { code: 0, stdout: '', stderr: '' }
-  for (const command of line.split(' && ')) {
+  for (const command of line.split(/ &&\s+/)) {
     const [, ...args] = (command.match(/(?:'[^']*'|\\.|[^\s'\\])+/g) ?? []).map((token) =>
       token.replace(/'([^']*)'|\\(.)/g, '$1$2'),
     )

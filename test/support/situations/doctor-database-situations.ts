@@ -71,7 +71,7 @@ export const doctorDatabaseSituations: readonly Situation[] = [
   {
     ...whenFull,
     name: 'a full database that is already compacted',
-    finding: { problem: 'noSpace', message: /is free pages|do not explain its size/ },
+    finding: { problem: 'noSpace', message: /is free pages|for an unknown reason/ },
     async create(resources) {
       const database = await startSmallDatabase(resources)
       await database.fill(sameKey)

@@ -151,8 +151,10 @@ async function applyChanges(
     try {
       await applyAccessChange(auth, change, { call, passwords })
     } catch (error) {
-      const position = `change ${index + 1} of ${changes.length} (${formatChange(change)})`
-      ctx.warn(`stopped at ${position}; run the command again to finish\n`)
+      ctx.warn(
+        `${index} of ${changes.length} changes were applied; run the command again to finish\n`,
+      )
+      ctx.warn(`the change that failed: ${formatChange(change)}\n`)
       throw error
     }
   }

@@ -142,8 +142,11 @@ export const whoCanCommand = defineCommand({
   async run(ctx, options) {
     const rows = await findAccessRows(ctx, options)
     await ctx.printRows(columns, [rows], (out, { user, role, grants }) => {
-      const userLabel = user === undefined ? 'no user' : `user ${user}`
-      out.text(`${userLabel}, role ${role}: ${grants}\n`)
+      // Scripts read the label `no user`, so only a terminal gets the clearer one.
+      const unassigned = ctx.isTerminal
+        ? `role ${role} (not granted to any user)`
+        : `no user, role ${role}`
+      out.text(`${user === undefined ? unassigned : `user ${user}, role ${role}`}: ${grants}\n`)
     })
     if (rows.length === 0 && ctx.stderr.isTTY) ctx.warn('no user or role has this permission\n')
   },

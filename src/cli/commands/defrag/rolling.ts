@@ -63,7 +63,7 @@ export async function runRollingDefrag(ctx: CommandContext, minFree?: MinFree): 
     pendingIds.delete(next.member.ID)
   }
   if (skipped.length === 0) return
-  const message = `not defragmented, because etcd refuses that on a learner: ${skipped.join(', ')}`
+  const message = `etcd cannot defragment a learner, so these were skipped: ${skipped.join(', ')}`
   throw new CommandError(message, { exitCode: ExitCode.failure })
 }
 
@@ -200,6 +200,6 @@ function stoppedError(
   pendingIds: ReadonlySet<string>,
 ) {
   const remaining = views.filter(({ member }) => pendingIds.has(member.ID)).map(memberName)
-  const message = `stopped: ${errorMessage(error)}; remaining members: ${remaining.join(', ')}`
+  const message = `stopped: ${errorMessage(error)}; not yet defragmented: ${remaining.join(', ')}`
   return new CommandError(message, { exitCode: ExitCode.failure, cause: error })
 }

@@ -40,12 +40,12 @@ function checkDatabase({
   if (report === undefined) return failure('database', 'missingDatabase', `${file} is missing`)
   const [first] = report.findings
   if (first !== undefined) {
-    const location = first.offset === 0 ? '' : ` at offset ${first.offset}`
-    const total = `${formatCount(report.findingCount, 'problem')} in total`
+    const location = first.offset === 0 ? '' : ` at byte ${first.offset}`
+    const places = formatCount(report.findingCount, 'place')
     return failure(
       'database',
       'damagedDatabase',
-      `${file} is damaged${location}: ${first.what}; ${total}`,
+      `${file} is damaged in ${places} (technical detail${location}: ${first.what})`,
     )
   }
   const snapshotIndex = wal === undefined || 'problem' in wal ? 0 : wal.snapshotIndex
@@ -53,8 +53,8 @@ function checkDatabase({
     return failure(
       'database',
       'outdatedDatabase',
-      `the database is at entry ${database.consistentIndex}, but the newest Raft snapshot is at ` +
-        `entry ${snapshotIndex}, so etcd fails with "failed to find database snapshot file"`,
+      'the database is older than the newest Raft snapshot, ' +
+        'so etcd fails to start with "failed to find database snapshot file"',
     )
   }
   const isCopy = wal === undefined && report.digest === 'missing'
@@ -70,14 +70,14 @@ function checkLog(
   const { lastIndex, unusableSnapFile } = wal
   if (database !== undefined && database.consistentIndex > lastIndex) {
     const seen =
-      `the database is at entry ${database.consistentIndex}, ` +
-      `but the WAL ends at entry ${lastIndex}`
+      `the end of the WAL is missing: it stops at entry ${lastIndex}, ` +
+      `but the database is at entry ${database.consistentIndex}`
     return failure('log', 'shortLog', seen)
   }
   if (wal.endsInInvalidLength && database?.storageVersion === undefined) {
     const seen =
       `the WAL is damaged after entry ${lastIndex}, ` +
-      'on which etcd 3.4 fails with "max entry size limit exceeded"'
+      'so etcd 3.4 fails to start with "max entry size limit exceeded"'
     return failure('log', 'damagedLog', seen)
   }
   // etcd 3.7 and later do not read .snap files.

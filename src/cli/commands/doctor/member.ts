@@ -1,5 +1,6 @@
 // This module has the `doctor` checks for each member's quota, fragmentation, clock and upgrade
 // path.
+
 import { memberLabel } from '../../../connection/diagnosis/cluster-health.js'
 import {
   hasNoId,
@@ -14,6 +15,7 @@ import {
 } from '../../../connection/diagnosis/database-space.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { quotaWarningPercent } from '../../../connection/metrics/assess-metrics.js'
+import { formatRoughDuration } from '../../../connection/metrics/rough-duration.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { DatabaseRemedies } from '../../framework/hints/database-remedies.js'
 import { humanSize } from '../../output/numbers.js'
@@ -127,8 +129,8 @@ function checkClock(
   const differenceMs = Math.abs(clock.serverMs - clock.localMs)
   if (differenceMs <= clockSkewMsMax)
     return okFinding('clock', 'in sync with this machine', endpoint)
-  const seconds = String(Math.round(differenceMs / 1000))
-  return problemFinding({ symptom: 'clockDiffers', facts: { where: endpoint, seconds } }, endpoint)
+  const duration = formatRoughDuration(differenceMs)
+  return problemFinding({ symptom: 'clockDiffers', facts: { where: endpoint, duration } }, endpoint)
 }
 
 /**

@@ -84,7 +84,7 @@ export function explainUnmeasured(rows: readonly FindingRow[]): string[] {
     reasonsBySteps.set(steps, [...(reasonsBySteps.get(steps) ?? []), reason])
   }
   return [...reasonsBySteps].map(
-    ([steps, reasons]) => `not measured: ${steps}; ${reasons.join('; ')}`,
+    ([steps, reasons]) => `not measured: ${steps} (${reasons.join('; ')})`,
   )
 }
 

@@ -83,8 +83,12 @@ async function exportObjects(
     printNotices(ctx, unreadable)
     const since = input.areLastStates ? 'select only recent deletions with --since, or ' : ''
     const revision = input.earlier ? `revision ${input.earlier.revision}` : 'an earlier revision'
-    const advice = `to export the others, ${since}leave out --deleted and set --from to ${revision}`
-    throw exportError(`nothing exported: with --deleted, every object must be readable; ${advice}`)
+    const advice =
+      'to accept an incomplete export, ' +
+      `${since}leave out --deleted and set --from to ${revision}`
+    throw exportError(
+      `nothing exported, because the restore would lack the unreadable objects above; ${advice}`,
+    )
   }
   const isNamedByKey = candidates.length === 1 && candidates[0]?.key.equals(directory.prefix)
   const selection = selectObjects(
@@ -153,8 +157,8 @@ async function writeSelection(
       omitsExisting,
       exports,
       options,
+      volumes: describeVolumes(volumes, { areClaimsDeleted: deleted !== undefined }),
     }),
-    ...describeVolumes(volumes, { areClaimsDeleted: deleted !== undefined }),
   ])
   await writeManifests(ctx, deps, { objects: exported, restricted, folder })
   return exported

@@ -64,7 +64,8 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   const { key } = entries.find(({ name }) => name.startsWith(wholeKey.name)) ?? first
   throw cannotExport(
     key,
-    'the key repeats the prefix, so the file could not be imported; export without --nested',
+    'its name repeats the prefix, which `import` would reject as a mistake; ' +
+      'export without --nested',
   )
 }
 

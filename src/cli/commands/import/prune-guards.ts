@@ -24,7 +24,7 @@ export async function requirePrunableInput(
   if (prefix.length === 0) {
     if (kind === 'export')
       throw new UsageError('--prune needs a prefix: without one it could delete every key')
-    const reason = 'the file is not the output of `tsctl export` and may be incomplete'
+    const reason = 'the input does not say under which prefix keys may be deleted'
     throw new UsageError(`${name}: --prune needs --to-prefix, because ${reason}`, ExitCode.failure)
   }
   await requireNonEmptySource({ name, countKeys: async () => [keyCount] }, directory)
@@ -78,9 +78,9 @@ export async function requirePrunablePrefix(plan: PrunePlan): Promise<void> {
     const key = await findKeyAtRisk()
     if (key === undefined) continue
     const problem = `nothing written: --prune would delete ${displayText(key)}`
-    const advice = 'if the prefix is right, import once without --prune'
+    const advice = 'if the prefix is right, import once without --prune, and then again with it'
     throw new UsageError(
-      `${problem}, and the prefix looks wrong: ${cause}; ${advice}`,
+      `${problem}, but the prefix looks wrong: ${cause}; ${advice}`,
       ExitCode.failure,
     )
   }

@@ -73,7 +73,7 @@ export function parseMirrorOptions(
     throw new UsageError('the prefixes and the separator of a mirror must be valid UTF-8')
   }
   if ([from, to].some((prefix) => startsWith(prefix, positionDirectory))) {
-    throw new UsageError(`${positionDirectory} is reserved for the positions of mirrors`)
+    throw new UsageError(`${positionDirectory} is reserved: mirrors record their progress there`)
   }
   const isDirectory = (prefix: string): boolean => prefix === '' || prefix.endsWith(flags.separator)
   if (isDirectory(to.toString()) && !isDirectory(sourcePrefix)) {

@@ -89,8 +89,10 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
   } catch (error) {
     if (!(error instanceof ResetRequiredError)) throw explainDenial(error, mirror)
     const reset = formatMirrorCommand(ctx, 'reset', { target, settings: options })
-    const advice = `to preview a reset, which overwrites the copy, run: ${reset} --dry-run`
-    throw new CommandError(`${error.message}; ${advice}`, { exitCode: error.exitCode })
+    const advice =
+      "`mirror reset` overwrites the destination with the source's keys; " +
+      `preview it with:\n  ${reset} --dry-run`
+    throw new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode })
   } finally {
     stopCatching()
     metricsServer?.close()

@@ -58,7 +58,7 @@ export const promoteCommand = defineCommand({
       )
     }
     if (state === 'promoted') {
-      ctx.warn('the copy was not compared with the source again\n')
+      ctx.warn('nothing was changed or compared: the mirror was already promoted\n')
       requireCompleteCopy(position)
       return ctx.write(`The mirror has already ended, at source revision ${revision}.\n`)
     }

@@ -85,7 +85,11 @@ function findProblem(
   if (state === 'stopped') return `has stopped: ${reason}`
   if (state === 'promoted' || maxLagMs === undefined) return undefined
   if (lagMs === undefined) return 'has not finished its first copy'
-  if (-lagMs > maxLagMs) return 'has a time in the future: a clock is wrong'
+  if (-lagMs > maxLagMs)
+    return (
+      'was last updated at a time in the future: ' +
+      'check the clocks of this machine and of the one that runs `mirror follow`'
+    )
   if (lagMs <= maxLagMs) return undefined
   const advice = 'check that `mirror follow` is running, and read its log'
   return `is ${formatLag(lagMs)} behind, more than --max-lag: ${advice}`

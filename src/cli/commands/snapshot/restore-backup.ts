@@ -47,7 +47,7 @@ export async function prepareRestore(
     const bump = raiseBump(restore, saved, { memberCount })
     return {
       restore: { ...restore, bumpRevision: bump.amount },
-      notices: [...saved.warnings, summary, ...saved.restoreNotices, ...bump.notices],
+      notices: [...saved.warnings, ...summary, ...saved.restoreNotices, ...bump.notices],
     }
   } finally {
     progress.stop()
@@ -65,15 +65,14 @@ async function requireStoppedBackup(ctx: CommandContext, { path }: MomentSpec): 
   throw new CommandError(`nothing restored: ${problem}; ${advice}`, { exitCode: ExitCode.failure })
 }
 
-async function summarize(saved: ResolvedMoment, { path }: MomentSpec): Promise<string> {
+async function summarize(saved: ResolvedMoment, { path }: MomentSpec): Promise<string[]> {
   const { chain, history, moment } = saved
   const keyCount = await countKeys(saved)
   const time = await readMomentTime(saved)
   const timeText = time === undefined ? '' : `, ${formatLocalTime(time)}`
   const keysText = `${keyCount} ${keyCount === 1 ? 'key' : 'keys'}`
-  const origin = chain.histories.length > 1 ? ` of ${path}@h${history.number}` : ''
-  const summary = `restored revision ${moment.revision}${origin}${timeText}: ${keysText}`
-  return [summary, ...describeEarlierHistory(chain, { path, history })].join('; ')
+  const summary = `restored revision ${moment.revision}${timeText}: ${keysText}`
+  return [summary, ...describeEarlierHistory(chain, { path, history })]
 }
 
 /** Returns the amount for --bump-revision, counted from the highest revision of the backup. */
@@ -87,8 +86,10 @@ function raiseBump(
   const amount = bumpRevision + highest - moment.revision
   const notices: string[] = []
   if (amount > bumpRevision) {
-    const bump = `the revision was bumped by ${amount} instead of ${bumpRevision}`
-    notices.push(`clients may have seen revision ${highest}, so ${bump}`)
+    notices.push(
+      `--bump-revision was added to the backup's newest revision (${highest}), ` +
+        'which clients may have seen',
+    )
   }
   if (memberCount > 1) {
     const advice = 'keep `backup follow` stopped until all members are restored'

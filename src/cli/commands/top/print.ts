@@ -103,7 +103,9 @@ async function printFindings(ctx: CommandContext, findings: readonly TopFinding[
     const sentence = escapeControlCharacters(toSentence(finding))
     await ctx.write(`${paint(finding.kind === 'warning' ? 'bad' : 'past', sentence)}\n`)
     if (finding.remedy === undefined) continue
-    await ctx.write(`  ${escapeControlCharacters(capitalize(finding.remedy))}\n`)
+    for (const line of capitalize(finding.remedy).split('\n')) {
+      await ctx.write(`  ${escapeControlCharacters(line)}\n`)
+    }
   }
 }
 

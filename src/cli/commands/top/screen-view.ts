@@ -265,7 +265,10 @@ function renderFindings(
     const remedy = withRemedies ? capitalize(finding.remedy ?? '') : ''
     return [
       ...wrapWords(toSentence(finding), width).map((line): StyledLine => [[style, line]]),
-      ...wrapWords(remedy, width - 2).map((line): StyledLine => [`  ${line}`]),
+      ...remedy
+        .split('\n')
+        .flatMap((line) => wrapWords(line, width - 2))
+        .map((line): StyledLine => [`  ${line}`]),
     ]
   })
   return withRemedies ? [...lines, [], ...coverage] : lines

@@ -108,7 +108,11 @@ export async function formatCommandLineError(
     const suggestions =
       (isTsctl && ownValue(foreignCommands, input.toLowerCase())) || similarCommands(input, table)
     const errorLine = `Error: unknown command ${goQuote(input)} for "${name}"\n`
-    return `${errorLine}${formatSuggestions(suggestions)}Run '${name} --help' for usage.\n`
+    const hint =
+      name === 'etcdutl' && suggestions.length === 0
+        ? 'etcdutl works only on files. For a running cluster, use etcdctl or tsctl.\n'
+        : formatSuggestions(suggestions)
+    return `${errorLine}${hint}Run '${name} --help' for usage.\n`
   }
   const resolved = await resolveCommand(argv, table, name)
   const errorLine = error.message === '' ? '' : `Error: ${error.message}\n`

@@ -99,7 +99,7 @@ export async function secondClusterSettings(
     const { flag } = setting
     if (!(flag.key in access)) return setting
     const value = options[flag.key]
-    return { flag, value, origin: value === flag.defaultValue ? 'default' : 'flag' }
+    return { flag, value, origin: value === flag.default ? 'default' : 'flag' }
   })
   return { ...settings, all, options }
 }
@@ -109,9 +109,9 @@ const accessOptions = ({ tls, user }: Pick<ConnectOptions, 'tls' | 'user'>) => (
   user: user?.name ?? '',
   password: '',
   authJwtToken: '',
-  cert: tls.cert ?? '',
-  key: tls.key ?? '',
-  cacert: tls.cacert ?? '',
+  cert: tls.cert,
+  key: tls.key,
+  cacert: tls.cacert,
   insecureTransport: tls.insecureTransport,
   insecureSkipTlsVerify: tls.insecureSkipVerify,
 })

@@ -81,7 +81,7 @@ async function describeUnsearchedRevisions(
     const revision = await source.revision()
     sentences.push(
       `${name} ends at revision ${revision}; ` +
-        'keys that were created after that and then deleted cannot be found',
+        'keys that were created after that cannot be restored from it',
     )
   }
   return sentences
@@ -102,7 +102,7 @@ function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirecto
       : `${keys.count} deleted keys begin with ${prefix} but not with ${below}, and are`
   // A prefix that ends with the separator selects every key that begins with it.
   const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
-  const advice = `to include such keys, make the prefix's last character the separator: ${flag}`
+  const advice = `to match every key that begins with the prefix, add ${flag}`
   return [`${subject} left out: ${keys.format(displayText)}; ${advice}`]
 }
 
@@ -116,7 +116,7 @@ export function reportSearch(
   const keys = `${keyCount === 0 ? 'no' : keyCount} deleted ${keyCount === 1 ? 'key' : 'keys'}`
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   const time =
-    fromTime === undefined ? '' : `; the backup has timestamps from ${formatLocalTime(fromTime)}`
+    fromTime === undefined ? '' : ` (deletion times are known since ${formatLocalTime(fromTime)})`
   ctx.warn(`${keys}${location}; searched back to revision ${afterRevision + 1}${time}\n`)
 }
 

@@ -49,7 +49,7 @@ export class DatabaseRemedies {
     )
     const keys = await this.#currentKeys
     if (keys === 'denied') {
-      const keysHint = 'to find out, run `doctor` as the etcd user root'
+      const keysHint = 'the etcd user root can see their size with `du`'
       return { ...observation, facts: { ...observation.facts, keysHint } }
     }
     this.#leaseCount ??= countLeases(this.#deps)

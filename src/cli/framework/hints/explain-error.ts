@@ -19,6 +19,7 @@ import { diagnoseNoSpaceAlarm, spacesOf } from '../../../connection/diagnosis/da
 import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
 import { formatExplanation, type Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
+import { CorruptionError } from '../../../storage/errors.js'
 import { findCaller, readCertificateUser } from '../cluster/caller.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
 import { tlsSettingsFromFlags, userNameOf } from '../cluster/connect-options.js'
@@ -57,10 +58,21 @@ const explanationLinesMax = 3
  */
 export async function explainError(error: unknown, ctx: CommandContext): Promise<string> {
   if (error instanceof Error && error.message === '' && !hasCode(error, deadlineCodes)) return ''
+  if (error instanceof CorruptionError) return explainDamage(error, ctx)
   const cluster = ctx.clusterOf(error)
   if (cluster === undefined) return explainInCluster(error, ctx)
   const explanation = await explainInCluster(error, await contextForCluster(ctx, cluster))
   return explanation && adaptToSecondCluster(explanation, cluster)
+}
+
+/** The error itself has only bbolt's details, unless it comes with a hint. */
+function explainDamage(error: CorruptionError, { program }: CommandContext): string {
+  const hasHint = 'hint' in error && error.hint !== undefined
+  if (error.fileKind !== 'database' || hasHint || program !== 'tsctl') return ''
+  return (
+    'the database file is damaged; for ways to recover, ' +
+    'run `doctor --from` on the snapshot or data directory\n'
+  )
 }
 
 /** Explains an error of the cluster of `ctx`. */

@@ -21,6 +21,6 @@ const isDatabaseFull = (error: unknown): boolean =>
 export function describeOutcome(error: Error): string {
   if (!isOutcomeUnknown(error) || reportedErrors.has(error)) return ''
   return isDatabaseFull(error)
-    ? 'The request may have been applied if it was the one that exceeded the space quota.\n'
+    ? 'The request may have been applied if it was the one that filled the database.\n'
     : 'The request may have been applied. Check that before you run the command again.\n'
 }

@@ -156,6 +156,7 @@ export async function executePlan(
     flags.leases === 'keep' ? await keepLeases(ctx, requested, endedLeaseKeys) : requested
   if (flags.dryRun) await printPlan(ctx, plan, flags)
   const summary = await summarizePlan(ctx, plan)
+  await reportLeased(ctx, plan, summary.omitted.leased)
   reportSkipped(ctx, summary)
   if (summary.kubernetesKeys) ctx.warn(formatKubernetesWarning(summary.kubernetesKeys))
   const { written, deleted } = summary
@@ -170,8 +171,9 @@ export async function executePlan(
   }
   if (written + deleted === 0) await ctx.write('nothing to change\n')
   else await confirmAndApply(ctx, plan, { summary, flags })
-  const { leased, there, renamed, newer } = summary.omitted
-  if (plan.move !== undefined && leased + there + renamed + newer + endedLeaseKeys.count > 0) {
+  const { leased, there, renamed, oldNameUsed, newer } = summary.omitted
+  const unmovedCount = leased + there + renamed + oldNameUsed + newer + endedLeaseKeys.count
+  if (plan.move !== undefined && unmovedCount > 0) {
     throw notMovedError()
   }
 }
@@ -264,11 +266,19 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
  * request size limit or the TTL of a lease is unknown.
  */
 async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSummary> {
-  const omitted = { leased: 0, extra: 0, leasedExtra: 0, there: 0, newer: 0, renamed: 0 }
+  const omitted = {
+    leased: 0,
+    extra: 0,
+    leasedExtra: 0,
+    there: 0,
+    newer: 0,
+    renamed: 0,
+    oldNameUsed: 0,
+  }
   const counts = { written: 0, replaced: 0, deleted: 0, omitted }
   const summary: PlanSummary = {
     ...counts,
-    listedOmissions: { newer: [], renamed: [] },
+    listedOmissions: { newer: [], renamed: [], oldNameUsed: [] },
     listedDeletions: [],
     listedOverwrites: [],
     guardError: undefined,
@@ -371,12 +381,7 @@ const formatKeyCount = (count: number, [singular, plural]: PluralForms): string 
   count === 1 ? `1 key ${singular}` : `${count} keys ${plural}`
 
 const skipMessages: Readonly<Record<SkipReason, PluralForms>> = {
-  leased: [
-    'has a lease and is skipped; to write such keys, ' +
-      'use --leases renew (new lease) or --leases drop (no lease)',
-    'have a lease and are skipped; to write such keys, ' +
-      'use --leases renew (new lease) or --leases drop (no lease)',
-  ],
+  leased: ['has a lease and is skipped', 'have a lease and are skipped'],
   extra: [
     'is not in the source and is kept; --prune deletes it',
     'are not in the source and are kept; --prune deletes them',
@@ -392,6 +397,10 @@ const skipMessages: Readonly<Record<SkipReason, PluralForms>> = {
   renamed: [
     'is not moved back, because the original key cannot be restored',
     'are not moved back, because the original keys cannot be restored',
+  ],
+  oldNameUsed: [
+    'is not moved back, because its old name was written again after the move',
+    'are not moved back, because their old names were written again after the move',
   ],
   there: ['already exists and is kept', 'already exist and are kept'],
 }
@@ -411,8 +420,30 @@ const conflictMessage: PluralForms = [
   'were modified concurrently and skipped',
 ]
 
+/** Suggests --leases keep only where it would be accepted. */
+async function reportLeased(
+  ctx: CommandContext,
+  { source, connection }: Plan,
+  count: number,
+): Promise<void> {
+  if (count === 0) return
+  const target = { connection, call: { deadlineMs: ctx.globals.commandTimeoutMs } }
+  const { isSameCluster } = await import('../../../data/keyspace/plans/kept-leases.js')
+  const canKeep = source !== undefined && (await isSameCluster(source, target).catch(() => false))
+  const keep = canKeep ? '--leases keep (same lease), ' : ''
+  const choices = `${keep}--leases renew (new lease) or --leases drop (no lease)`
+  ctx.warn(`${formatKeyCount(count, skipMessages.leased)}; to write such keys, use ${choices}\n`)
+}
+
 function reportSkipped(ctx: CommandContext, { omitted, listedOmissions }: PlanSummary): void {
-  for (const reason of ['leased', 'extra', 'leasedExtra', 'newer', 'renamed', 'there'] as const) {
+  for (const reason of [
+    'extra',
+    'leasedExtra',
+    'newer',
+    'renamed',
+    'oldNameUsed',
+    'there',
+  ] as const) {
     const count = omitted[reason]
     if (count === 0) continue
     const keys = listedOmissions[reason]

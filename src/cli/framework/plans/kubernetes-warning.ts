@@ -10,9 +10,7 @@ export function formatKubernetesWarning({ firstKey, count }: KubernetesKeys): st
   const others = count === 2 ? '1 other key' : `${count - 1} other keys`
   const subject = `${displayText(firstKey)} ${count === 1 ? 'belongs' : `and ${others} belong`}`
   return (
-    `${subject} to Kubernetes. Writing to etcd bypasses the API server's checks (for example, ` +
-    'two Services could get the same port). To restore objects safely, pipe ' +
-    '`export --manifest` into `kubectl apply --server-side --field-manager restore -f -`, or ' +
-    'into `kubectl replace -f -` for objects that still exist.\n'
+    `${subject} to Kubernetes. Writing to etcd bypasses the API server's checks.\n` +
+    'To restore objects safely, use `export --manifest`, which prints the kubectl commands.\n'
   )
 }

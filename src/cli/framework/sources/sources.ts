@@ -89,7 +89,7 @@ async function rejectHiddenContext(
   if (backup === undefined || (await isBackup(path, ctx.files))) return
   const advice = `run the command in another folder, or use ${backup.path}@${formatMoment(spec)}`
   throw new SourceError(
-    `${path} is both a context and a local path; the path was used, and is not a backup; ${advice}`,
+    `${path} was read as a local path, which hides the context of that name; ${advice}`,
   )
 }
 

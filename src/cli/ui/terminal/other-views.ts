@@ -232,7 +232,7 @@ function renderFindings(state: State): StyledLine[] {
   const { result: report } = cachedResult(state, 'findings', {})
   const wrap = (text = ''): string[] => wrapWords(text, state.size.columns - 3)
   return (report?.findings ?? []).flatMap(({ step, result, seen, remedy }) =>
-    [...wrap(`${step}: ${seen}`), ...wrap(remedy)].map(
+    [...wrap(`${step}: ${seen}`), ...(remedy ?? '').split('\n').flatMap(wrap)].map(
       (line, index): StyledLine => [' ', index === 0 ? findingSymbols[result] : ' ', ` ${line}`],
     ),
   )

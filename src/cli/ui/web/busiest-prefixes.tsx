@@ -57,7 +57,11 @@ export function BusiestPrefixes({ activity, error }: BusiestPrefixesProps): JSX.
           <p>
             <Icon name="warning" /> {escapeInvisible(message)}
           </p>
-          {remedy !== undefined && <p class="dim wrap">{escapeInvisible(remedy)}</p>}
+          {remedy?.split('\n').map((line) => (
+            <p key={line} class="dim wrap">
+              {escapeInvisible(line)}
+            </p>
+          ))}
         </div>
       ))}
       <CopyableCommand text={`${sessionInfo.command} top`} />

@@ -283,6 +283,10 @@ const ProblemFinding = ({
     <p>
       <Icon name="warning" /> <b>{step}</b>: {escapeInvisible(seen)}
     </p>
-    {remedy !== undefined && <p class="dim wrap">{escapeInvisible(remedy)}</p>}
+    {remedy?.split('\n').map((line) => (
+      <p key={line} class="dim wrap">
+        {escapeInvisible(line)}
+      </p>
+    ))}
   </div>
 )

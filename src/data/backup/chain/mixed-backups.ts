@@ -11,7 +11,7 @@ type Starts = Pick<Inventory, 'starts'>
 export function findMixedBackups(inventory: Starts): string[] {
   const names = findSkippedSegment(inventory) ?? findSecondBeginning(inventory)
   if (names === undefined) return []
-  return [`${names.join(' and ')} belong to different backups, whose files are mixed`]
+  return [`the files of different backups are mixed in one folder (such as ${names.join(' and ')})`]
 }
 
 /**

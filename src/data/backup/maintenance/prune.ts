@@ -50,7 +50,10 @@ function explainNoExpiredSnapshot({ histories }: Chain, { keepForMs, now }: Rete
   const looksOld = histories
     .flatMap(({ coverages }) => coverages)
     .some(({ snapshot }) => snapshot.time < now - keepForMs)
-  return looksOld ? `${reason}, not counting clock jumps and backup outages of over a day` : reason
+  return looksOld
+    ? `${reason} (clock jumps and backup outages of over a day do not count towards a ` +
+        "snapshot's age)"
+    : reason
 }
 
 /**

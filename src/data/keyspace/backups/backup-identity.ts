@@ -73,14 +73,20 @@ export function selectBackup(
   if (mixture === undefined) return { chain, warnings: describeUnlinkedHistories(chain, path) }
   const history = chain.histories.find((one) => one.number === number)
   if (history === undefined) {
-    const choices = chain.histories.map((one) => `${path}@h${one.number} (${describeOrigin(one)})`)
-    const advice = `move each backup to its own location, or read one of ${choices.join(', ')}`
-    throw new SourceError(`${path} cannot be read: ${mixture}; ${advice}`)
+    const choices = chain.histories.map(
+      (one) => `\n  ${path}@h${one.number} (${describeOrigin(one)})`,
+    )
+    const problem = `${path} holds the files of different backups`
+    throw new SourceError(
+      `${problem}; choose one by using its name as the path:${choices.join('')}`,
+    )
   }
   const restricted = toChain(restrictToHistory(chain.inventory, history.id))
   const histories = restricted.histories.map((one) => ({ ...one, number: history.number }))
-  const choice = `reading only history @h${history.number} (${describeOrigin(history)})`
-  return { chain: { ...restricted, histories }, warnings: [`in ${path}, ${mixture}; ${choice}`] }
+  const warning =
+    `${path} holds the files of different backups; ` +
+    `reading only that of ${describeOrigin(history)}`
+  return { chain: { ...restricted, histories }, warnings: [warning] }
 }
 
 const clusterIdOf = (history: History | undefined): string | undefined =>
@@ -93,13 +99,12 @@ function describeOrigin(history: History): string {
 }
 
 function describeUnlinkedHistories({ inventory }: Chain, path: string): string[] {
-  return findUnlinkedHistories(inventory).map(({ earlier, later }) => {
-    const files = `the files up to ${earlier.name} (cluster ${earlier.header.clusterId})`
-    return (
-      `in ${path}, ${files} are from another backup, or the file after them is lost; ` +
-      `the later history (cluster ${later.header.clusterId}) does not need them`
-    )
-  })
+  return findUnlinkedHistories(inventory).map(
+    ({ earlier }) =>
+      `${path} also holds older files that may be from another backup ` +
+      `(cluster ${earlier.header.clusterId}, up to ${earlier.name}); ` +
+      'the newer data does not need them',
+  )
 }
 
 /** Warns if a time has selected a history of another cluster than the one that is backed up now. */
@@ -109,9 +114,9 @@ export function describeEarlierCluster(
 ): string[] {
   const [then, now] = [history, histories.at(-1)].map(clusterIdOf)
   if (then === now) return []
-  const subject = `the requested time is in history @h${history.number} of the backup ${path}`
   return [
-    `${subject}, which belongs to cluster ${then}; the newest history belongs to cluster ${now}`,
+    `reading the data of cluster ${then}, which ${path} backed up at that time ` +
+      `(it now backs up cluster ${now})`,
   ]
 }
 
@@ -202,15 +207,13 @@ export async function checkBackupOwner(
     const match = await matchCluster(deps)
     if (match.kind === 'same') return { warnings: [] }
     if (match.kind === 'unknown') return unchecked(match.reason)
-    const { isOtherCluster, explanation } = await explainMismatch(deps, match)
-    const problem = `the backup in ${path} does not match this cluster (${match.reason})`
-    const warnings = [`${problem}; ${explanation}`]
+    const { isOtherCluster, verdict } = await explainMismatch(deps, match)
+    const warnings = [`the backup in ${path} ${verdict}`]
     if (!isOtherCluster) {
       const advice = "start `backup follow` for this cluster, or correct the context's --backup"
       return { warnings, mismatch: `the context's cluster is not backed up in ${path}; ${advice}` }
     }
-    const advice =
-      'correct it with `context set --backup`, or use it anyway by passing its full location'
+    const advice = "correct the context's --backup, or name this path explicitly to use it anyway"
     const refusal = `${path} is not the backup of the context's cluster; ${advice}`
     return { warnings, mismatch: refusal, refusal }
   } catch (error) {
@@ -226,22 +229,23 @@ function describeFailure(error: unknown): string {
 /** Decides whether a cluster that does not continue the backup may have been restored from it. */
 async function explainMismatch(
   deps: ClusterCheckDeps,
-  { isRestorePlausible }: { isRestorePlausible: boolean },
-): Promise<{ isOtherCluster: boolean; explanation: string }> {
+  { isRestorePlausible, reason }: { isRestorePlausible: boolean; reason: string },
+): Promise<{ isOtherCluster: boolean; verdict: string }> {
   const origin = await findOriginEvidence(deps).catch(
     (error) => ({ kind: 'none', cause: describeFailure(error) }) as const,
   )
   if (origin.kind === 'foreignKey' || (origin.kind === 'sharedKey' && !isRestorePlausible)) {
-    const explanation = "it is another cluster's backup, or this cluster was replaced"
-    return { isOtherCluster: true, explanation }
+    return { isOtherCluster: true, verdict: `belongs to another cluster: ${reason}` }
   }
   if (await isBeingWritten(deps).catch(() => false)) {
-    return { isOtherCluster: true, explanation: 'another cluster is being backed up to it' }
+    return {
+      isOtherCluster: true,
+      verdict: 'belongs to another cluster, which is still being backed up to it',
+    }
   }
-  const explanation =
+  const verdict =
     origin.kind === 'none'
-      ? `check that it is the right backup: tsctl cannot tell, because ${origin.cause}`
-      : 'that is expected if this cluster was restored from it; otherwise, ' +
-        'check that it is the right backup'
-  return { isOtherCluster: false, explanation }
+      ? `may belong to another cluster: ${reason}, and ${origin.cause}`
+      : `seems to be from before this cluster was restored: ${reason}`
+  return { isOtherCluster: false, verdict }
 }

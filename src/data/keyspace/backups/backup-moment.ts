@@ -7,6 +7,7 @@ import {
   type BackupRange,
   formatRevisions,
   type History,
+  isAfterDamage,
   isRestorable,
 } from '../../backup/chain/ranges.js'
 import { findMissingChanges } from '../../backup/read/key-history.js'
@@ -182,8 +183,8 @@ function requireHistory({ histories, problems }: Chain, spec: MomentSpec): Histo
   if (histories.length > 0) {
     const names = histories.map((one) => `@h${one.number}`).join(', ')
     throw new SourceError(
-      `${path} has no history @h${number}; ` +
-        `the histories of this backup (each cluster restore begins a new one) are ${names}`,
+      `${path} has no history @h${number}, only ${names} ` +
+        '(a backup begins a new history when its cluster is restored)',
     )
   }
   const [problem] = problems
@@ -202,18 +203,24 @@ function requireEnd(chain: Chain, { path, history }: HistoryRef): number {
   if (last === undefined) throw new SourceError(problem)
   const name = formatPosition(chain, { history: last.id, revision: last.range.to })
   const time = formatLocalTime(last.range.toTime)
-  throw new SourceError(`${problem}; the last restorable state is ${name}, ${time}`)
+  throw new SourceError(`${problem}; the last restorable state is ${path}${name} (${time})`)
 }
 
 function requireMoment(chain: Chain, ref: RevisionRef & { time?: number }): Moment {
   const { history, revision, time } = ref
   const moment = momentAt(chain, { history: history.id, revision, time })
   if (moment !== undefined) return moment
-  const others = otherHistoriesWith(chain, ref).map(
-    (name) => `an earlier history of the backup (such as before a cluster restore) has it: ${name}`,
-  )
-  throw new SourceError([explainMissingRevision(chain, ref), ...others].join('; '))
+  const others = otherHistoriesWith(chain, ref)
+  if (others.length === 0) throw new SourceError(explainMissingRevision(chain, ref))
+  const problem = `${ref.path} has revision ${revision} only from ${describeBreak(history)}`
+  throw new SourceError(`${problem}; to read it, use ${others.join(' or ')}`)
 }
+
+/** Names the time before `history` by the event that began it. */
+const describeBreak = (history: History): string =>
+  isAfterDamage(history)
+    ? 'before the backup was damaged'
+    : 'before the cluster was restored or replaced'
 
 function explainMissingRevision(chain: Chain, { path, history, revision }: RevisionRef): string {
   const { id, ranges } = history
@@ -227,7 +234,7 @@ function explainMissingRevision(chain: Chain, { path, history, revision }: Revis
     restorable.findLast(({ to }) => to < revision)?.to,
     restorable.find(({ from }) => from > revision)?.from,
   ].flatMap((one) =>
-    one === undefined ? [] : formatPosition(chain, { history: id, revision: one }),
+    one === undefined ? [] : path + formatPosition(chain, { history: id, revision: one }),
   )
   const problem = `${path} does not have revision ${revision}: ${range.cause}`
   const subject = nearest.length === 1 ? 'restorable state is' : 'restorable states are'
@@ -291,9 +298,11 @@ function otherHistoriesWith(chain: Chain, { path, history, revision }: RevisionR
 
 function describeOtherHistories(chain: Chain, ref: RevisionRef): string[] {
   const names = otherHistoriesWith(chain, ref)
-  const choice = `revision ${ref.revision} occurs more than once in the backup, as after a restore`
   if (names.length === 0) return []
-  return [`${choice}; reading the newest; for an earlier one, use ${names.join(', ')}`]
+  return [
+    `reading the most recent revision ${ref.revision}; ` +
+      `for the one from ${describeBreak(ref.history)}, use ${names.join(' or ')}`,
+  ]
 }
 
 /** Returns a sentence that names the history before this one, if there is any. */
@@ -307,9 +316,9 @@ export function describeEarlierHistory(
   const last = earlier?.ranges.findLast(isRestorable)
   if (earlier === undefined || last === undefined) return []
   const revisionSuffix = last === earlier.ranges.at(-1) ? '' : `:${last.to}`
-  const end = `up to revision ${last.to}, ${formatLocalTime(last.toTime)}`
+  const end = `until ${formatLocalTime(last.toTime)}`
   const name = `${path}@h${earlier.number}${revisionSuffix}`
-  return [`the backup also has an earlier history, ${end}; to read it, use ${name}`]
+  return [`for the data from ${describeBreak(history)} (${end}), use ${name}`]
 }
 
 /** Returns sentences that name the changes before `revision` that a key's history leaves out. */

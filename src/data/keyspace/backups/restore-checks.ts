@@ -33,8 +33,9 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
     ({ header }) => header.snapshot ?? [],
   )
   const lost = findLostSnapshot(selection)
-  const source = `the snapshot of ${formatLocalTime(snapshot.time)}, revision ${snapshot.revision}`
-  const notices = [`users and roles come from ${source}, ${describeAuth(snapshot.auth)}`]
+  const notices = [
+    `users and roles are as of ${formatLocalTime(snapshot.time)}, ${describeAuth(snapshot.auth)}`,
+  ]
   if (lost !== undefined && !isSameAuth(lost.snapshot.auth, snapshot.auth)) {
     const { time, auth } = lost.snapshot
     const name = `the snapshot of ${formatLocalTime(time)}`
@@ -51,8 +52,8 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
   }
   if (next !== undefined && !isSameAuth(next.auth, snapshot.auth)) {
     notices.push(
-      'users or roles changed between that snapshot and the next one ' +
-        `(${formatLocalTime(next.time)}), so the restored ones may be out of date`,
+      `users or roles changed between then and ${formatLocalTime(next.time)}, ` +
+        'so the restored ones may be out of date',
     )
   }
   return { notices, fallback: await findUnknownUsers(selection) }

@@ -256,12 +256,12 @@ class ExportIndexer {
     const cause =
       endCount === undefined
         ? 'was the export interrupted?'
-        : `it seems to have been edited; ${editingHint}`
+        : `it seems to have been edited, but ${editingHint}`
     throw new SourceError(`${this.#name} is not complete: ${problem}; ${cause}`)
   }
 }
 
-const editingHint = 'for a file that you can edit, use `export --nested`'
+const editingHint = 'only files from `export --nested` are meant to be edited'
 const afterEndMessage = (what: string): string =>
   `unexpected ${what} after "end", which marks the end of the export; ${editingHint}`
 

@@ -47,7 +47,7 @@ interface OlderChangesDeps extends ClusterBackup, StoreDeps {
  */
 const readBytesMax = 512 * 1024 * 1024
 
-const consequence = 'the backup is ignored, so compacted changes and timestamps are not available'
+const consequence = 'without the backup, compacted changes and timestamps are not available'
 
 /**
  * Opens the newest history of the backup. Warns and returns undefined if the backup is unavailable,

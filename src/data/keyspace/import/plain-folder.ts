@@ -96,7 +96,7 @@ function describeDecomposedNames(files: readonly string[]): string[] {
   if (first === undefined) return []
   const problem = `${formatSubject(first, files.length)} named in decomposed Unicode (NFD)`
   const effect =
-    'keys are written in composed form (NFC); --prune would delete their NFD duplicates'
+    'keys are written in composed form (NFC), so an existing NFD key counts as a different key'
   return [`Warning: ${problem}; ${effect}`]
 }
 

@@ -22,7 +22,10 @@ export async function requireSameCluster(
   throw new SourceError(`nothing written: ${problem}; choose --leases renew, drop or skip`)
 }
 
-async function isSameCluster(source: Source, { connection, call }: Target): Promise<boolean> {
+export async function isSameCluster(
+  source: Source,
+  { connection, call }: Target,
+): Promise<boolean> {
   const other = source.liveCluster?.connection
   if (other === undefined) return (await source.isBackupOf?.(connection)) ?? false
   if (other === connection) return true

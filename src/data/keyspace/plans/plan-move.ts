@@ -57,12 +57,15 @@ export async function* planMoveBack(
     yield items.filter(isSkipped)
   }
   for await (const items of planRevert(from)) {
-    yield items.map((item) => {
-      if (isSkipped(item)) return item
+    yield items.map((item): PlanItem => {
       const name = nameIn(from, item.key)
       const movedFrom = removals.get(name)
       removals.delete(name)
-      return movedFrom === undefined ? item : { ...item, movedFrom }
+      if (movedFrom === undefined) return item
+      if (!isSkipped(item)) return { ...item, movedFrom }
+      // Both names stay as they are, which is reported once, under the name that has the value.
+      const skipReason = item.skipReason === 'newer' ? 'oldNameUsed' : item.skipReason
+      return { key: movedFrom.key, skipReason }
     })
   }
   yield Array.from(removals.values(), ({ key }): PlanItem => ({ key, skipReason: 'renamed' }))

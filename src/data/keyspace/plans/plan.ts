@@ -58,9 +58,17 @@ export const changesByKey = (changes: readonly PlannedChange[]): readonly Planne
 /**
  * Why a difference is not turned into a change: the key has a lease ('leased'), exists only in the
  * target ('extra') and has a lease there ('leasedExtra'), already exists ('there'), was modified
- * after the changes that are being reverted ('newer'), or cannot get its old name back ('renamed').
+ * after the changes that are being reverted ('newer'), or cannot get its old name back, because
+ * that name was written again ('oldNameUsed') or for another reason ('renamed').
  */
-export type SkipReason = 'leased' | 'extra' | 'leasedExtra' | 'there' | 'newer' | 'renamed'
+export type SkipReason =
+  | 'leased'
+  | 'extra'
+  | 'leasedExtra'
+  | 'there'
+  | 'newer'
+  | 'renamed'
+  | 'oldNameUsed'
 
 export interface SkippedKey {
   readonly key: Buffer

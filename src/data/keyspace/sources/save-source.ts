@@ -146,7 +146,7 @@ async function saveFileAsSnapshot(
   const isMember = (await files.stat(name))?.isDirectory === true
   // The new file gets a valid digest, which would hide any damage of the old one.
   const problem = isMember ? undefined : await findDigestProblem(name, { files })
-  if (problem !== undefined) throw new SourceError(damagedSnapshotMessage(name, problem))
+  if (problem !== undefined) throw new SourceError(damagedSnapshotMessage(name))
   await using records = await (isMember ? openMemberRecords : openRecords)(name, { files })
   const { compactRevision, lastRevision } = records
   const { revision = lastRevision } = spec

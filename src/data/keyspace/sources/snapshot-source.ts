@@ -185,7 +185,7 @@ class SnapshotSource extends RecordsSource {
   async checkDigest(): Promise<void> {
     this.#problem ??= this.#findProblem()
     const problem = await this.#problem
-    if (problem !== undefined) throw new SourceError(damagedSnapshotMessage(this.name, problem))
+    if (problem !== undefined) throw new SourceError(damagedSnapshotMessage(this.name))
   }
 
   override keyValues(
@@ -220,5 +220,5 @@ class SnapshotSource extends RecordsSource {
   }
 }
 
-export const damagedSnapshotMessage = (path: string, digestProblem: string): string =>
-  `${path} is damaged: ${digestProblem}`
+export const damagedSnapshotMessage = (path: string): string =>
+  `${path} is damaged: its SHA-256 digest is wrong; use another snapshot`

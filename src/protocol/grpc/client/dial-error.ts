@@ -63,16 +63,21 @@ export class DialError extends Error {
 }
 
 /** Classifies a socket, TLS or HTTP/2 error and wraps it in a `DialError`. */
-export function toDialError(address: Address, error: unknown, usesTls: boolean): DialError {
+export function toDialError(
+  address: Address,
+  error: unknown,
+  { usesTls, hasConnected = false }: { usesTls: boolean; hasConnected?: boolean },
+): DialError {
   if (error instanceof DialError) return error
-  const [fault, reason] = classifyError(error, usesTls)
+  // An earlier connection without TLS shows that the server does not expect it.
+  const hint = usesTls || hasConnected ? '' : ' (does it expect TLS?)'
+  const [fault, reason] = classifyError(error, hint)
   return new DialError(address, { fault, reason, usesTls }, { cause: error })
 }
 
 type FaultAndReason = readonly [DialFault, reason: string]
 
-function classifyError(error: unknown, usesTls: boolean): FaultAndReason {
-  const hint = usesTls ? '' : ' (does it expect TLS?)'
+function classifyError(error: unknown, hint: string): FaultAndReason {
   if (!(error instanceof Error)) return ['hungUp', `closed the connection immediately${hint}`]
   const code = 'code' in error ? String(error.code) : ''
   const alert = parseTlsAlert({ code })

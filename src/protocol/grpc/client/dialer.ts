@@ -347,7 +347,10 @@ export class Dialer {
     this.#attempts.get(connection)?.cancel()
     this.#attempts.delete(connection)
     const { tls, getTlsProblem } = this.#options
-    const failure = toDialError(connection.address, error, tls !== undefined)
+    const failure = toDialError(connection.address, error, {
+      usesTls: tls !== undefined,
+      hasConnected: this.#everConnected,
+    })
     const problem = getTlsProblem?.()
     this.#errors.set(connection.address, problem ? failure.withNote(problem) : failure)
     if (this.#untriedAddresses.length > 0) {

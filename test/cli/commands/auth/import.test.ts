@@ -301,9 +301,9 @@ describe('with files', () => {
     await runAuth(endpoint, ['import', '-'], { stdin: secondFile })
     await copyLiveDataDir(server.dataDir, killed)
     expect(await auth('export', '--from', snapshot)).toBe(before)
-    expect((await auth('export', '--from', backup)).replace(/users and roles come .*\n/, '')).toBe(
-      before,
-    )
+    expect(
+      (await auth('export', '--from', backup)).replace(/users and roles are as of .*\n/, ''),
+    ).toBe(before)
     expect(await auth('export', '--from', killed)).toBe(await auth('export'))
     for (const from of ['1', `${snapshot}@1`])
       expect(await auth('export', '--from', from)).toMatch(/^1.*have no history/s)

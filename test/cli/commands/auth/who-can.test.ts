@@ -29,6 +29,11 @@ test('lists the users and roles that have a permission, with their grants', asyn
     expect(await runAs('', line)).toMatch(/^0 /)
   }
   expect(await runAs('', 'auth who-can write /app/port')).toContain('authentication is disabled')
+  const onTerminal = await run(['auth', 'who-can', 'read', '/x', '--endpoints', server.endpoint], {
+    connection: 'real',
+    terminal: { columns: 80 },
+  })
+  expect(onTerminal.shown).toContain('role spare (not granted to any user): readwrite')
   expect(await runAs('', 'auth enable')).toMatch(/^0 /)
 
   const spare = 'no user, role spare: readwrite / --from-key'

@@ -131,17 +131,13 @@ test.each([
   ['B', 'x\n', 'reading the last state in B: revision 3, 2026-12-23 14:07:00\n'],
   ['B@h1', 'b\nc\n', 'reading the last state in B@h1: revision 8, 2026-12-23 14:04:00\n'],
   ['B@h1:3', 'a\nb\n', ''],
-  ['B@3', 'x\n', 'reading the newest; for an earlier one, use B@h1:3\n'],
-  [
-    'B@8',
-    '',
-    'the newest is 3; an earlier history of the backup (such as before a cluster restore) has it: B@h1:8\n',
-  ],
-  ['B@h1:5', '', 'being backed up; the nearest restorable states are @h1:4 and @h1:7\n'],
+  ['B@3', 'x\n', 'restored or replaced, use B@h1:3\n'],
+  ['B@8', '', 'only from before the cluster was restored or replaced; to read it, use B@h1:8\n'],
+  ['B@h1:5', '', 'being backed up; the nearest restorable states are B@h1:4 and B@h1:7\n'],
   [
     'B@h3',
     '',
-    'B has no history @h3; the histories of this backup (each cluster restore begins a new one) are @h1, @h2\n',
+    'B has no history @h3, only @h1, @h2 (a backup begins a new history when its cluster is restored)\n',
   ],
   ['B@14:01', 'a\nb\n', ''],
 ])('ls --from %s', async (source, keys, message) => {
@@ -159,7 +155,7 @@ test('history names the gaps and the earlier history', async () => {
     'B has a gap: the changes of revisions 5 to 7 are missing (compacted before being backed up)',
   )
   expect((await cli('history a --from B')).stderr).toMatch(
-    /an earlier history, .*; to read it, use B@h1\n/,
+    /before the cluster was restored .*, use B@h1\n/,
   )
 })
 
@@ -168,7 +164,7 @@ test('a restore says what it restored, and bumps from the highest revision of an
     'snapshot restore B@2 --data-dir D/new --bump-revision 100 --mark-compacted',
   )
   expect(stderr).toContain(
-    'restored revision 2 of B@h2, 2026-12-23 14:06:00: 1 key; the backup also has an earlier history, up to revision 8, 2026-12-23 14:04:00; to read it, use B@h1\n',
+    'restored revision 2, 2026-12-23 14:06:00: 1 key\nfor the data from before the cluster was restored or replaced (until 2026-12-23 14:04:00), use B@h1\n',
   )
   expect((await cli('export --from D/new')).stdout).toContain('"revision":108')
 })
@@ -178,7 +174,7 @@ test('damage in the newest changes is refused, and fails the probe', async () =>
   expect(await cli('get x --snapshot B')).toMatchObject({
     stdout: '',
     stderr: expect.stringMatching(
-      /8.changes is damaged at byte \d+; the last restorable state is @1,/,
+      /8.changes is damaged at byte \d+; the last restorable state is B@1 /,
     ),
   })
   expect((await cli('backup status B --max-lag 1h')).code).toBe(1)
@@ -205,7 +201,7 @@ test('a damaged snapshot is replaced by an older one in a restore, and by nothin
   expect([code, stderr]).toEqual([0, expect.stringContaining('3.db is damaged')])
   expect((await cli('get a --snapshot D/4.db')).stdout).toBe('a\n2\n')
   for (const line of ['export', 'history a', 'snapshot save D/copy.db']) {
-    const refusal = { stdout: '', stderr: expect.stringContaining('is damaged: expected sha256') }
+    const refusal = { stdout: '', stderr: expect.stringContaining('is damaged: its SHA-256') }
     expect(await cli(`${line} --from ${damaged}`), line).toMatchObject(refusal)
   }
 })

@@ -155,7 +155,9 @@ test.each([false, true])('an undo keeps the only copy of a value; compacted: %s'
   const result = await tsctl('copy /a /b --move --yes', { terminal })
   await direct('put /a/x theirs')
   if (is) await compact()
-  expect(await undo(result, 7)).toContain('1 key is not moved back')
+  const report = await undo(result, 7)
+  expect(report).toContain('1 key is not moved back, because its old name was written again')
+  expect(report).not.toContain('not reverted')
   expect(await dump()).toBe('/a=0 /a/x=theirs /a/y=2 /a/z=3 /ab=4 /b/x=1 /b/y=old /b/z=3')
 })
 

@@ -79,7 +79,7 @@ test('stops if a member is unhealthy at the start or becomes unhealthy midway', 
   const midway = await runRollingDefrag({ dyingAt: '2' })
   expect([midway.code, midway.events]).toEqual([1, ['defragment 2']])
   expect(midway.stderr).toBe(
-    'Error: stopped: member m2 is not healthy: it is gone; remaining members: m1, m2, m3\n',
+    'Error: stopped: member m2 is not healthy: it is gone; not yet defragmented: m1, m2, m3\n',
   )
 })
 
@@ -108,5 +108,5 @@ test('--rolling requires --cluster', async () => {
 test('continues with the other members if a learner refuses, and names it', async () => {
   const { code, events, stderr } = await runRollingDefrag({ learner: '2' })
   expect([code, events]).toEqual([1, ['defragment 3', 'defragment 1']])
-  expect(stderr).toContain('on a learner: m2')
+  expect(stderr).toContain('a learner, so these were skipped: m2')
 })

@@ -63,7 +63,7 @@ test('a full database has one remedy, which says what the context and the user l
   expect(remedyOf('quotaNearlyFull')).toEqual([''])
   expect(remedyOf('noSpace')).toEqual([
     expect.stringMatching(
-      /^the context ro is read-only.* as the etcd user root.* --user root alarm disarm$/,
+      /^the context ro is read-only.*the etcd user root.* --user root alarm disarm$/s,
     ),
   ])
 })
@@ -90,7 +90,7 @@ describeWithEtcd('etcd', () => {
       parseRows(await runAs(certificate, doctor)).find(({ problem }) => problem === 'noSpace')
         ?.remedy
     expect(await remedyFor('server')).toMatch(
-      /run as the etcd user root.* --user root alarm disarm$/,
+      /run as the etcd user root.* --user root alarm disarm$/s,
     )
     expect(await remedyFor('client')).not.toContain('--user')
     expect((await runAs('server', ['get', 'k'])).stderr).toMatch(

@@ -104,7 +104,7 @@ test('elections, peers and watchers are warnings, which --strict counts with --f
   expect(measured.rows.filter(({ problem }) => problem !== undefined)).toMatchObject([
     { problem: 'slowPeer', seen: expect.stringMatching(`to ${second?.name}: .* above 256 ms`) },
     { problem: 'frequentElections', seen: expect.stringMatching(/12 leader changes in 1\d min/) },
-    { problem: 'slowWatchers', seen: expect.stringContaining(': 3 (warning threshold: 0)') },
+    { problem: 'slowWatchers', seen: expect.stringContaining('the writes: 3') },
   ])
   expect(measured.code).toBe(1)
   // Without slow watchers, no time is spent on confirming them.

@@ -8,8 +8,8 @@ test('each reason is listed with the checks that it applies to', () => {
   const [a, b, c] = ['member a: no fsync', 'member b: no fsync', 'member c: no metrics']
   const clock = { step: 'clock', result: 'ok', seen: 'not reported by this server' } as const
   expect(explainUnmeasured([row('disk', [a, b, c]), row('peers', [c]), clock])).toEqual([
-    `not measured: disk; ${a}; ${b}`,
-    `not measured: disk, peers; ${c}`,
-    'not measured: clock; not reported by this server',
+    `not measured: disk (${a}; ${b})`,
+    `not measured: disk, peers (${c})`,
+    'not measured: clock (not reported by this server)',
   ])
 })

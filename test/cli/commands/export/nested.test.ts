@@ -170,7 +170,7 @@ test.each([
     '"/app/a" is out of order: it must come before "/app/mode"',
   ],
   ['end: 1', 'end: 1\nzone: eu', 'unexpected field "zone" after "end"'],
-  ['- key: /app/mode\n  value: live\n', '', 'it seems to have been edited;'],
+  ['- key: /app/mode\n  value: live\n', '', 'it seems to have been edited,'],
   ['count: 1', 'count: 2', 'it has 1 key instead of 2'],
 ])('replacing %j by %j in a YAML export points to --nested', async (from, to, message) => {
   await setKeys([['/app/mode', 'live']])

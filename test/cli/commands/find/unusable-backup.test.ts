@@ -98,9 +98,12 @@ test('a backup of another history is not read without a warning', async () => {
   ]
   for (const line of readers) {
     const { stderr } = await otherCli(line, later)
-    expect(stderr.match(/the backup in B does not match this cluster/g), line).toHaveLength(1)
+    expect(
+      stderr.match(/the backup in B (does not match this|belongs to another) cluster/g),
+      line,
+    ).toHaveLength(1)
     expect((await cli(line)).stderr, line).not.toMatch(
-      /does not match this cluster|was made before this cluster was restored/,
+      /does not match this cluster|another cluster|before this cluster was restored/,
     )
   }
   const named = await otherCli(`get /app/old --print-value-only --from ${cluster.folder}@2`)
@@ -145,9 +148,9 @@ describe.each([
 })
 
 test.each([
-  ['unchanged keys', ['in-snapshot'], 'expected if this cluster was restored from it'],
-  ['rewritten keys', ['in-snapshot', 'new'], 'expected if this cluster was restored from it'],
-  ['no keys', [], 'tsctl cannot tell, because the cluster has no'],
+  ['unchanged keys', ['in-snapshot'], 'seems to be from before this cluster was restored'],
+  ['rewritten keys', ['in-snapshot', 'new'], 'seems to be from before this cluster was restored'],
+  ['no keys', [], 'may belong to another cluster'],
 ])('a restored cluster with %s gets its keys, with a warning', async (_, values, warning) => {
   await using restored = await startBackedUpCluster()
   for (const value of values) await restored.put('/app/old', value)
@@ -168,7 +171,7 @@ test('the backup of a clone is refused while it is being written', async () => {
   await staging.put('/app/db', 'staging')
   const prodCli = await createContextCli({ ...prod, folder: staging.folder })
   await staging.record(async () => {
-    const stderr = expect.stringContaining('another cluster is being backed up to it')
+    const stderr = expect.stringContaining('another cluster, which is still being backed up to it')
     expect(await prodCli('rollback /app --from @h1 --yes')).toMatchObject({ code: 1, stderr })
   })
   // The last sample is recent, but none follows.
@@ -212,7 +215,7 @@ test('the snapshot commands say what to use in place of a context that they cann
   })
   const files = { ...systemFiles, exists: async (file: string) => file === 'prod' }
   const { stderr } = await cli(`snapshot save ${cluster.dir}/new.db --from prod@1s`, { files })
-  expect(stderr).toMatch(/prod is both a context and a local path; the path was used, .* B@1s/)
+  expect(stderr).toMatch(/prod was read as a local path, .* B@1s/)
 })
 
 test('a reader says so if the cluster has no key left to compare', async () => {

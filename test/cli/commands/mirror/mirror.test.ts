@@ -30,7 +30,7 @@ test('status and the metrics show the position', async () => {
   expect(await mirror('status --max-lag 1h')).toMatch(/^0 PREFIX.*\n\/app .* following +2 /)
   for (const [hours, problem] of [
     [2, /^1 .*more than --max-lag/s],
-    [-2, /^1 .*a clock is wrong/s],
+    [-2, /^1 .*check the clocks/s],
   ] as const) {
     const clock = { ...systemClock, wall: () => Date.now() + hours * 3_600_000 }
     expect(await mirror('status /app --max-lag 1h', { clock })).toMatch(problem)
@@ -63,7 +63,7 @@ test('a write of another client stops the mirror until a confirmed reset', async
   await destination.put('/app/foreign')
   expect(await agent.code).toBe(7)
   const before = await destination.read('')
-  const suggested = /run: tsctl (.*)/.exec(agent.stderr())?.[1]?.split(' ') ?? []
+  const suggested = /with:\s+tsctl (.*)/.exec(agent.stderr())?.[1]?.split(' ') ?? []
   expect((await run(suggested, { connection: 'real' })).shown).toBe('- /app/foreign\n')
   expect(await mirror('follow /app')).toMatch(/^7 .*changed the key "\/app\/foreign"/)
   expect(await mirror('promote /app')).toMatch(/^7 .*has stopped/)
@@ -131,6 +131,6 @@ test('the advice for a full destination does not change the source', async () =>
   const { source, destination, mirror } = await startMirroredServers({ quotaBackendBytes: 1 })
   await source.put('/app/a')
   const output = await mirror('reset /app')
-  expect(output).toContain(`tsctl --endpoints ${destination.url} doctor`)
-  expect(output).not.toMatch(/compaction|disarm/)
+  expect(output).toContain(`tsctl --endpoints ${destination.url} compaction`)
+  expect(output).not.toContain(source.url)
 })

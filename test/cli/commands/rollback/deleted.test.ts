@@ -105,7 +105,7 @@ test.each([
     expect(await cli(`rollback ${prefix} --deleted`)).toMatchObject({
       stdout: '1 written, 0 deleted\n',
       stderr: expect.stringContaining(
-        `are left out: ${keys.join(', ')}; to include such keys, make the prefix's last character the separator: ${flag}`,
+        `are left out: ${keys.join(', ')}; to match every key that begins with the prefix, add ${flag}`,
       ),
     })
     expect(await cli(`rollback ${prefix} --deleted ${flag}`)).toMatchObject({
@@ -124,6 +124,6 @@ test('a script learns which revisions were not searched, even if keys were resto
   })
   const { stderr } = await cli(`rollback /cut/ --deleted --from ${cluster.folder}`)
   expect(stderr).toContain(
-    'B ends at revision 12; keys that were created after that and then deleted cannot be found',
+    'B ends at revision 12; keys that were created after that cannot be restored from it',
   )
 })

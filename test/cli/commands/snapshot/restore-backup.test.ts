@@ -117,10 +117,7 @@ describe('several members', () => {
     const exact = 'D/b@2026-12-23T14:01:00.000Z'
     expect((await restore(`D/b@9m ${members}`)).stderr).toContain(`members from ${exact}\n`)
     expect((await restore(`${exact} ${members}`)).stderr).toMatch(
-      new RegExp(
-        'authentication enabled\\nusers or roles changed between that .* one ' +
-          '\\(.* 14:02:00\\), so the restored ones may be out of date\\n$',
-      ),
+      /authentication enabled\nusers or roles changed between then and .* 14:02:00, so the restored ones may be out of date\n$/,
     )
   })
 
@@ -151,12 +148,12 @@ describe('several members', () => {
     await writeBackup('b')
     const { stderr } = await restore(`D/b@h1:3 ${members} --bump-revision 100 --mark-compacted`)
     expect(stderr).toContain('every member must start at revision 104')
-    expect(stderr).toContain('bumped by 101 instead of 100')
+    expect(stderr).toContain('newest revision (4)')
   })
 })
 
 describe('users and roles', () => {
-  const older = 'users and roles come from the snapshot of 2026-12-23 14:00:00, revision 2'
+  const older = 'users and roles are as of 2026-12-23 14:00:00'
 
   async function damage(file: string): Promise<void> {
     const bytes = await readFile(file)
@@ -166,7 +163,7 @@ describe('users and roles', () => {
   test('a restore says how old they are', async () => {
     await writeBackup('b', { auths: [noUsers, withUsers] })
     expect((await restore('D/b')).stderr).toContain(
-      'snapshot of 2026-12-23 14:02:00, revision 3, with authentication enabled\n',
+      'as of 2026-12-23 14:02:00, with authentication enabled\n',
     )
   })
 
@@ -306,11 +303,11 @@ describe('two backups in one folder', () => {
       'backup status D/b --max-lag 1h',
     ]
     for (const line of readers) {
-      const refusal = { code: 1, stderr: expect.stringContaining('belong to different backups') }
+      const refusal = { code: 1, stderr: expect.stringContaining('the files of different backups') }
       expect(await cli(line), line).toMatchObject(refusal)
     }
-    expect((await restore('D/b')).stderr).toMatch(/D\/b@h1 \(cluster a, .* D\/b@h2 \(cluster b, /)
-    expect((await restore('D/b@h1')).stderr).toContain('reading only history @h1')
+    expect((await restore('D/b')).stderr).toMatch(/D\/b@h1 \(cluster a, .* D\/b@h2 \(cluster b, /s)
+    expect((await restore('D/b@h1')).stderr).toContain('reading only that of cluster a')
     expect(await valueIn('D/new')).toBe('a4')
     expect(await valueIn('D/b@h2:4')).toBe('b4')
   })
@@ -326,13 +323,13 @@ describe('two backups in one folder', () => {
       'b',
       (await readdir(store.name)).map((name) => path.join(store.name, name)),
     )
-    expect((await restore('D/b')).stderr).toContain('belong to different backups')
+    expect((await restore('D/b')).stderr).toContain('the files of different backups')
   })
 
   test('that could also be one backup with a lost file get a warning', async () => {
     await writeBackup('b')
     await copyInto('b', (await writeBackup('other', { ...longer, historyNumber: 2 })).slice(4))
-    const stderr = expect.stringContaining('are from another backup, or the file after them')
+    const stderr = expect.stringContaining('may be from another backup')
     expect(await restore('D/b')).toMatchObject({ code: 0, stderr })
   })
 
@@ -342,7 +339,7 @@ describe('two backups in one folder', () => {
     expect((await cli('export --from D/b@h2:4')).stderr).toBe('')
     expect(await cli('get key --print-value-only --from D/b@14:01')).toMatchObject({
       stdout: 'a3\n',
-      stderr: expect.stringContaining('to cluster a; the newest history belongs to cluster b'),
+      stderr: expect.stringContaining('reading the data of cluster a'),
     })
   })
 })

@@ -203,7 +203,7 @@ test('the remedy for a full database first ends an open snapshot', () => {
   expect(findingsOf({ alarms: ['NOSPACE'], members: periodsOf([text, text]) })).toMatchObject([
     {
       remedy: expect.stringMatching(
-        /^first stop the snapshot download from member a, .* defrag --cluster/,
+        /^first stop the snapshot download from member a, .* defrag --cluster/s,
       ),
     },
   ])

@@ -71,7 +71,7 @@ describe('transaction input', () => {
     const { code, stderr } = await runTxn('mod("a") = "0"\n\nput a b\n')
     expect([code, stderr]).toEqual([
       3,
-      'a transaction has three sections, each ended by an empty line\nError: EOF\n',
+      'nothing was sent: the input needs three sections (comparisons, success requests, failure requests), each ended by an empty line\nError: EOF\n',
     ])
   })
 

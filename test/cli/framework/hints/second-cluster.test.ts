@@ -39,3 +39,13 @@ test('the flags for a context belong to `context set`', () => {
     'tsctl context set dr',
   )
 })
+
+test('--leases keep is suggested only within one cluster', async () => {
+  await using source = await startServer()
+  await using other = await startServer()
+  await tsctl(source, 'put', '/a/k', 'v', '--ttl', '1h')
+  expect(await tsctl(source, 'copy', '/a', '/b')).toContain('use --leases keep')
+  expect(await tsctl(source, 'copy', '/a', '/b', '--to', other.endpoint)).toContain(
+    'use --leases renew',
+  )
+})

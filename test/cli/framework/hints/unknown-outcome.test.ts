@@ -7,6 +7,6 @@ import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 test('a write to a full database may have been applied only if it filled the database', () => {
   expect(describeOutcome(new EtcdError('noSpace'))).toBe('')
   expect(describeOutcome(withUnknownOutcome(new EtcdError('noSpace')))).toBe(
-    'The request may have been applied if it was the one that exceeded the space quota.\n',
+    'The request may have been applied if it was the one that filled the database.\n',
   )
 })

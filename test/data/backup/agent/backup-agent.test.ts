@@ -119,7 +119,7 @@ test('revisions compacted while no agent was running form a gap between two runs
   const location = { path: '/backup', revision: compacted - 1 }
   await expect(
     openBackupSource({ files, openBucket: noBucket, clock: systemClock }, location),
-  ).rejects.toThrow(`the nearest restorable states are @${before} and @${compacted}`)
+  ).rejects.toThrow(new RegExp(`nearest restorable states are .*@${before} and .*@${compacted}`))
   await expectSameHash(store, connection)
 })
 

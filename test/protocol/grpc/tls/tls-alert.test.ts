@@ -12,7 +12,7 @@ test.each([
   ['ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED', 'certificateMissing', 'certificate required'],
 ] as const)('recognizes %s', (code, fault, text) => {
   const error = Object.assign(new Error('tls'), { code })
-  expect(toDialError(address, error, true).fault).toBe(fault)
+  expect(toDialError(address, error, { usesTls: true }).fault).toBe(fault)
   const alert = parseTlsAlert(error)
   expect(alert && alertText(alert)).toBe(`remote error: tls: ${text}`)
 })
@@ -20,4 +20,13 @@ test.each([
 test('does not treat other errors as alerts', () => {
   expect(parseTlsAlert({ code: 'ERR_SSL_WRONG_VERSION_NUMBER' })).toBeUndefined()
   expect(parseTlsAlert({ code: 'ERR_SSL_X_ALERT_toString' })).toBeUndefined()
+})
+
+test('a reset suggests TLS only if no connection without TLS has worked', () => {
+  const reset = Object.assign(new Error('reset'), { code: 'ECONNRESET' })
+  const reasons = [false, true].map(
+    (hasConnected) =>
+      toDialError({ host: '127.0.0.1', port: 1 }, reset, { usesTls: false, hasConnected }).reason,
+  )
+  expect(reasons).toEqual(['connection reset (does it expect TLS?)', 'connection reset'])
 })

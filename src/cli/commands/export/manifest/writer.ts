@@ -84,7 +84,7 @@ async function createFolderWriter(
 ): Promise<ManifestWriter> {
   const stat = await files.stat(folder)
   if (stat !== undefined && !(stat.isDirectory && (await files.list(folder)).length === 0)) {
-    throw exportError(`${folder} exists and is not empty: choose another one`)
+    throw exportError(`${folder} exists and is not empty: choose another folder`)
   }
   await files.makeDir(folder)
   const usedNames = new Set<string>()

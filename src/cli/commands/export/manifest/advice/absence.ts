@@ -61,7 +61,7 @@ export async function explainAbsence(
   return `${subject}, the last one ${when}; --deleted exports their last states`
 }
 
-export function formatDeletion({ revision, revisionBefore, time }: Deletion): string {
+function formatDeletion({ revision, revisionBefore, time }: Deletion): string {
   if (revision === undefined) return `after revision ${revisionBefore}`
   return `at revision ${revision}${time === undefined ? '' : ` (${formatChangeTime(time)})`}`
 }

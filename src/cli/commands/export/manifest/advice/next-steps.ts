@@ -12,9 +12,15 @@ import type { Candidate } from '../read/candidates.js'
 import type { Comparisons, Difference, Presence } from '../read/present-state.js'
 import type { ManifestExportOptions } from '../scope.js'
 import { patchLine, pipeLine } from './kubectl-commands.js'
-import { countObjects, createSectionFormatter, formatObjectName, titled } from './notes.js'
+import {
+  countObjects,
+  createSectionFormatter,
+  formatObjectName,
+  titled,
+  type VolumeAdvice,
+} from './notes.js'
 import type { SuggestedExports } from './suggested-exports.js'
-import { describeUndoSteps, replaceReason } from './undo-steps.js'
+import { describeChangedMetadata, describeUndoSteps } from './undo-steps.js'
 
 export interface RestorePlan {
   /** The selected objects, including those that are not written because they exist. */
@@ -26,21 +32,45 @@ export interface RestorePlan {
   readonly isPresentState: boolean
   /** Whether the objects that exist are not written. */
   readonly omitsExisting: boolean
+  readonly volumes: VolumeAdvice
   readonly exports: SuggestedExports
   readonly options: ManifestExportOptions
 }
 
 export function describeNextSteps(plan: RestorePlan): string[] {
   if (plan.objects.length === 0) return []
-  return [
-    ...(plan.isPresentState ? [] : describeCommands(plan)),
+  const followUps = [
     ...describeApplyDefects(plan),
-    ...describeLastApplied(plan),
     ...describeCustomResources(plan),
     ...describeOwners(plan),
     ...describeManagers(plan),
+    ...plan.volumes.steps,
+  ]
+  const unchangedCount = withPresence(plan, 'unchanged').length
+  return [
+    ...(unchangedCount === 0
+      ? []
+      : [`${countObjects(unchangedCount)} unchanged in the cluster${treatmentOf(plan)}`]),
+    ...describeChangedMetadata(plan.differences),
+    ...describeLastApplied(plan),
+    ...plan.volumes.warnings,
+    ...(plan.isPresentState ? followUps : numberSteps([...describeCommands(plan), ...followUps])),
   ]
 }
+
+/** Numbers the steps, if there are several. A step is a line with the indented lines below it. */
+function numberSteps(lines: readonly string[]): readonly string[] {
+  const isTitle = (line: string): boolean => !line.startsWith(' ')
+  if (lines.filter(isTitle).length < 2) return lines
+  let number = 0
+  return [
+    'to restore, follow these steps in order (tsctl does not run them):',
+    ...lines.map((line) => (isTitle(line) ? `step ${++number}: ${line}` : line)),
+  ]
+}
+
+const treatmentOf = ({ omitsExisting }: RestorePlan): string =>
+  omitsExisting ? ' (not exported)' : ''
 
 const withPresence = ({ objects, comparisons }: RestorePlan, presence: Presence): Candidate[] =>
   objects.filter((object) => (comparisons?.get(object)?.presence ?? 'missing') === presence)
@@ -50,16 +80,16 @@ const isAppliedWhole = ({ differences, omitsExisting }: RestorePlan): boolean =>
   omitsExisting || differences.size === 0
 
 function describeCommands(plan: RestorePlan): string[] {
-  const { objects, comparisons, differences, omitsExisting, exports, options } = plan
+  const { objects, comparisons, differences, exports, options } = plan
   const sendAll = (args: string): string =>
     options.folder === undefined
       ? pipeLine(exports.whole(), args)
       : `  kubectl ${args} -f ${quoteForLocalShell(options.folder)}`
   if (comparisons === undefined) {
     return [
-      'the export was not compared with a running cluster; to create the objects that are missing:',
+      'to create the objects that are missing (the export was not compared with a cluster):',
       sendAll(applyArgs),
-      `to revert the objects that still exist (${replaceReason}):`,
+      `to revert the objects that still exist:`,
       sendAll('replace'),
     ]
   }
@@ -72,21 +102,16 @@ function describeCommands(plan: RestorePlan): string[] {
     : missing
         .toSorted((a, b) => getApplyRank(a.groupKind) - getApplyRank(b.groupKind))
         .map(({ key }) => pipeLine(exports.single(key), applyArgs))
-  const unchangedCount = withPresence(plan, 'unchanged').length
-  const treatment = omitsExisting ? ' (not exported)' : ''
+  const treatment = treatmentOf(plan)
   return [
-    ...(unchangedCount === 0
-      ? []
-      : [`${countObjects(unchangedCount)} unchanged in the cluster${treatment}`]),
+    ...section(
+      `these objects are still being deleted${treatment}; wait until they are gone`,
+      withPresence(plan, 'terminating'),
+    ),
     ...describeUndoSteps(differences, { exports, treatment }),
     ...titled(
       `${countObjects(missing.length)} not in the cluster; to restore:`,
       missing.length === 0 ? [] : applyLines,
-    ),
-    ...section(
-      `these objects are still being deleted${treatment}; ` +
-        'wait until they are gone before you apply the export',
-      withPresence(plan, 'terminating'),
     ),
   ]
 }
@@ -142,8 +167,7 @@ function describeCustomResources(plan: RestorePlan): string[] {
     `  kubectl wait ${quoteForLocalShell(`crd/${name}`)} --for condition=Established`
   if (hasResources && definitions.length > 0 && !isPresentState) {
     return [
-      'kubectl rejects custom resources until their CRD is established; ' +
-        'if it does, wait and apply the export again:',
+      'if kubectl rejects the custom resources, wait for their CRD and then repeat the restore:',
       ...definitions.map(waitLine),
     ]
   }
@@ -151,9 +175,9 @@ function describeCustomResources(plan: RestorePlan): string[] {
   if (deleted === undefined || namespace !== undefined || definition !== undefined) return []
   if (hasResources) {
     return [
-      'the exported custom resources may have owned other objects, such as Secrets, that were ' +
-        'garbage-collected and are not exported; list them with `find --deleted`, or, ' +
-        'if the CRD was deleted, export everything with --crd NAME --deleted',
+      'look for Secrets and other objects that were deleted with these resources, ' +
+        'using `find --deleted` (if their CRD was deleted too, ' +
+        '--crd NAME --deleted exports them all)',
     ]
   }
   const hint = options.encryptionConfig
@@ -184,16 +208,14 @@ function describeManagers(plan: RestorePlan): string[] {
     ['replace', 'recreate'].includes(differences.get(object)?.method.kind ?? '')
   const risks = [
     managers.length > 0 &&
-      'the restore changes who owns the fields, ' +
-        `so the next server-side apply by ${managers.join(', ')} can fail with a conflict`,
+      `the next server-side apply by ${managers.join(', ')} can fail with a conflict`,
     restored.some((object) => object.hasLastApplied && isCreatedOrReplaced(object)) &&
-      'after kubectl replace or create, ' +
-        'the next client-side `kubectl apply` would remove fields that other tools have set',
+      'the next client-side `kubectl apply` would remove fields that other tools have set',
   ].filter(Boolean)
   if (risks.length === 0) return []
   const shell = localShell() === 'windows' ? 'Invoke-Expression' : 'sh'
   return [
-    `${risks.join('; ')}; to prevent that, run this after the restore (it resets managedFields):`,
+    `after the restore, repair managedFields, or ${risks.join(' and ')}:`,
     `  ${exports.whole('--field-managers')} | ${shell}`,
   ]
 }

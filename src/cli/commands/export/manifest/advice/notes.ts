@@ -83,7 +83,10 @@ export function describeSelection(
   const lostOwnersOf = (object: Candidate): string => {
     const valid = comparisons?.get(object)?.owners.map(formatOwner) ?? []
     const lost = object.owners.filter((owner) => !valid.includes(formatOwner(owner)))
-    return lost.length === 0 ? '' : `owned by ${[...new Set(lost.map(groupKindOf))].join(', ')}`
+    const kinds = lost.map((owner) =>
+      owner.kind ? groupKindOf(owner) : 'an object of unknown kind',
+    )
+    return lost.length === 0 ? '' : `owned by ${[...new Set(kinds)].join(', ')}`
   }
   const owned = exported.filter((one) => !hasPresence(one, 'unchanged') && lostOwnersOf(one))
   const running = created.filter(
@@ -175,6 +178,12 @@ export interface ClaimedVolume {
   readonly state: VolumeState
 }
 
+export interface VolumeAdvice {
+  /** The volumes that are lost or in danger, which is more urgent than any step of the restore. */
+  readonly warnings: readonly string[]
+  readonly steps: readonly string[]
+}
+
 /**
  * Returns the lines that say how the claims get their volumes. `areClaimsDeleted` is false if the
  * export shows only a moment at which the claims existed, and nothing that happened later.
@@ -182,17 +191,17 @@ export interface ClaimedVolume {
 export function describeVolumes(
   volumes: readonly ClaimedVolume[],
   { areClaimsDeleted }: { areClaimsDeleted: boolean },
-): string[] {
+): VolumeAdvice {
   const commands = volumes
     .filter(({ state }) => state.kind === 'held')
     .map(({ claim }) => `  ${formatKubectl(freeVolumeArgs(claim))}`)
   const title = areClaimsDeleted
     ? 'these volumes are bound to the deleted claims; unbind them, or the new claims stay Pending:'
     : 'if the claims have been deleted, unbind their volumes, or the new claims stay Pending:'
-  return [
-    ...volumes.flatMap((volume) => describeVolumeProblem(volume, { areClaimsDeleted })),
-    ...(commands.length === 0 ? [] : [title, ...commands]),
-  ]
+  return {
+    warnings: volumes.flatMap((volume) => describeVolumeProblem(volume, { areClaimsDeleted })),
+    steps: titled(title, commands),
+  }
 }
 
 function describeVolumeProblem(

@@ -40,17 +40,19 @@ export async function suggestExports(
     )
   }
   const separator = bytesToArg(directory.separator)
+  // A deleted namespace is simply an earlier revision. Elsewhere, --deleted also selects objects.
+  const namespaceRevision = namespace === undefined ? undefined : input.earlier?.revision
   const selection = [
     ...(directory.prefix.length === 0 ? [] : [bytesToArg(directory.prefix)]),
     ...flag('--separator', separator === '/' ? undefined : separator),
     ...flag('-n', namespace),
     ...flag('--crd', definition),
-    ...(deleted === undefined ? [] : ['--deleted']),
+    ...(deleted === undefined || namespaceRevision !== undefined ? [] : ['--deleted']),
     ...flag('--since', input.sinceRevision?.toString()),
     ...(keepsAll ? ['--all'] : []),
   ]
   return {
-    whole: (...flags) => format([...selection, ...flags]),
+    whole: (...flags) => format([...selection, ...flags], namespaceRevision),
     single: (key) =>
       format(
         [bytesToArg(key), ...(input.areLastStates ? ['--deleted'] : [])],

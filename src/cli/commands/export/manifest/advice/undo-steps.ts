@@ -7,8 +7,6 @@ import { patchLine, pipeLine } from './kubectl-commands.js'
 import { countObjects, createSectionFormatter, formatObjectName, titled } from './notes.js'
 import type { SuggestedExports } from './suggested-exports.js'
 
-export const replaceReason = 'unlike apply, replace also removes fields that were added since'
-
 /** `treatment` continues the phrase `modified in the cluster`. */
 export function describeUndoSteps(
   differences: ReadonlyMap<Candidate, Difference>,
@@ -40,6 +38,14 @@ export function describeUndoSteps(
       )
     }
   }
+  return [
+    ...titled(`${countObjects(replacements.length)} ${state}; to revert:`, replacements),
+    ...otherSteps,
+  ]
+}
+
+/** Lists the labels, owners and other metadata that differ in the cluster. */
+export function describeChangedMetadata(differences: ReadonlyMap<Candidate, Difference>): string[] {
   const section = createSectionFormatter([...differences.keys()])
   const listMetadata = (title: string, select: (difference: Difference) => readonly string[]) => {
     const remarkOf = (object: Candidate): string => {
@@ -49,17 +55,9 @@ export function describeUndoSteps(
     return section(title, [...differences.keys()].filter(remarkOf), { remarkOf })
   }
   return [
-    ...titled(
-      `${countObjects(replacements.length)} ${state}; to revert (${replaceReason}):`,
-      replacements,
-    ),
-    ...otherSteps,
+    ...listMetadata('reverting will remove this newer metadata', ({ added }) => added),
     ...listMetadata(
-      'reverting also removes this metadata, which was added since',
-      ({ added }) => added,
-    ),
-    ...listMetadata(
-      'in the cluster, these objects have since lost their ownerReference to the owner shown',
+      'in the cluster, these objects are no longer linked to their owner',
       ({ lostOwners }) => lostOwners,
     ),
   ]

@@ -82,7 +82,8 @@ export async function findDefinitionKeys(
   for (const entry of unknown) if (state === source || entry.isDeleted) found.add(entry)
   if (survivors.length > 0) {
     ctx.warn(
-      `${countObjects(survivors.length)} encrypted and not exported, but still in the cluster\n`,
+      `${countObjects(survivors.length)} encrypted and not exported, but still in the cluster, ` +
+        'so no restore is needed\n',
     )
   }
   return { keys: entries.filter((entry) => found.has(entry)).map(({ key }) => key), isRequested }

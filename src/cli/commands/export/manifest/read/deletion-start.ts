@@ -98,6 +98,9 @@ export async function tryFindDeletionStart(
   }
 }
 
+export const formatDeletionTime = (time: LastIntactState['deletionTime']): string =>
+  time === undefined ? '' : ` (${formatChangeTime(time)})`
+
 /** Says when a deletion began, as in `at revision 1756 (2026-12-25 14:05:01)`. */
 export function formatDeletionStart({
   revision,
@@ -105,8 +108,7 @@ export function formatDeletionStart({
   isBeforeGap,
 }: LastIntactState): string {
   if (isBeforeGap) return `in a gap of the history after revision ${revision}`
-  const time = deletionTime === undefined ? '' : ` (${formatChangeTime(deletionTime)})`
-  return `at revision ${revision + 1}${time}`
+  return `at revision ${revision + 1}${formatDeletionTime(deletionTime)}`
 }
 
 /** Implements --deleted for `container`: returns its last complete moment, and reports it. */
@@ -134,18 +136,18 @@ export async function chooseLastCompleteMoment(
     )
   }
   const { revision, isBeforeGap } = lastComplete
-  const start = formatDeletionStart(lastComplete)
+  const time = formatDeletionTime(lastComplete.deletionTime)
   if (isInUse && container.mustBeGone) {
     const advice = `leave out --deleted and set --from to revision ${revision}`
     throw exportError(
-      `${exists}: it was deleted ${start} and created again; ` +
+      `${exists}: it was deleted${time} and created again; ` +
         `to export its earlier objects, ${advice}`,
     )
   }
   printNotices(ctx, [
-    `the deletion of ${label} began ${start}; exporting revision ${revision}`,
+    `exporting ${label} as it was just before its deletion${time}`,
     ...(isBeforeGap
-      ? ['the history has a gap after that revision, so the export may lack the last changes']
+      ? ['the history has a gap before the deletion, so the export may lack the last changes']
       : []),
     ...(await describeEarlierDeletion(scope, container, revision)),
     ...(current !== undefined && !isInUse
@@ -168,7 +170,8 @@ async function describeEarlierDeletion(
   const { lastComplete } = search
   if (lastComplete === undefined) return search.hasFailed ? search.warnings : []
   return [
-    `${container.label} was also deleted earlier, ${formatDeletionStart(lastComplete)}; ` +
+    `${container.label} was also deleted ` +
+      `earlier${formatDeletionTime(lastComplete.deletionTime)}; ` +
       'to export the state before that, ' +
       `leave out --deleted and set --from to revision ${lastComplete.revision}`,
   ]

@@ -3,11 +3,10 @@ import { groupByDeletion } from '../../../../../data/keyspace/deleted/plan-undel
 import type { PastState } from '../../../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import { openDeletedKeys } from '../../../../framework/flags/deleted-flags.js'
-import { formatDeletion } from '../advice/absence.js'
 import type { ExportScope, ManifestExportOptions } from '../scope.js'
 import { deletedVolumeLookup, type VolumeLookup } from './claimed-volumes.js'
 import { definitionContainer, findDefinitionKeys } from './definition.js'
-import { type Container, chooseLastCompleteMoment } from './deletion-start.js'
+import { type Container, chooseLastCompleteMoment, formatDeletionTime } from './deletion-start.js'
 import { namespaceContainer } from './namespace.js'
 import {
   createDeletedReader,
@@ -51,12 +50,12 @@ export async function withInput(
     const { groups } = await groupByDeletion(deletedKeys, { leases: 'skip' })
     const [newest] = groups
     if (newest !== undefined) {
-      const when = formatDeletion(newest.deletion)
+      const { time, revisionBefore, revision = revisionBefore + 1 } = newest.deletion
       ctx.warn(
         groups.length === 1
-          ? `exporting the last state before the deletion ${when}\n`
-          : `exporting objects that were deleted at different times, most recently ${when}; ` +
-              'to leave out those deleted earlier, pass a revision or time to --since\n',
+          ? `exporting the last state before the deletion${formatDeletionTime(time)}\n`
+          : 'exporting the objects of several deletions; for only the last one, ' +
+              `add --since ${revision}\n`,
       )
     }
     return action({

@@ -34,8 +34,7 @@ export async function warnIfTerminating(
     const advice =
       search.lastComplete === undefined
         ? noState
-        : `to export the state before the deletion (revision ${search.lastComplete.revision}), ` +
-          `use --namespace ${name} --deleted`
+        : `to export all of them, use --namespace ${name} --deleted`
     ctx.warn(`the namespace ${name} was being deleted, so objects may be missing; ${advice}\n`)
   }
 }

@@ -66,7 +66,7 @@ test('the deleted definition alone is a v1 manifest, and points to its objects',
 
 test('the deleted objects alone come with a warning about what they owned', async () => {
   const { stderr } = await exportManifest('/registry/example.com/databases', '--deleted')
-  expect(stderr).toMatch(/garbage-collected.*--crd/)
+  expect(stderr).toMatch(/deleted with these resources.*--crd/)
 })
 
 test('exports the objects of all namespaces, after the data that they owned', async () => {
@@ -82,7 +82,8 @@ test('exports the objects of all namespaces, after the data that they owned', as
     ],
   ])
   expect(documents.at(-1).apiVersion).toBe('example.com/v1')
-  expect(stderr).toContain(`exporting revision ${complete}\n`)
+  expect(stderr).toMatch(/step 1: .*to revert.*step 2: .*to restore.*step 3: .*their CRD/s)
+  expect(stderr).toContain('as it was just before its deletion\n')
   expect(stderr).toContain('StatefulSet.apps: a/db (owned by Database.example.com orders)')
   expect(stderr).toContain(`not-yet-collected --from ${complete} | kubectl replace -f -`)
   expect(stderr).toContain('1 object is encrypted and not exported')

@@ -249,8 +249,9 @@ describe('--deleted', () => {
     const { code, names, documents, stderr } = await exportManifest('-n', 'd', '--deleted')
     expect([code, names, documents[1].data]).toEqual([0, wholeNamespace, { a: 'bmV3' }])
     expect(stderr.split('\n')[0]).toBe(
-      `the deletion of the namespace d began at revision ${complete + 1}; exporting revision ${complete}`,
+      'exporting the namespace d as it was just before its deletion',
     )
+    expect(stderr).toContain(`-n d --from ${complete} | kubectl apply`)
     expect(stderr).toMatch(/to restore:.*--deleted --from \d/s)
   })
 
@@ -261,7 +262,7 @@ describe('--deleted', () => {
       expect([code, stderr]).toEqual([
         0,
         expect.stringContaining(
-          `may be missing; to export the state before the deletion (revision ${complete}),`,
+          'may be missing; to export all of them, use --namespace d --deleted',
         ),
       ])
     }
@@ -290,7 +291,7 @@ describe('--deleted', () => {
     const all = await exportManifest('/registry/configmaps/d', '--deleted')
     expect([all.names, all.stderr]).toEqual([
       ['ConfigMap c', 'ConfigMap obsolete'],
-      expect.stringContaining('deleted at different times'),
+      expect.stringContaining('of several deletions'),
     ])
     const recent = await exportManifest(
       '/registry/configmaps/d',
@@ -353,9 +354,7 @@ describe('--deleted', () => {
     await remove('namespaces/twice')
     const { stderr } = await exportManifest('-n', 'twice', '--deleted')
     expect(stderr).toMatch(
-      new RegExp(
-        `exporting revision ${first + 2}\nthe namespace .* was also deleted earlier, .* revision ${first}\n`,
-      ),
+      new RegExp(`was also deleted earlier; .* revision ${first}\n.*\n.* --from ${first + 2} `),
     )
   })
 
