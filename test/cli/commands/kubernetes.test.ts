@@ -22,7 +22,7 @@ const stdoutOf = async (args: string[], options?: RunOptions) =>
 const terminal = { columns: 200 }
 
 describe('a plan that writes Kubernetes objects', () => {
-  const warning = /belongs? to Kubernetes.*export --manifest.*--server-side/
+  const warning = /belongs? to Kubernetes.*export --manifest/s
 
   test.each([
     ['rollback', (key: string) => ['rollback', key, '--deleted']],

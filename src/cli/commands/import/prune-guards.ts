@@ -24,7 +24,7 @@ export async function requirePrunableInput(
   if (prefix.length === 0) {
     if (kind === 'export')
       throw new UsageError('--prune needs a prefix: without one it could delete every key')
-    const reason = 'the input does not say under which prefix keys may be deleted'
+    const reason = 'the input names no prefix to prune and may be incomplete'
     throw new UsageError(`${name}: --prune needs --to-prefix, because ${reason}`, ExitCode.failure)
   }
   await requireNonEmptySource({ name, countKeys: async () => [keyCount] }, directory)

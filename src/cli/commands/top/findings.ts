@@ -24,7 +24,7 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
   const { members, writes, alarms = [], lacksRoot, maintenanceFacts } = activity
   // The remedies maintain the cluster or read all keys.
   const admin = lacksRoot ? settingsAsUser('root', ctx) : ctx
-  const keysHint = `to find out, run \`doctor\`${lacksRoot ? ' as the etcd user root' : ''}`
+  const keysHint = `\`doctor\` shows their size${lacksRoot ? ' to the etcd user root' : ''}`
   const observations = [
     ...assessSpace(alarms, members).map((it) => ({
       ...it,

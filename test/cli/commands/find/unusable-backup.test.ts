@@ -99,7 +99,9 @@ test('a backup of another history is not read without a warning', async () => {
   for (const line of readers) {
     const { stderr } = await otherCli(line, later)
     expect(
-      stderr.match(/the backup in B (does not match this|belongs to another) cluster/g),
+      stderr.match(
+        /the backup in B (does not match this|(may belong|belongs) to another|seems .* this) cluster/g,
+      ),
       line,
     ).toHaveLength(1)
     expect((await cli(line)).stderr, line).not.toMatch(

@@ -252,5 +252,5 @@ test('an interrupted watch is a warning, and the time that it missed is not exam
 })
 
 test('the general remedy for a full database points to doctor', () => {
-  expect(findingsOf({ alarms: ['NOSPACE'] })[0]?.remedy).toContain('to find out, run `doctor`')
+  expect(findingsOf({ alarms: ['NOSPACE'] })[0]?.remedy).toContain('`doctor` shows their size')
 })

@@ -175,7 +175,7 @@ function describeCustomResources(plan: RestorePlan): string[] {
   if (deleted === undefined || namespace !== undefined || definition !== undefined) return []
   if (hasResources) {
     return [
-      'look for Secrets and other objects that were deleted with these resources, ' +
+      'look for deleted objects that these resources owned, such as Secrets, ' +
         'using `find --deleted` (if their CRD was deleted too, ' +
         '--crd NAME --deleted exports them all)',
     ]

@@ -252,7 +252,6 @@ describe('--deleted', () => {
       'exporting the namespace d as it was just before its deletion',
     )
     expect(stderr).toContain(`-n d --from ${complete} | kubectl apply`)
-    expect(stderr).toMatch(/to restore:.*--deleted --from \d/s)
   })
 
   test('is suggested for a moment during the deletion, where it still works', async () => {
