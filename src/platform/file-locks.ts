@@ -19,7 +19,7 @@ export type OpenWithFlags = (file: string, flags: number) => Promise<{ close(): 
 const bsdFlags = { shared: 0x10 | constants.O_NONBLOCK, exclusive: 0x20 | constants.O_NONBLOCK }
 
 /** libuv's UV_FS_O_EXLOCK opens a file without sharing, which fails if it is open elsewhere. */
-const windowsFlags = { shared: 0, exclusive: 0x1000_0000 }
+export const windowsFlags = { shared: 0, exclusive: 0x1000_0000 }
 
 const flagsByPlatform: Readonly<Record<string, typeof bsdFlags>> = {
   darwin: bsdFlags,

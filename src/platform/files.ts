@@ -109,7 +109,10 @@ export const systemFiles: Files = {
 }
 
 const loadLocks = async (): Promise<FileLocks> =>
-  (await import('./file-locks.js')).createFileLocks(process.platform, fs.open)
+  (await import('./file-locks.js')).createFileLocks(
+    process.platform,
+    (await import('./locking-open.js')).openWithLockFlags,
+  )
 
 /** On Windows, a virus scanner or an indexer briefly opens a new file, which blocks its rename. */
 const renameRetryDelaysMs = [10, 50, 200, 500, 1000]

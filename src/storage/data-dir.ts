@@ -76,7 +76,8 @@ export async function openDataDir(dir: string, options: DataDirOptions): Promise
     const contents = await checkComplete(paths, options)
     return { dir, snapDir, walDir, dbFile: paths.dbFile, ...contents, close: unlock }
   } catch (error) {
-    await unlock()
+    // A failure here must not hide the cause. The next start recognizes a stale lock file.
+    await unlock().catch(() => undefined)
     throw error
   }
 }
