@@ -13,7 +13,9 @@ COPY LICENSE *.md ./
 COPY docs ./docs
 COPY schemas ./schemas
 RUN node packaging/root-folder.mjs /image /bin/busybox \
-  /usr/share/doc/busybox-static/copyright /usr/share/doc/libc6/copyright
+  /usr/share/doc/busybox-static/copyright /usr/share/doc/libc6/copyright \
+  /usr/share/common-licenses/GPL-2 /usr/share/common-licenses/LGPL-2.1
+RUN dpkg-query --show busybox-static libc6 > /image/usr/share/doc/debian-packages.txt
 RUN ln -s busybox /image/bin/sh
 RUN install -d -o 1000 -g 1000 /image/data
 RUN install -d -m 1777 /image/tmp

@@ -1,5 +1,5 @@
-// This script runs tsctl through what differs between operating systems: files, locks and child
-// processes. It needs only Node and npm, so it also runs where the test suite does not.
+// This script runs tsctl through what differs between operating systems: files, locks, TLS and
+// child processes. It needs only Node and npm, so it also runs where the test suite does not.
 //
 //   node scripts/check/smoke-test.mjs        tests the build of this checkout
 //   node scripts/check/smoke-test.mjs FILE   tests an executable, or the bin/tsctl.js of a package
@@ -8,6 +8,7 @@ import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'
+import http from 'node:http'
 import os from 'node:os'
 import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
@@ -71,8 +72,8 @@ const serverArgs = (dataDir) => [
   '--log-level=warn',
 ]
 
-async function startServer(dataDir) {
-  const server = start(...serverArgs(dataDir))
+async function startServer(dataDir, ...flags) {
+  const server = start(...serverArgs(dataDir), ...flags)
   endpoint = (await server.waitFor(/serving clients on (\S+)\n/))[1]
   return server
 }
@@ -80,7 +81,7 @@ async function startServer(dataDir) {
 const printPidAndWait = 'console.log("pid %d.", process.pid); setTimeout(() => {}, 90_000)'
 
 let server
-/** The steps run in order. One that cannot run returns the reason. */
+/** The steps run in order. One that cannot run returns the reason, which fails a workflow. */
 const steps = {
   async 'server, put and get'() {
     server = await startServer('data')
@@ -145,6 +146,33 @@ const steps = {
       ['-e', process.argv[1]], { stdio: 'inherit', detached: true })`
     return loseLock('-e', startChild, printPidAndWait)
   },
+  async 'the web UI serves its page'() {
+    const ui = start('ui', '--no-open')
+    const [url] = await ui.waitFor(/http:\/\/127\.0\.0\.1:\d+\/\S*(?=\s)/)
+    // `fetch` cannot connect under Wine.
+    const [response] = await once(http.get(url, { agent: false }), 'response')
+    assert.match((await response.toArray()).join(''), /<script/)
+    await ui.kill()
+  },
+  async 'TLS and a password'() {
+    const fixture = (name) => path.join(root, 'fixtures/tls', name)
+    const certificate = [
+      `--cert-file=${fixture('server.crt')}`,
+      `--key-file=${fixture('server.key')}`,
+    ]
+    await startServer(
+      'secure',
+      '--listen-client-urls=https://127.0.0.1:0',
+      '--bcrypt-cost=4',
+      ...certificate,
+    )
+    const trust = `--cacert=${fixture('ca.crt')}`
+    await expectOutput(/OK/, 'put', 'key', 'private', trust)
+    await expectExit(1, /certificate/, 'get', 'key')
+    await expectOutput(/created/, 'user', 'add', 'root:secret', trust)
+    await expectOutput(/Enabled/, 'auth', 'enable', trust)
+    await expectOutput(/private/, 'get', 'key', '--user=root:secret', trust)
+  },
 }
 
 /** Runs Node under a lock, revokes the lease, and waits until the process that printed ends. */
@@ -172,6 +200,8 @@ try {
   console.log(`${program}, tested by Node ${process.version} on ${process.platform}`)
   for (const [name, step] of Object.entries(steps)) {
     const skipReason = await step()
+    if (skipReason !== undefined && process.env.GITHUB_ACTIONS)
+      assert.fail(`${name}: ${skipReason}`)
     console.log(skipReason === undefined ? `ok: ${name}` : `skipped: ${name} (${skipReason})`)
   }
 } finally {

@@ -4,6 +4,7 @@
 import fs from 'node:fs'
 import path from 'node:path'
 import { root } from '../../packaging/options.mjs'
+import { isLatest } from './npm-registry.mjs'
 import { checkVersion } from './program-check.mjs'
 import { outputOf, run } from './programs.mjs'
 /** @import { Release } from './release.mjs' */
@@ -42,7 +43,7 @@ export function buildImage(release) {
  * @param {Release} release
  */
 export function publishImage(release) {
-  const { repository, version, isPrerelease } = release
+  const { repository, version } = release
   const { GITHUB_ACTOR: user, GH_TOKEN: token, GITHUB_OUTPUT: outputFile } = process.env
   const [registry] = repository.image.split('/')
   run('docker', ['login', registry, `--username=${user}`, '--password-stdin'], { input: token })
@@ -51,7 +52,10 @@ export function publishImage(release) {
     run('docker', ['push', imageTag(release, architecture)])
   }
   const index = `${repository.image}:${version}`
-  const tagFlags = [`--tag=${index}`, ...(isPrerelease ? [] : [`--tag=${repository.image}:latest`])]
+  const tagFlags = [
+    `--tag=${index}`,
+    ...(isLatest(release) ? [`--tag=${repository.image}:latest`] : []),
+  ]
   const sources = imageArchitectures.map((architecture) => imageTag(release, architecture))
   run('docker', ['buildx', 'imagetools', 'create', ...tagFlags, ...sources])
   const inspectArgs = ['buildx', 'imagetools', 'inspect', '--format={{json .Manifest}}', index]

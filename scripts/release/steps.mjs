@@ -6,10 +6,11 @@ import { canSign, needsSignature } from '../../packaging/signing.mjs'
 import { allTargets, hostTarget, parseTargets } from '../../packaging/targets.mjs'
 import { buildArchives, describeArchive, testArchive } from './archives.mjs'
 import { verifyChecksums, writeChecksums } from './checksums.mjs'
+import { publishOnGitHub } from './github.mjs'
 import { buildImage, imageArchitectures, imageFile, publishImage } from './image.mjs'
 import { releaseNotes } from './notes.mjs'
-import { buildPackage, publishPackage, testPackage } from './package.mjs'
-import { run } from './programs.mjs'
+import { publishPackage } from './npm-registry.mjs'
+import { buildPackage, testPackage } from './package.mjs'
 /** @import { Release } from './release.mjs' */
 
 /** @type {Record<string, (release: Release, argument?: string) => void>} */
@@ -59,24 +60,6 @@ function publish(release, part = '') {
   if (missing !== undefined) throw new Error(`the release is incomplete: ${missing} is missing`)
   verifyChecksums(release.assets)
   publishers[part](release)
-}
-
-/**
- * gh keeps the release a draft until every file is uploaded.
- * @param {Release} release
- */
-function publishOnGitHub({ tag, assets, notes, isPrerelease, repository }) {
-  const files = fs.readdirSync(assets).map((name) => path.join(assets, name))
-  const flags = [`--repo=${repository.url}`, '--verify-tag', `--prerelease=${isPrerelease}`]
-  run('gh', [
-    'release',
-    'create',
-    tag,
-    ...flags,
-    `--title=${tag}`,
-    `--notes-file=${notes}`,
-    ...files,
-  ])
 }
 
 /** @type {(release: Release, targetList?: string) => void} */

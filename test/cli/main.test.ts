@@ -19,7 +19,7 @@ describe('command lookup', () => {
   test('prints help when there are no arguments', async () => {
     const { code, stdout, stderr } = await run([])
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
-    expect(`${stdout}`).toMatch(/^tsctl .*\n\nUsage:\n {2}tsctl \[command\]\n/)
+    expect(`${stdout}`).toMatch(/^tsctl .*\nThe manual .*\n\nUsage:\n {2}tsctl \[command\]\n/)
   })
 
   test.each([

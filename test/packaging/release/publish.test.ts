@@ -1,5 +1,5 @@
 // Tests the steps that publish a release. npm is real and has a local registry. docker and gh are
-// fakes that record their arguments.
+// fakes that record their arguments, and fail if the second one equals the variable FAILING.
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -44,7 +44,7 @@ async function createRelease() {
   for (const tool of ['docker', 'gh']) {
     write(
       `bin/${tool}`,
-      `#!/bin/sh\necho ${tool} "$@" >> ${folder}/calls; echo '{"digest":"sha256:1"}'`,
+      `#!/bin/sh\necho ${tool} "$@" >> ${folder}/calls; echo '{"digest":"sha256:1"}'; [ "$2" != "$FAILING" ]`,
     )
   }
   const pack = (description: string) => {
@@ -101,10 +101,21 @@ test('an image that fails its test is not saved', async () => {
 
 test('the release on GitHub gets the notes, the archives, the tarball and the checksums', async () => {
   const { release, step, read } = await createRelease()
-  expect(await step('publish github')).toMatchObject({ code: 0 })
-  const args = read('calls').trim().split(' ')
+  expect(await step('publish github', { FAILING: 'view' })).toMatchObject({ code: 0 })
+  expect(read('calls')).toMatch(/ create .*--draft .*\n.* upload .*\n.* edit .*--draft=false/)
+  const args = read('calls').split(/\s/)
+  expect(args).toContain(`--latest=${!release.isPrerelease}`)
   expect(args).toContain(`--notes-file=${release.notes}`)
   expect(args.filter((arg) => arg.startsWith(release.assets))).toHaveLength(allTargets.length + 2)
+})
+
+test('an existing release on GitHub is completed, and does not displace a newer version', async () => {
+  const { step, read, uploads } = await createRelease()
+  const latest = '100.0.0'
+  uploads.push({ name, 'dist-tags': { latest }, versions: { [latest]: { name, version: latest } } })
+  expect(await step('publish github')).toMatchObject({ code: 0 })
+  expect(read('calls').match(/(?<=^gh release )\w+/gm)).toEqual(['view', 'upload', 'edit'])
+  expect(read('calls')).toContain('--latest=false')
 })
 
 test('nothing is published without the tag, with a changed file or with a missing one', async () => {

@@ -19,7 +19,8 @@ import type { Example } from './page.js'
 const programDescription = (program: ProgramName): string =>
   program === 'etcdutl'
     ? 'etcdutl operates on etcd data files, without a server.'
-    : `${program} is a command-line client for etcd with a built-in server.`
+    : `${program} is a command-line client for etcd with a built-in server.\n` +
+      'The manual is in the folder docs/ of its npm package or release archive.'
 
 /** Returns the full help of a command. */
 export async function formatHelp(
