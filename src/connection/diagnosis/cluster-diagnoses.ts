@@ -37,7 +37,7 @@ export const clusterDiagnoses = {
     ),
     userEmpty: permanent(
       'this cluster requires a user',
-      'log in with --user=NAME (type the password at the prompt, or set ETCDCTL_PASSWORD)',
+      'log in with {userFlag}NAME (type the password at the prompt, or set ETCDCTL_PASSWORD)',
     ),
     passwordMissing: permanent(
       'the password of user {user} is missing or empty',
@@ -46,7 +46,7 @@ export const clusterDiagnoses = {
     ),
     invalidAuthToken: permanent(
       'the cluster does not accept this token; it may have expired',
-      'get a new token, or log in with --user=NAME instead of --auth-jwt-token',
+      'get a new token, or log in with {userFlag}NAME instead of --auth-jwt-token',
     ),
     loginTimeout: transient(
       '{where} responds, but the login of user {user} does not finish in time',
@@ -68,13 +68,13 @@ export const clusterDiagnoses = {
     permissionDenied: permanent('{caller} has no {what}', 'to grant it {whom}, run: {grant}'),
     rootNeeded: permanent(
       'this request needs the role root, which {caller} does not have',
-      'run the command as a user with that role: --user=root',
+      'run the command as a user with that role: {userFlag}root',
     ),
   }),
   ...atStep('quorum', {
     severalClusters: permanent(
       'the endpoints belong to {count} clusters: {clusters}',
-      'use the endpoints of only one cluster: --endpoints=HOST:PORT,HOST:PORT',
+      'use the endpoints of only one cluster: {endpointsFlag}HOST:PORT,HOST:PORT',
     ),
     noMajority: transient(
       'only {count} of {total} members respond, too few for a quorum',
@@ -88,11 +88,11 @@ export const clusterDiagnoses = {
     noClusterBehind: transient(
       '{where} is a proxy, and the cluster behind it does not respond',
       "check the members and the proxy's endpoints, or connect to a member directly: " +
-        '--endpoints=HOST:PORT',
+        '{endpointsFlag}HOST:PORT',
     ),
     learnerOnly: permanent(
       '{where} is a learner, which cannot serve this request',
-      'use a voting member: --endpoints={voter}',
+      'use a voting member: {endpointsFlag}{voter}',
     ),
     memberDown: warning(
       'member {member} does not respond; the cluster works without it',

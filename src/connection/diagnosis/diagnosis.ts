@@ -51,6 +51,18 @@ const placeholderDefaults: Readonly<Record<string, string>> = {
   grant: '{root} role grant-permission ROLE readwrite KEY',
 }
 
+/** The flags that set up a connection. Facts replace them for a command's second cluster. */
+export const connectionFlags: Readonly<Record<string, string>> = {
+  endpointsFlag: '--endpoints=',
+  userFlag: '--user=',
+  cacertFlag: '--cacert=',
+  certFlag: '--cert=',
+  keyFlag: '--key=',
+}
+
+export const suggestsConnectionFlag = ({ symptom }: Observation): boolean =>
+  Object.keys(connectionFlags).some((name) => diagnosisTable[symptom].remedy.includes(`{${name}}`))
+
 /** The facts that remedies use as command arguments, and which therefore need shell quoting. */
 const argumentFacts: ReadonlySet<string> = new Set(['file', 'path', 'user'])
 
@@ -68,7 +80,8 @@ export function diagnose(
   const fact = (placeholder: string, name: string): string =>
     name === 'caller'
       ? caller
-      : facts[name] || (placeholderDefaults[name] ?? facts[name] ?? placeholder)
+      : facts[name] ||
+        (placeholderDefaults[name] ?? facts[name] ?? connectionFlags[name] ?? placeholder)
   // An error does not show which of several endpoints sent it, so {where} may list them all.
   const hasSeveralSubjects = entry.cause.startsWith('{where} ') && facts.where?.includes(', ')
   const quantifier = hasSeveralSubjects ? 'at least one of ' : ''

@@ -9,21 +9,21 @@ export const endpointDiagnoses = {
   ...atStep('name', {
     badEndpoint: permanent(
       'no endpoint is a valid address: {detail}',
-      'write each endpoint as HOST:PORT or as a URL, such as --endpoints=127.0.0.1:2379',
+      'write each endpoint as HOST:PORT or as a URL, such as {endpointsFlag}127.0.0.1:2379',
     ),
     noSuchHost: transient(
       'the host name {host} does not exist',
-      'correct the name, or use the IP address: --endpoints=ADDRESS:{port}',
+      'correct the name, or use the IP address: {endpointsFlag}ADDRESS:{port}',
     ),
     noNameServer: transient(
       'the DNS lookup of {host} failed or timed out',
-      'check the DNS server, or use the IP address: --endpoints=ADDRESS:{port}',
+      'check the DNS server, or use the IP address: {endpointsFlag}ADDRESS:{port}',
     ),
   }),
   ...atStep('address', {
     noSocket: transient(
       'there is no socket {path}',
-      'start the server, or give the path of its socket: --endpoints=unix:FILE',
+      'start the server, or give the path of its socket: {endpointsFlag}unix:FILE',
     ),
     forbidden: permanent(
       'this user may not open the socket {path}',
@@ -37,7 +37,7 @@ export const endpointDiagnoses = {
   ...atStep('tcp', {
     refused: transient(
       'nothing listens at {where}',
-      'start the server, or correct the address: --endpoints=HOST:PORT',
+      'start the server, or correct the address: {endpointsFlag}HOST:PORT',
     ),
     noAnswer: transient(
       '{where} does not respond: the machine is down, or a firewall blocks the port',
@@ -49,11 +49,11 @@ export const endpointDiagnoses = {
     ),
   }),
   ...atStep('tls', {
-    speaksTls: permanent('{where} expects TLS', 'use --endpoints=https://{where}'),
-    speaksPlain: permanent('{where} does not use TLS', 'use --endpoints=http://{where}'),
+    speaksTls: permanent('{where} expects TLS', 'use {endpointsFlag}https://{where}'),
+    speaksPlain: permanent('{where} does not use TLS', 'use {endpointsFlag}http://{where}'),
     unknownAuthority: permanent(
       'the certificate of {where} is signed by unknown authority {issuer}',
-      "give that authority's certificate: --cacert=FILE",
+      "give that authority's certificate: {cacertFlag}FILE",
     ),
     expired: permanent(
       'the certificate of {where} expired on {date}',
@@ -65,7 +65,7 @@ export const endpointDiagnoses = {
     ),
     wrongName: permanent(
       'the certificate of {where} is for {names}, not for {host}',
-      'use a name that the certificate lists: --endpoints=https://{name}:{port}',
+      'use a name that the certificate lists: {endpointsFlag}https://{name}:{port}',
     ),
     noNames: permanent(
       'the certificate of {where} lists no host names',
@@ -77,11 +77,11 @@ export const endpointDiagnoses = {
     ),
     certificateMissing: permanent(
       '{where} requires a client certificate',
-      'give a client certificate and its key: --cert=FILE --key=FILE',
+      'give a client certificate and its key: {certFlag}FILE {keyFlag}FILE',
     ),
     certificateRefused: permanent(
       '{where} refuses this client certificate',
-      "use a certificate that is valid and signed by the server's --trusted-ca-file: --cert=FILE",
+      "use a valid certificate that is signed by the server's --trusted-ca-file: {certFlag}FILE",
     ),
     ownExpired: permanent(
       '{where} refuses this client certificate, which expired on {date}',
@@ -101,11 +101,11 @@ export const endpointDiagnoses = {
     ),
     unfitFile: permanent(
       '{file} does not contain a certificate',
-      'give a PEM certificate: --cert=FILE for the client, or --cacert=FILE for the authority',
+      'give a PEM certificate: {certFlag}FILE for the client, or {cacertFlag}FILE for the CA',
     ),
     noKeyInFile: permanent(
       '{file} does not contain a readable private key',
-      'give a private key in PEM format: --key=FILE',
+      'give a private key in PEM format: {keyFlag}FILE',
     ),
     keyEncrypted: permanent(
       'the private key {file} is encrypted',
@@ -114,12 +114,12 @@ export const endpointDiagnoses = {
     ),
     keyOfAnother: permanent(
       'the private key {file} does not match the certificate {cert}',
-      'give the key of this certificate: --key=FILE',
+      'give the key of this certificate: {keyFlag}FILE',
     ),
-    noKey: permanent('--cert is given without the key of the certificate', 'add it: --key=FILE'),
+    noKey: permanent('--cert is given without the key of the certificate', 'add it: {keyFlag}FILE'),
     noCertificate: permanent(
       '--key is given without a certificate',
-      'give both: --cert=FILE --key={file}',
+      'give both: {certFlag}FILE {keyFlag}{file}',
     ),
     expiresSoon: warning(
       'the certificate of {where} expires soon, on {date}',
@@ -138,13 +138,16 @@ export const endpointDiagnoses = {
     ),
     otherService: permanent(
       '{where} speaks {protocol}: it is not etcd',
-      "use etcd's client port: --endpoints={host}:2379",
+      "use etcd's client port: {endpointsFlag}{host}:2379",
     ),
-    peerPort: permanent("{where} is etcd's peer port", 'use the client port: --endpoints={client}'),
+    peerPort: permanent(
+      "{where} is etcd's peer port",
+      'use the client port: {endpointsFlag}{client}',
+    ),
     httpProxy: permanent(
       '{where} is a proxy in front of etcd that does not forward HTTP/2',
       "make it forward HTTP/2 (nginx: listen with http2, and grpc_pass), or use etcd's own " +
-        'port: --endpoints=HOST:PORT',
+        'port: {endpointsFlag}HOST:PORT',
     ),
     badGateway: transient(
       '{where} is a proxy that cannot reach the server behind it (HTTP status {status})',
@@ -163,7 +166,7 @@ export const endpointDiagnoses = {
   ...atStep('version', {
     notEtcd: permanent(
       '{where} speaks HTTP/2, but does not serve the etcd API',
-      'use an etcd endpoint: --endpoints=HOST:2379; a proxy in front of etcd must forward ' +
+      'use an etcd endpoint: {endpointsFlag}HOST:2379; a proxy in front of etcd must forward ' +
         'gRPC (nginx: grpc_pass)',
     ),
     oldServer: warning(

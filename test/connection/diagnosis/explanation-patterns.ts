@@ -1,6 +1,10 @@
 // This module builds regular expressions that match the diagnosis lines which may precede an error,
 // with any values in their placeholders.
-import { diagnosisTable, type Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
+import {
+  connectionFlags,
+  diagnosisTable,
+  type Symptom,
+} from '../../../src/connection/diagnosis/diagnosis.js'
 
 export const explanationPattern = (sign: Symptom): RegExp => toPattern(templateOf(sign))
 
@@ -11,6 +15,7 @@ function templateOf(sign: Symptom): string {
 
 function toPattern(template: string): RegExp {
   const parts = template
+    .replace(/\{(\w+)\}/g, (placeholder, name) => connectionFlags[name] ?? placeholder)
     .split(/\{\w+\}/)
     .map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, (letter) => `\\${letter}`))
   return new RegExp(`^${parts.join('.*')}$`)

@@ -25,7 +25,7 @@ import { contextForCluster } from '../cluster/cluster-context.js'
 import { tlsSettingsFromFlags, userNameOf } from '../cluster/connect-options.js'
 import type { CommandContext } from '../command.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
-import { adaptToSecondCluster } from './second-cluster.js'
+import { explainForSecondCluster } from './second-cluster.js'
 import {
   type ClusterSettings,
   formatCommandAtEndpoint,
@@ -60,9 +60,12 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
   if (error instanceof Error && error.message === '' && !hasCode(error, deadlineCodes)) return ''
   if (error instanceof CorruptionError) return explainDamage(error, ctx)
   const cluster = ctx.clusterOf(error)
-  if (cluster === undefined) return explainInCluster(error, ctx)
-  const explanation = await explainInCluster(error, await contextForCluster(ctx, cluster))
-  return explanation && adaptToSecondCluster(explanation, cluster)
+  const target = cluster === undefined ? ctx : await contextForCluster(ctx, cluster)
+  const symptoms = await findSymptoms(error, target)
+  const format = (list: readonly Observation[]): string => formatLines(list, target)
+  return cluster === undefined
+    ? format(symptoms)
+    : explainForSecondCluster(symptoms, cluster, format)
 }
 
 /** The error itself has only bbolt's details, unless it comes with a hint. */
@@ -75,8 +78,8 @@ function explainDamage(error: CorruptionError, { program }: CommandContext): str
   )
 }
 
-/** Explains an error of the cluster of `ctx`. */
-async function explainInCluster(error: unknown, ctx: CommandContext): Promise<string> {
+/** Diagnoses an error of the cluster of `ctx`. */
+async function findSymptoms(error: unknown, ctx: CommandContext): Promise<Observation[]> {
   const { commandTimeoutMs } = ctx.globals
   const endpoints = await ctx.endpoints().catch(() => [])
   const facts = { where: endpoints.join(', '), user: userNameOf(ctx.globals) }
@@ -92,10 +95,7 @@ async function explainInCluster(error: unknown, ctx: CommandContext): Promise<st
   const detailedSymptoms = await Promise.all(
     symptoms.map((symptom) => addDetails(symptom, endpoints, ctx)),
   )
-  return formatLines(
-    detailedSymptoms.map((symptom) => withProxyNote(symptom, ctx.env)),
-    ctx,
-  )
+  return detailedSymptoms.map((symptom) => withProxyNote(symptom, ctx.env))
 }
 
 /**

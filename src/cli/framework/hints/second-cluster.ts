@@ -1,21 +1,33 @@
 // This module adapts an explanation to a command's second cluster, as in `copy --to`. The remedies
-// suggest global flags, which would change the connection to the first cluster.
+// normally suggest global flags, which would change the connection to the first cluster.
+import {
+  type Observation,
+  suggestsConnectionFlag,
+} from '../../../connection/diagnosis/diagnosis.js'
 import type { SecondCluster } from '../command.js'
 import { formatSuggestedCommand } from './suggested-command.js'
 
-/** A flag to add is written as `--flag=VALUE`, unlike the flags of a complete command. */
-const suggestedFlag = /--(endpoints|user|cacert|cert|key)=(?=\S)/g
+const destinationFlags = {
+  userFlag: '--dest-user=',
+  cacertFlag: '--dest-cacert=',
+  certFlag: '--dest-cert=',
+  keyFlag: '--dest-key=',
+}
 
-export function adaptToSecondCluster(explanation: string, cluster: SecondCluster): string {
+export function explainForSecondCluster(
+  symptoms: readonly Observation[],
+  cluster: SecondCluster,
+  format: (symptoms: readonly Observation[]) => string,
+): string {
+  if (symptoms.length === 0) return ''
   if ('context' in cluster) {
-    const text = `context ${cluster.context}: ${explanation}`
-    if (explanation.match(suggestedFlag) === null) return text
+    const text = `context ${cluster.context}: ${format(symptoms)}`
+    if (!symptoms.some(suggestsConnectionFlag)) return text
     const command = formatSuggestedCommand(['context', 'set', cluster.context])
     return `${text}pass such flags to \`${command}\`, not to this command\n`
   }
-  const text = explanation.replace(suggestedFlag, (flag, name: string) => {
-    if (name === 'endpoints') return ''
-    return 'access' in cluster ? `--dest-${name}=` : flag
-  })
-  return `cluster ${cluster.endpoints.join(',')}: ${text}`
+  // The address of this cluster is an argument, so a remedy names it without a flag.
+  const flags = { endpointsFlag: '', ...('access' in cluster && destinationFlags) }
+  const adapted = symptoms.map((symptom) => ({ ...symptom, facts: { ...symptom.facts, ...flags } }))
+  return `cluster ${cluster.endpoints.join(',')}: ${format(adapted)}`
 }

@@ -1,6 +1,7 @@
 // Tests that the hint of a command with two clusters is about the cluster that has failed.
 import { expect, test } from 'vitest'
-import { adaptToSecondCluster } from '../../../../src/cli/framework/hints/second-cluster.js'
+import { explainForSecondCluster } from '../../../../src/cli/framework/hints/second-cluster.js'
+import { formatExplanation } from '../../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { longTimeoutEnv, run } from '../run.js'
 
@@ -34,10 +35,19 @@ test.each([
   expect(await tsctl(locked, ...line.split(' '), open.endpoint)).toMatch(/^this cluster requires/)
 })
 
+const explain = (symptom, facts, cluster) =>
+  explainForSecondCluster([{ symptom, facts }], cluster, ([first]) => formatExplanation(first))
+
 test('the flags for a context belong to `context set`', () => {
-  expect(adaptToSecondCluster('use --user=NAME\n', { context: 'dr' })).toContain(
-    'tsctl context set dr',
-  )
+  expect(explain('userEmpty', {}, { context: 'dr' })).toContain('tsctl context set dr')
+  expect(explain('noSpace', {}, { context: 'dr' })).not.toContain('context set')
+})
+
+test('an address is suggested without --endpoints, and a key with that text stays unchanged', () => {
+  const cluster = { endpoints: ['b:2379'] }
+  expect(explain('speaksTls', { where: 'b:2379' }, cluster)).toMatch(/use https:\/\/b:2379$/)
+  const grant = 'grant read /args/--endpoints=a'
+  expect(explain('permissionDenied', { grant }, cluster)).toContain(grant)
 })
 
 test('--leases keep is suggested only within one cluster', async () => {
