@@ -81,7 +81,8 @@ function startInProcess({ argv, env }: LaunchOptions): RunningClient {
     stdout,
     stderr: sink(err),
     env,
-    clock: clockWithoutDelDelay,
+    // Other commands have timeouts of two seconds, which must not fire at once.
+    clock: argv.includes('del') ? clockWithoutDelDelay : systemClock,
     random: systemRandom,
     files: systemFiles,
     onInterrupt(callback) {
