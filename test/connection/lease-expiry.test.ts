@@ -52,9 +52,16 @@ describe('a lease', () => {
   })
 })
 
-test.each(['aborted', 'reason', 'throwIfAborted', 'AbortSignal.any'])(
+/** Node 20 reads the public property of each source. Node 26 reads only its internal state. */
+function doesAnyReadAborted(): boolean {
+  const signal = Object.defineProperty(new AbortController().signal, 'aborted', { value: true })
+  return AbortSignal.any([signal]).aborted
+}
+
+test.for(['aborted', 'reason', 'throwIfAborted', 'AbortSignal.any'])(
   'a session is lost at expiry even if no timer has fired, when checked with %s',
-  async (accessor) => {
+  async (accessor, { skip }) => {
+    skip(accessor === 'AbortSignal.any' && !doesAnyReadAborted(), 'this Node bypasses the getter')
     const { clock, time } = stoppedTimers()
     const connection = {
       clock,

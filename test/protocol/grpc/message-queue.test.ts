@@ -93,7 +93,8 @@ test('small queued messages do not retain the socket chunks that contained them'
     if (value !== undefined) retainedBuffers.add(value.buffer)
   }
   const bytes = [...retainedBuffers].reduce((sum, { byteLength }) => sum + byteLength, 0)
-  expect(bytes).toBeLessThan(count * 128)
+  // The copies can span two of Node's buffer pools, which have 64 KiB each in Node 26.
+  expect(bytes).toBeLessThan(count * 64 + 2 * Buffer.poolSize)
 })
 
 test('return() resolves a pending read', async () => {

@@ -45,7 +45,7 @@ async function runOnTerminal(
     onInterrupt: () => () => undefined,
     stayAwake: () => () => undefined,
   })
-  return { code, asked: `${stderr.read() ?? ''}` }
+  return { code, asked: `${stderr.read(stderr.readableLength) ?? ''}` }
 }
 
 test('del prompts before deleting many keys on a terminal, but not in a script or as etcdctl', async () => {

@@ -27,7 +27,7 @@ async function typeAtPrompt(keys: string, { isTTY }: { isTTY: boolean }): Promis
   const pending = promptPassword('Password: ', { stdin, write, onInterrupt: neverInterrupt })
   stdin.end(keys)
   const answer = await pending
-  return { answer, shown, isRaw, rest: `${stdin.read() ?? ''}` }
+  return { answer, shown, isRaw, rest: `${stdin.read(stdin.readableLength) ?? ''}` }
 }
 
 test.each([
