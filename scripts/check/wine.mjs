@@ -83,7 +83,8 @@ try {
   fillNpmCache()
   runInWine('npm start')
   runInWine('node scripts/check/smoke-test.mjs')
-  runInWine('npm run test:unit')
+  // This is `npm run test:unit`. Wine's cmd.exe leaves npm's vitest.cmd early and reports success.
+  runInWine('node node_modules/vitest/vitest.mjs run --mode unit')
 } finally {
   // This ends only the processes of our own Wine prefix.
   spawnSync('wineserver', ['--kill'], { env })
