@@ -198,8 +198,9 @@ async function checkOwnKey(
   if (!namesDirectory || Number(response?.count ?? 0) === 0) return
   const name = displayText(destination.prefix)
   throw new UsageError(
-    `nothing moved: the key ${displayText(key)} would become ${name}, not a key under it; ` +
-      'write its whole new name, without a trailing separator',
+    `nothing moved: ${displayText(key)} is itself a key, and would be renamed to ${name} ` +
+      `rather than moved into ${displayText(childPrefix(destination))}; ` +
+      'give its full new name as the destination, without a trailing separator',
   )
 }
 

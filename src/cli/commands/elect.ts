@@ -46,7 +46,7 @@ export const electCommand = defineCommand({
     const connection = await ctx.connect()
     using _outages = reportOutages(ctx, connection)
     if (proposal === undefined) return await runListen(ctx, connection, argToBytes(name))
-    const onError = createSessionErrorReporter(ctx)
+    const onError = createSessionErrorReporter(ctx, 'leadership')
     const session = await openSession(connection, defaultSessionTtlSeconds, { onError })
     try {
       const candidacy = createCandidacy(connection, session, argToBytes(name))

@@ -69,7 +69,7 @@ export const lockCommand = defineCommand({
     const session = await openSession(
       connection,
       ttlSeconds > 0 ? ttlSeconds : defaultSessionTtlSeconds,
-      { onError: createSessionErrorReporter(ctx) },
+      { onError: createSessionErrorReporter(ctx, 'the lock') },
     )
     const interrupts = catchInterrupts(ctx)
     const mutex = createMutex(connection, session, argToBytes(name))

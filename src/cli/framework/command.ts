@@ -319,7 +319,8 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
         const format = explicitFormat(line)
         if (formats !== undefined && format !== undefined) {
           const { requireFormat } = await import('./flags/supported-formats.js')
-          requireFormat(format, typeof formats === 'function' ? formats(options) : formats)
+          const dependsOnFlags = typeof formats === 'function'
+          requireFormat(format, dependsOnFlags ? formats(options) : formats, { dependsOnFlags })
         }
         return spec.run(ctx, options)
       }

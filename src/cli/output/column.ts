@@ -30,7 +30,7 @@ export const columnTitle = ({ name, title }: Pick<Column<never>, 'name' | 'title
 
 /** Returns the note for standard error about the columns that do not fit the terminal. */
 export const hiddenColumnsNote = (titles: readonly string[], format: string): string =>
-  `columns hidden: ${titles.join(', ')}; use -w ${format}\n`
+  `columns hidden: ${titles.join(', ')}; the terminal is too narrow, so use -w ${format}\n`
 
 /** The functions with which a format renders the bytes and strings in a cell. */
 export interface CellRenderer {

@@ -34,7 +34,10 @@ export function parseProperties(text: string, onMistake?: MistakeListener): Impo
 
 function findMistake({ rawLines, escapedKey, escapedValue }: PropertyNode): string | undefined {
   if (/^\s*\[[^=]*\]\s*([#;].*)?$/.test(rawLines[0] ?? ''))
-    return 'a .properties file cannot have [sections]; the line counts as a key'
+    return (
+      'a .properties file cannot have [sections]: in that format, this line defines a key; ' +
+      'remove the line, and put the section in each name (section.name=value)'
+    )
   const advice = 'write \\\\ for a backslash'
   const escapes = `${escapedKey} ${escapedValue}`.match(/\\./gsu) ?? []
   if (escapes.some((sequence) => /\\(?![tnrfu])[\p{L}\p{N}]/u.test(sequence)))

@@ -271,7 +271,11 @@ class YamlConverter {
     const [from, to] = range ?? [0, 0]
     const { line, col } = this.#lineCounter.linePos(from)
     if (source === '' && (type === 'BLOCK_FOLDED' || type === 'BLOCK_LITERAL'))
-      this.#reportMistake(line, 'no text follows > or |, so the value is empty; quote the value')
+      this.#reportMistake(
+        line,
+        'the value is empty, because YAML reads > or | as the start of a block of text; ' +
+          'if you mean the character itself, quote it',
+      )
     if (type !== 'PLAIN') return
     if (tag === '!')
       this.#reportMistake(

@@ -83,7 +83,7 @@ export function decryptValue(
     const advice = 'only the API server, which calls that service, can decrypt it'
     throw new RangeError(`it is encrypted by ${service}: ${advice}`)
   }
-  const problem = `it is encrypted by ${provider} with the key ${keyName}`
+  const problem = `it is encrypted by ${provider} with the key "${keyName}"`
   if (encryptionKeys.length === 0) {
     throw new RangeError(
       `${problem}; ` +

@@ -125,7 +125,7 @@ describe('a value encrypted by Kubernetes', () => {
 
   test('reports a missing encryption key, an invalid configuration, and a configuration without --decode', async () => {
     await tsctl('put', key, 'k8s:enc:aesgcm:v1:two:x')
-    const reason = 'it is encrypted by aesgcm with the key two, which is not in the configuration'
+    const reason = 'it is encrypted by aesgcm with the key "two", which is not in the configuration'
     expect(await runWithDecode('get', key, '--print-value-only')).toBe(`${reason}\n`)
     for (const args of [['get', key], ['find'], ['history', key], ['watch', key]]) {
       const { code, stderr } = await tsctl(...args, ...flags)

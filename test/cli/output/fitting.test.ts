@@ -83,7 +83,7 @@ test('status reports the columns that it omits on a narrow terminal', async () =
   const { stdout, stderr } = await tsctl(['status'], { terminal: { columns: 60 } })
   const lines = stripColors(`${stdout}`).split('\n')
   expect(lines.filter((line) => textWidth(line) > 60)).toEqual([])
-  expect(stderr).toMatch(/^columns hidden: .*ROUND TRIP; use -w table$/m)
+  expect(stderr).toMatch(/^columns hidden: .*ROUND TRIP; .*too narrow, so use -w table$/m)
 })
 
 test.each([
@@ -184,7 +184,7 @@ test.each([
     expect(lines.filter((line) => textWidth(line) > columns)).toEqual([])
     expect(lines[1]?.replace(/[| ]+/g, ' ').trim()).toBe(titles)
     expect(lines[3]).toContain('/app/port')
-    expect(/^columns hidden: (.*); use -w jsonl$/m.exec(stderr)?.[1]).toBe(hidden)
+    expect(/^columns hidden: (.*); .* use -w jsonl$/m.exec(stderr)?.[1]).toBe(hidden)
   },
 )
 

@@ -85,7 +85,7 @@ test.each([
   ['l:\n  - a\n   - b', '3: the list item is indented too far'],
   ['a: ! s3cret', '1: a leading ! is a YAML tag, not part of the value'],
   ['a: !', '1: a leading ! is a YAML tag, not part of the value'],
-  ['a: >\nb: 1', '1: no text follows > or |'],
+  ['a: >\nb: 1', '1: the value is empty, because YAML reads > or |'],
 ])('%j is the likely mistake %s', (text, expected) => {
   const [mistake, entry] = read(text)
   expect(mistake).toContain(expected)

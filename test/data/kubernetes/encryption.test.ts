@@ -67,10 +67,10 @@ test('secretbox matches the NaCl test vector', () => {
 
 test.each([
   ['k8s:enc:kms:v2:vault:x', 'by the key service vault (kms v2)'],
-  ['k8s:enc:aescbc:v1:gone:x', 'by aescbc with the key gone, which is not in the configuration'],
+  ['k8s:enc:aescbc:v1:gone:x', 'by aescbc with the key "gone", which is not in the configuration'],
   ['k8s:enc:aesgcm:v1:old:x', 'has a different secret for that name'],
   ['k8s:enc:secretbox:v1:old:x', 'has a different secret for that name'],
-  ['k8s:enc:aescbc:v1:old:05:06Z:\x01:', 'with the key old:05:06Z, which is not in'],
+  ['k8s:enc:aescbc:v1:old:05:06Z:\x01:', 'with the key "old:05:06Z", which is not in'],
 ])('%s cannot be decrypted, and the error gives the reason', (value, reason) => {
   expect(() => decryptValue(Buffer.from(value), key, keys)).toThrow(reason)
 })

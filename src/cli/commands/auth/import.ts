@@ -154,7 +154,7 @@ async function applyChanges(
       ctx.warn(
         `${index} of ${changes.length} changes were applied; run the command again to finish\n`,
       )
-      ctx.warn(`the change that failed: ${formatChange(change)}\n`)
+      ctx.warn(`the import stopped at this line of the plan:\n  ${formatChange(change)}\n`)
       throw error
     }
   }

@@ -65,7 +65,10 @@ async function checkPermissions({ connection: { auth }, facts }: ClusterCheckDep
   if (roles.includes('root')) return [okFinding('permissions', 'full access through the role root')]
   const responses = await Promise.all(roles.map((role) => auth.roleGet({ role }, callOptions)))
   const count = responses.reduce((sum, { perm }) => sum + perm.length, 0)
-  if (count === 0) return [problemFinding({ symptom: 'permissionDenied', facts })]
+  if (count === 0) {
+    const what = 'permission for any key'
+    return [problemFinding({ symptom: 'permissionDenied', facts: { ...facts, what } })]
+  }
   const source = `${roles.length === 1 ? 'the role' : 'the roles'} ${roles.join(', ')}`
   return [okFinding('permissions', `${formatCount(count, 'permission')} through ${source}`)]
 }

@@ -84,7 +84,7 @@ async function exportObjects(
     const since = input.areLastStates ? 'select only recent deletions with --since, or ' : ''
     const revision = input.earlier ? `revision ${input.earlier.revision}` : 'an earlier revision'
     const advice =
-      'to accept an incomplete export, ' +
+      'to export only the readable objects as they were before the deletion, ' +
       `${since}leave out --deleted and set --from to ${revision}`
     throw exportError(
       `nothing exported, because the restore would lack the unreadable objects above; ${advice}`,

@@ -50,8 +50,8 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
     const keys = entries.length === 1 ? 'this key' : 'these keys'
     throw cannotExport(
       first.key,
-      `\`import --prune\` would mistake a file with only ${keys} for a saved error message; ` +
-        'export without --nested',
+      `a file with only ${keys} looks like the error response of a failed download, ` +
+        'so `import --prune` would reject it; export without --nested',
     )
   }
   const { prefix, separator } = directory
@@ -64,7 +64,8 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   const { key } = entries.find(({ name }) => name.startsWith(wholeKey.name)) ?? first
   throw cannotExport(
     key,
-    'its name repeats the prefix, which `import` would reject as a mistake; ' +
+    `its name in the file, ${JSON.stringify(wholeKey.name)}, looks like a full key rather than ` +
+      `a name relative to ${displayText(prefix)}, so \`import\` would reject the file; ` +
       'export without --nested',
   )
 }

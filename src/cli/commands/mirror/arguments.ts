@@ -77,8 +77,10 @@ export function parseMirrorOptions(
   }
   const isDirectory = (prefix: string): boolean => prefix === '' || prefix.endsWith(flags.separator)
   if (isDirectory(to.toString()) && !isDirectory(sourcePrefix)) {
-    const advice = `use the source prefix ${sourcePrefix}${separator}`
-    const problem = `${sourcePrefix} is also a key, which has no place under "${to}"`
+    const advice = `to mirror only the keys under it, use "${sourcePrefix}${separator}"`
+    const problem =
+      `the source prefix "${sourcePrefix}" includes the key "${sourcePrefix}" itself, ` +
+      `which would have an empty name under "${to}"`
     throw new UsageError(`${problem}; ${advice}`)
   }
   return {

@@ -102,7 +102,7 @@ async function promoteWithoutSource(ctx: CommandContext, target: MirrorTarget): 
   const { revision, reachedMs, reason, leases } = position
   ctx.warn('the copy was not compared with the source\n')
   if (leases === 'skip') ctx.warn('keys that have a lease were not copied\n')
-  if (reason !== undefined) ctx.warn(`the mirror had stopped: ${reason}\n`)
+  if (reason !== undefined) ctx.warn(`copying had stopped before the promotion: ${reason}\n`)
   if (reachedMs !== undefined) {
     const lag = formatLag(ctx.clock.wall() - reachedMs)
     ctx.warn(`changes after ${formatLocalTime(reachedMs)} (${lag} ago) may be missing\n`)
@@ -121,5 +121,8 @@ function requireCompleteCopy({ partial, revision }: Position): void {
     revision === 0
       ? 'the first copy or a reset had not finished'
       : `it has only some of the changes after source revision ${revision}`
-  throw new MirrorError(`the mirror has ended, but the copy is incomplete: ${detail}`)
+  throw new MirrorError(
+    `the promotion is done, but the copy is incomplete: ${detail}; ` +
+      'before you use the copy, complete it from the source or from a backup',
+  )
 }

@@ -77,7 +77,7 @@ export function activityCoverage(activity: Activity): Coverage {
     'growth',
     measurableSpace(members).length > 0
       ? undefined
-      : 'needs at least 5 s of observation and a known quota',
+      : 'a forecast of the database size needs at least 5 s of observation and a known quota',
   )
   return { examined, notMeasured }
 }

@@ -20,14 +20,16 @@ export type SupportedFormats = 'etcdctl' | 'rows' | 'any' | readonly FormatName[
 const rowListFormats: readonly FormatName[] = ['simple', 'json', 'table', ...rowFormatNames]
 
 /** Throws `UnsupportedFormatError` unless a command with the `supported` formats accepts `name`. */
-export function requireFormat(name: string, supported: SupportedFormats): void {
+export function requireFormat(
+  name: string,
+  supported: SupportedFormats,
+  { dependsOnFlags = false } = {},
+): void {
   if (supported === 'any' || supported === 'etcdctl') return
   const names = supported === 'rows' ? rowListFormats : supported
   if (names.some((candidate) => candidate === name)) return
   if (!formatNames.some((known) => known === name)) throw UnsupportedFormatError.unknownName(name)
   const { message } = UnsupportedFormatError.unsupportedResult(name)
-  throw new UnsupportedFormatError(
-    message,
-    `this command supports -w ${names.toSorted().join(', ')}`,
-  )
+  const subject = dependsOnFlags ? 'with these arguments, the command' : 'this command'
+  throw new UnsupportedFormatError(message, `${subject} supports -w ${names.toSorted().join(', ')}`)
 }

@@ -22,5 +22,6 @@ export function describeOutcome(error: Error): string {
   if (!isOutcomeUnknown(error) || reportedErrors.has(error)) return ''
   return isDatabaseFull(error)
     ? 'The request may have been applied if it was the one that filled the database.\n'
-    : 'The request may have been applied. Check that before you run the command again.\n'
+    : 'The request may have been applied. It was sent but not confirmed, ' +
+        'so check before you run the command again.\n'
 }

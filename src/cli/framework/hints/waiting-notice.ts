@@ -87,18 +87,26 @@ const taskDescriptions: Record<SessionTask, string> = {
   keyCheck: 'check that the key still exists',
 }
 
+const taskRisks: Record<SessionTask, (claim: string) => string> = {
+  renewal: (claim) => `if this command holds ${claim}, it does so only until the lease expires`,
+  keyCheck: (claim) => `until a check succeeds, a loss of ${claim} may go unnoticed`,
+}
+
 /**
  * Returns a listener that prints the errors that waiting does not resolve, such as a rejected
  * login. It does not repeat an error, and leaves the transient ones to `reportOutages`.
+ * `claim` names what depends on the lease, so that the warning can say what is at risk.
  */
-export function createSessionErrorReporter({
-  warn,
-}: Pick<CommandContext, 'warn'>): SessionErrorListener {
+export function createSessionErrorReporter(
+  { warn }: Pick<CommandContext, 'warn'>,
+  claim?: 'leadership' | 'the lock',
+): SessionErrorListener {
   const lastMessages = new Map<SessionTask, string>()
   return (error, task) => {
     if (!(error instanceof Error) || isTransientFailure(error)) return
     if (lastMessages.get(task) === error.message) return
     lastMessages.set(task, error.message)
     warn(`Warning: cannot ${taskDescriptions[task]}, retrying: ${error.message}\n`)
+    if (claim !== undefined) warn(`  ${taskRisks[task](claim)}\n`)
   }
 }

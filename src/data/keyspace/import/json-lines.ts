@@ -136,11 +136,19 @@ async function* readEntryBatches(
         throw lineError(surrogateMessage)
       const key = rowBytes(row, 'key') ?? unquotedField(lineText, 'key')
       const value = rowBytes(row, 'value') ?? unquotedField(lineText, 'value')
+      if (key === undefined && 'end' in row)
+        throw lineError('this line ends an export, but the header line of that export is missing')
       if (key === undefined || key.length === 0) throw lineError('the key is missing or empty')
       if (value === undefined && !('value' in row))
-        throw lineError('the value is missing; was it written with --keys-only?')
+        throw lineError(
+          'the value is missing; ' +
+            'if the file was written with --keys-only, write it again without that flag',
+        )
       if (value === undefined)
-        throw lineError('the value is not text; was it written with --decode?')
+        throw lineError(
+          'the field "value" is not a string; ' +
+            'if the file was written with --decode, write it again without that flag',
+        )
       entries.push({ key: keyBelow(text.directory, key), value, line })
       if (entries.length < batchKeysMax) continue
       yield entries

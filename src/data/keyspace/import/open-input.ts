@@ -150,8 +150,8 @@ async function openAnyInput(
     const isAlsoSettings = source.keyCount === 1 && formatOfFileName(name) === 'json'
     if (isAlsoSettings && format === undefined)
       findings.warn(
-        `${name} is read as one key and its value; to import each field as a key, ` +
-          'pass --format json',
+        `${name} is read as JSON Lines, so its fields "key" and "value" describe a single key; ` +
+          'to make each field a key of its own, pass --format json',
       )
     return { source, kind: 'keyList' }
   }
@@ -199,7 +199,8 @@ async function parseInMemory(
   const wholeKey = findWholeKey(topNames, directory)
   if (wholeKey !== undefined) {
     const key = quoteKey(wholeKey)
-    const problem = `the name already starts with the prefix, so the key would be ${key}`
+    const written = JSON.stringify(wholeKey.name)
+    const problem = `the name ${written} already starts with the prefix, so the key would be ${key}`
     findings.reportMistake(locate(wholeKey.line, `${problem}; remove the prefix from the names`))
   }
   for (const name of emptyNames) {

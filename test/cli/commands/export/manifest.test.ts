@@ -146,7 +146,7 @@ test('names an object that cannot be decrypted, and fails if there are no object
     ...['/registry/secrets', '--encryption-provider-config', config],
   )
   expect([code, documents]).toEqual([1, []])
-  expect(stderr).toContain('/registry/secrets/dark/a: it is encrypted by aescbc with the key old')
+  expect(stderr).toContain('/registry/secrets/dark/a: it is encrypted by aescbc with the key "old"')
   expect(stderr).toContain('Error: 1 object is unreadable and not exported (see above)')
   const none = await exportManifest('/registry/nothing')
   expect([none.code, none.stderr]).toEqual([1, expect.stringContaining('no Kubernetes objects')])

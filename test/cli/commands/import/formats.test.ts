@@ -86,12 +86,12 @@ describe('the format', () => {
       '{"key":"a","value":"1"}',
       [],
       'a=1',
-      'to import each field as a key, pass --format json',
+      'to make each field a key of its own, pass --format json',
     ],
     ['a.json', exported, ['--format=env'], 'a=1', 'is an export, so --format does not apply'],
     ['a.json', `{${header},${kvs}}`, ['--lists=index'], 'a=1', '--lists does not apply'],
-    ['a.yaml', 'A=1', [], 'A=1', 'reading it as env instead'],
-    ['a.jsonl', '{"a":1}', [], 'a=1', 'reading it as json instead'],
+    ['a.yaml', 'A=1', [], 'A=1', 'reading the file as env instead'],
+    ['a.jsonl', '{"a":1}', [], 'a=1', 'reading the file as json instead'],
     [
       'a.yaml',
       'a: 1\ns: []',
@@ -175,7 +175,7 @@ test.each([
   ['/shop/mode: live', 'shop'],
 ])('the whole keys of %j are a likely mistake below %s', async (content, prefix) => {
   const file = await write('a.yaml', content)
-  const cause = 'line \\d: the name already starts with the prefix'
+  const cause = 'line \\d: the name ".+" already starts with the prefix'
   expect(await tsctl('import', file, ...prune(prefix))).toMatch(RegExp(`^1 .*${cause}`))
   expect(await tsctl('diff', prefix, '--to', file)).toMatch(RegExp(`^1 .*${cause}`))
   expect(await tsctl('import', file, '--to-prefix', prefix)).toMatch(RegExp(`^0 .*${cause}`))
@@ -355,7 +355,11 @@ test.each([[[]], [['--prune']]])('a lease on a key of the file is named with %j'
 test.each([
   ['a.yaml', 'users:\nroles: #a', 'line 2: the value is empty, because #'],
   ['a.yaml', 'users:\nroles:\n  \u00a0a:', 'line 3: a name starts with a no-break'],
-  ['a.yaml', 'users:\nroles:\n  a:\n  - readwrite:\n      prefix: >\n', 'line 5: no text follows'],
+  [
+    'a.yaml',
+    'users:\nroles:\n  a:\n  - readwrite:\n      prefix: >\n',
+    'line 5: the value is empty',
+  ],
   ['a.json', '{"users": {}, "roles": {a: []}}', 'invalid JSON'],
 ])('auth import treats %s with %j as a likely mistake', async (name, content, cause) => {
   const args = ['auth', 'import', await write(name, content), '--dry-run']

@@ -146,6 +146,7 @@ describe('import fails and changes nothing, given', () => {
     ['an export without its end', header + a + b, 'is not complete'],
     ['an export that lost keys', `${header}${a}{"end":2}\n`, 'is not complete'],
     ['an export cut in a line', `${header}${a}{"key":"app/b","va`, 'not a JSON object'],
+    ['an end without a header', `${a}${b}{"end":2}\n`, 'line 3: this line ends an export'],
     ['a header alone', header, 'is not complete'],
     ['duplicate keys', `${header}${a}${a}{"end":2}\n`, 'the key "app/a" appears twice'],
     [
@@ -166,7 +167,11 @@ describe('import fails and changes nothing, given', () => {
       'line 3: app/a appears twice',
     ],
     ['a line without a key', `${a}{"value":"2"}`, 'line 2: the key is missing'],
-    ['a decoded value', `${a}{"key":"app/b","value":{"c":1}}`, 'line 2: the value is not text'],
+    [
+      'a decoded value',
+      `${a}{"key":"app/b","value":{"c":1}}`,
+      'line 2: the field "value" is not a',
+    ],
     ['nested names of 5 MB', `{"a":"${'x'.repeat(5_000_000)}"}`, 'exceed 4 MB'],
     ['an open quote', 'A="b\n', 'quote'],
     ['an old code page', 'a: \u00e4\n', 'not UTF-8'],

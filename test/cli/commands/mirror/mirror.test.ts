@@ -9,7 +9,7 @@ test.each([
   ['follow /app', '--to is required'],
   ['follow --to dr', 'expected a prefix'],
   ['follow /app --to dr --leases keep', 'must be skip or drop'],
-  ['follow /app / --to dr', 'use the source prefix /app/'],
+  ['follow /app / --to dr', 'only the keys under it, use "/app/"'],
   ['follow /app --to 5', '--to takes the URL or the context'],
   ['reset /.tsctl/mirror/x --to dr', 'is reserved'],
   ['promote /app --to dr --force --timeout 1s', '--force does not wait'],

@@ -46,7 +46,7 @@ test.each([
   [{ hasSkipped: true }, 'top fell behind and skipped writes'],
 ])('incomplete counts are reported: %j', (fields, start) => {
   expect(messagesOf({ writes: { ...idle.writes, ...fields } })).toEqual([
-    `${start}, so the rates shown for prefixes are too low`,
+    `${start}, so the write rates by prefix are too low or missing`,
   ])
 })
 

@@ -100,6 +100,7 @@ test.each([
   const run = liveRun([...args, `--endpoints=${server.endpoint}`])
   await run.waitForOutput(/cannot renew the lease, retrying: etcdserver: permission denied\n/)
   await run.waitForOutput(/cannot check that the key still exists, retrying: .*permission denied\n/)
+  await run.waitForOutput(/a loss of (leadership|the lock) may go unnoticed\n/)
   run.interrupt()
   await run.code
 })

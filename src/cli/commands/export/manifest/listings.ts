@@ -62,7 +62,10 @@ export async function printManagerPatches(
     ctx.warn('no object was written with server-side or client-side apply\n')
     return
   }
-  const script = patchScripts[localShell() === 'windows' ? 'windows' : 'posix']
+  const isWindows = localShell() === 'windows'
+  const script = patchScripts[isWindows ? 'windows' : 'posix']
+  const shell = isWindows ? 'PowerShell' : 'sh'
+  ctx.warn(`the output is a script for ${shell} that restores managedFields with kubectl\n`)
   await ctx.write(`${script.start}\n`)
   for await (const kv of reader.read(applied.map(({ key }) => key))) {
     const { object } = parseStoredObject(kv, keys)

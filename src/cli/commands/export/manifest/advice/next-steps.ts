@@ -70,7 +70,7 @@ function numberSteps(lines: readonly string[]): readonly string[] {
 }
 
 const treatmentOf = ({ omitsExisting }: RestorePlan): string =>
-  omitsExisting ? ' (not exported)' : ''
+  omitsExisting ? ' (left out of this export)' : ''
 
 const withPresence = ({ objects, comparisons }: RestorePlan, presence: Presence): Candidate[] =>
   objects.filter((object) => (comparisons?.get(object)?.presence ?? 'missing') === presence)
@@ -105,7 +105,8 @@ function describeCommands(plan: RestorePlan): string[] {
   const treatment = treatmentOf(plan)
   return [
     ...section(
-      `these objects are still being deleted${treatment}; wait until they are gone`,
+      `these objects are still being deleted${treatment}; wait until they are gone, ` +
+        'then repeat this export for the command that restores them',
       withPresence(plan, 'terminating'),
     ),
     ...describeUndoSteps(differences, { exports, treatment }),
@@ -142,7 +143,8 @@ function describeLastApplied(plan: RestorePlan): string[] {
   if (count === 0) return []
   return [
     `${countObjects(count)} managed with client-side \`kubectl apply\`: ` +
-      `keep \`--field-manager ${restoreManager}\` in the restore command, ` +
+      'if you restore with `kubectl apply --server-side`, ' +
+      `include \`--field-manager ${restoreManager}\`, ` +
       'or your next apply will remove fields that other tools have set',
   ]
 }

@@ -162,7 +162,8 @@ export function describeSelection(
       exported.filter(({ hasOutdatedPods, isPaused }) => hasOutdatedPods && !isPaused),
     ),
     ...section(
-      'exported, although they were already Terminating; delete them again if they are not wanted',
+      'these exported objects were already Terminating; ' +
+        'after the restore, delete them again if they are not wanted',
       areLastStates ? [] : exported.filter(({ isTerminating }) => isTerminating),
     ),
     ...section(

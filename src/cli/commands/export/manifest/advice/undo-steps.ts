@@ -55,7 +55,10 @@ export function describeChangedMetadata(differences: ReadonlyMap<Candidate, Diff
     return section(title, [...differences.keys()].filter(remarkOf), { remarkOf })
   }
   return [
-    ...listMetadata('reverting will remove this newer metadata', ({ added }) => added),
+    ...listMetadata(
+      'these objects have gained metadata in the cluster, which the commands below remove',
+      ({ added }) => added,
+    ),
     ...listMetadata(
       'in the cluster, these objects are no longer linked to their owner',
       ({ lostOwners }) => lostOwners,

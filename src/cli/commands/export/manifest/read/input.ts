@@ -54,7 +54,8 @@ export async function withInput(
       ctx.warn(
         groups.length === 1
           ? `exporting the last state before the deletion${formatDeletionTime(time)}\n`
-          : 'exporting the objects of several deletions; for only the last one, ' +
+          : 'the exported objects were deleted at different times; ' +
+              `for only those of the latest deletion (revision ${revision} onward), ` +
               `add --since ${revision}\n`,
       )
     }

@@ -134,7 +134,7 @@ describe('a namespace in use', () => {
     /an operator manages them.*\n {2}Note.example.com: child \(/,
     /left out, although they had not finished.*\n {2}Job.batch: cron-1 \(/,
     /during a rollout.*\n {2}StatefulSet.apps: canary\n\S/,
-    /they were already Terminating.*\n {2}ConfigMap: held\n/,
+    /objects were already Terminating.*\n {2}ConfigMap: held\n/,
     /without their service account token.*\n {2}Secret: token\n/,
   ])('is described by %s', (note) => {
     expect(result.stderr).toMatch(note)
@@ -290,7 +290,7 @@ describe('--deleted', () => {
     const all = await exportManifest('/registry/configmaps/d', '--deleted')
     expect([all.names, all.stderr]).toEqual([
       ['ConfigMap c', 'ConfigMap obsolete'],
-      expect.stringContaining('of several deletions'),
+      expect.stringContaining('deleted at different times'),
     ])
     const recent = await exportManifest(
       '/registry/configmaps/d',
