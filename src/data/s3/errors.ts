@@ -142,7 +142,7 @@ export function toBucketError(failure: S3Failure): BucketError {
     return create(text, { code: 'EAGAIN', isTransient: true })
   }
   if (isExpiredSession(failure)) {
-    const text = `the session of the access key ${accessKeyId} has expired: get new credentials`
+    const text = `the session of the access key "${accessKeyId}" has expired: get new credentials`
     const isTransient = failure.hasRenewableCredentials
     return create(`${text} (${reason})`, { code: 'ExpiredToken', isTransient })
   }
@@ -168,11 +168,11 @@ const explanationsByCode: Readonly<Record<string, (failure: S3Failure) => string
     `bucket ${bucket} not found at ${host}: create it, or check its name and --s3-endpoint`,
   // This does not claim that the permission is missing: a KMS key or a retention may be the cause.
   403: ({ bucket, accessKeyId, permission }) =>
-    `${bucket} refused ${permission} for the access key ${accessKeyId}`,
+    `${bucket} refused ${permission} for the access key "${accessKeyId}"`,
   InvalidAccessKeyId: ({ host, accessKeyId }) =>
-    `${host} does not recognize access key ${accessKeyId}: check AWS_ACCESS_KEY_ID, AWS_PROFILE`,
+    `${host} does not recognize access key "${accessKeyId}": check AWS_ACCESS_KEY_ID, AWS_PROFILE`,
   SignatureDoesNotMatch: ({ accessKeyId }) =>
-    `the secret of the access key ${accessKeyId} is wrong: check AWS_SECRET_ACCESS_KEY`,
+    `the secret of the access key "${accessKeyId}" is wrong: check AWS_SECRET_ACCESS_KEY`,
   InvalidObjectState: ({ bucket }) =>
     `an object in ${bucket} is archived (Glacier or similar): restore it in S3 first`,
   RequestTimeTooSkewed: clockSkew,

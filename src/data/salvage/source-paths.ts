@@ -31,7 +31,11 @@ export async function checkPaths(
     const real = await files.realPath(name)
     const isReplaced = ['', '.part', '.records.part'].some((suffix) => realTarget + suffix === real)
     if (isReplaced || realTarget.startsWith(real + path.sep)) {
-      throw new SnapshotError(`saving ${target} would change ${name}; save the snapshot elsewhere`)
+      const effect = isReplaced ? 'overwrite' : 'write into'
+      throw new SnapshotError(
+        `saving ${target} would ${effect} ${name}, which is being salvaged; ` +
+          'save the snapshot elsewhere',
+      )
     }
   }
   return isMember

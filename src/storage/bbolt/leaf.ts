@@ -120,11 +120,12 @@ export class Leaf implements Iterable<{ key: Buffer; value: Buffer }> {
         )
       }
       if (start < recordsEnd || end > data.length || keySize === 0) {
-        const expected = `a key and a value between ${recordsEnd} and ${data.length} in the page`
+        const bounds = `bytes ${recordsEnd} to ${data.length}`
+        const expected = `a non-empty key and its value within ${bounds}`
         throw corruptionError(
           this.#offset + recordOffset,
           expected,
-          `key of ${keySize} from ${start} to ${end}`,
+          `a ${keySize}-byte key and its value at bytes ${start} to ${end} of the page`,
         )
       }
       if (previousSize > 0 && !isAscending(data, previousStart, previousSize, start, keySize)) {

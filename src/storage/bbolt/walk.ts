@@ -206,7 +206,7 @@ async function fetchNextBatch(pages: PageFile, level: WalkLevel): Promise<void> 
 function markVisited(pages: PageFile, { header, offset }: PageBlock, visitedPages: PageSet): void {
   for (let id = header.id; id <= header.id + header.overflow; id++) {
     if (visitedPages.has(id))
-      throw pages.corruptionError(offset, `one reference to page ${id}`, 'a second reference to it')
+      throw pages.corruptionError(offset, 'only one', `a second reference to page ${id}`)
     visitedPages.add(id)
   }
 }

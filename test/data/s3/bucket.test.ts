@@ -163,9 +163,12 @@ describeWithS3('a bucket', () => {
     const writer = server.keys.accessKey
     const cases: [Promise<unknown>, RegExp][] = [
       [openBucket('nowhere', settings()).list(''), /^bucket s3:\/\/nowhere not found at 127/],
-      [write(asUser(accessKey, secretKey)), /refused s3:PutObject for the access key reader \(403/],
-      [write(asUser('nobody', 'x')), /does not recognize access key nobody/],
-      [write(asUser(writer, 'x')), /^the secret of the access key writer is wrong/],
+      [
+        write(asUser(accessKey, secretKey)),
+        /refused s3:PutObject for the access key "reader" \(403/,
+      ],
+      [write(asUser('nobody', 'x')), /does not recognize access key "nobody"/],
+      [write(asUser(writer, 'x')), /^the secret of the access key "writer" is wrong/],
       [write({ region: 'eu west' }), /^invalid S3 settings: .*eu west/],
       [
         write({ endpoint: 'http://127.0.0.1:9' }),

@@ -69,7 +69,7 @@ const cases: DamageCase[] = [
   {
     what: 'an overflow over a page that is in use',
     damage: (bytes) => void bytes.writeUInt32LE(1, pageOffset(3) + 12),
-    finding: 'at byte 4096 (found a second reference to it, expected one reference to page 4',
+    finding: 'at byte 4096 (found a second reference to page 4',
   },
   {
     what: 'more elements than a page holds',
@@ -94,12 +94,12 @@ const cases: DamageCase[] = [
   {
     what: 'a branch that is its own child',
     damage: (bytes) => void writePageId(bytes, 8, childOffset(1) + 8),
-    finding: 'at byte 8192 (found a second reference to it, expected one reference to page 8',
+    finding: 'at byte 8192 (found a second reference to page 8',
   },
   {
     what: 'a page with two parents',
     damage: (bytes) => void writePageId(bytes, 2, childOffset(1) + 8),
-    finding: 'at byte 2048 (found a second reference to it, expected one reference to page 2',
+    finding: 'at byte 2048 (found a second reference to page 2',
   },
   {
     what: 'a key that is not above the one before',
@@ -146,17 +146,17 @@ const cases: DamageCase[] = [
   {
     what: 'an item that leaves its page',
     damage: (bytes) => void bytes.writeUInt32LE(1000, itemOffset(3, 1) + 4),
-    finding: 'expected a key and a value between 96 and 1024 in the page',
+    finding: 'expected a non-empty key and its value within bytes 96 to 1024',
   },
   {
     what: 'sizes that overflow 32 bits together',
     damage: (bytes) => void bytes.writeUInt32LE(0xffffffff, itemOffset(3, 1) + 12),
-    finding: 'expected a key and a value between 96 and 1024 in the page',
+    finding: 'expected a non-empty key and its value within bytes 96 to 1024',
   },
   {
     what: 'a key without bytes',
     damage: (bytes) => void bytes.writeUInt32LE(0, itemOffset(3, 1) + 8),
-    finding: 'expected a key and a value between 96 and 1024 in the page',
+    finding: 'expected a non-empty key and its value within bytes 96 to 1024',
   },
   {
     what: 'a bucket inside a bucket',

@@ -1,10 +1,12 @@
 // `backup status [folder]` prints how current and complete a backup is. With --max-lag, it exits
 // with 1 if the backup has fallen behind or cannot be restored, for use in monitoring.
 
-import { readChain } from '../../../data/backup/chain/chain.js'
-import { type History, isAfterDamage } from '../../../data/backup/chain/ranges.js'
+import { type Chain, readChain } from '../../../data/backup/chain/chain.js'
+import { findMixedBackups } from '../../../data/backup/chain/mixed-backups.js'
+import { isAfterDamage } from '../../../data/backup/chain/ranges.js'
 import { readVerification } from '../../../data/backup/format/verification-record.js'
 import { type BackupStatus, summarizeChain } from '../../../data/backup/maintenance/status.js'
+import { maxClockSkewMs } from '../../../data/backup/read/timeline.js'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
@@ -53,7 +55,8 @@ export const backupStatusCommand = defineCommand({
     else {
       const lagSeconds = lagMs === undefined ? undefined : Math.round(Math.max(0, lagMs) / 100) / 10
       await ctx.printRows(columns, [[{ ...status, lagSeconds }]], (out, row) => {
-        for (const line of formatStatusLines(row, ctx)) out.text(`${line}\n`)
+        for (const line of formatStatusLines(row, { isTerminal: ctx.isTerminal, now }))
+          out.text(`${line}\n`)
       })
       if (ctx.isInteractive && ctx.globals.writeOut === 'simple')
         await ctx.write(`\n${formatRangesTable(chain, now)}`)
@@ -109,40 +112,54 @@ const columns: readonly Column<StatusRow>[] = [
 const describeGap = ({ from, to }: { from: number; to: number | undefined }): string =>
   from === to ? `revision ${from} is lost` : `revisions ${from} to ${to} are lost`
 
-function describeHistoryStarts(histories: readonly History[]): string {
+function describeHistoryStarts({ histories, inventory }: Chain): string {
+  const advice = '--ranges lists each history'
+  if (findMixedBackups(inventory).length > 0)
+    return `${histories.length}: from different backups, which need a folder each; ${advice}`
   const causes = histories
     .slice(1)
-    .map((one) => (isAfterDamage(one) ? 'the backup was damaged' : 'the cluster was restored'))
-  return `${histories.length}: ${[...new Set(causes)].join(', and ')}`
+    .map((one) =>
+      isAfterDamage(one) ? 'the backup was damaged' : 'the cluster was restored or replaced',
+    )
+  const when = [...new Set(causes)].join(', and when ')
+  return `${histories.length}: a new one began when ${when}; ${advice}`
 }
 
 /** Scripts read the labels `reaches` and `compared`, so only a terminal gets the clearer ones. */
-function formatStatusLines(row: StatusRow, { isTerminal }: { isTerminal: boolean }): string[] {
+function formatStatusLines(
+  row: StatusRow,
+  { isTerminal, now }: { isTerminal: boolean; now: number },
+): string[] {
   const { cluster, revision, reachedSample, lagSeconds, lagRevisions, snapshots, verification } =
     row
   const { histories, storedFiles } = row.chain
   const lagSuffix = lagRevisions === 0 ? '' : `; the cluster was ${lagRevisions} revisions ahead`
-  const asOf = isTerminal ? 'as of ' : ''
   const lag = isTerminal ? formatDuration(Math.round(lagSeconds ?? 0)) : `${lagSeconds} s`
+  const isFuture = reachedSample !== undefined && reachedSample.time - now > maxClockSkewMs
+  const age = isFuture ? 'which is in the future' : `${lag} ago`
+  const lead = isTerminal ? 'until' : "the cluster's state of"
   const coverageText = reachedSample
-    ? `${asOf}${formatLocalTime(reachedSample.time)}, ${lag} ago${lagSuffix}`
+    ? `${lead} ${formatLocalTime(reachedSample.time)}, ${age}${lagSuffix}`
     : 'never (the backup agent has not reached the cluster yet)'
   const lastSnapshot = snapshots.at(-1)
   const lastSnapshotSuffix = lastSnapshot
     ? `, the last at ${formatLocalTime(lastSnapshot.time)}, revision ${lastSnapshot.revision}`
     : ''
-  const sinceSuffix = snapshots[0] ? ` since ${formatLocalTime(snapshots[0].time)}` : ''
+  const sinceSuffix = snapshots[0]
+    ? `; the backup begins at ${formatLocalTime(snapshots[0].time)}`
+    : ''
   const verifiedText = verification
-    ? `${formatLocalTime(verification.time)}, at revision ${verification.revision}`
+    ? `${formatLocalTime(verification.time)}: ` +
+      `matched the cluster at revision ${verification.revision}`
     : 'never; run `backup verify --live` to compare it with the cluster'
   return [
-    `cluster      ${cluster}${sinceSuffix}`,
-    `${isTerminal ? 'up to date' : 'reaches   '}   ${coverageText}`,
+    `cluster      ID ${cluster}${sinceSuffix}`,
+    `${isTerminal ? 'backed up ' : 'reaches   '}   ${coverageText}`,
     `revision     ${revision}`,
     `snapshots    ${snapshots.length}${lastSnapshotSuffix}`,
     `size         ${humanSize(row.sizeBytes)} in ${storedFiles.length} files`,
     `${isTerminal ? 'verified' : 'compared'}     ${verifiedText}`,
-    ...(histories.length > 1 ? [`histories    ${describeHistoryStarts(histories)}`] : []),
+    ...(histories.length > 1 ? [`histories    ${describeHistoryStarts(row.chain)}`] : []),
     ...row.gaps.map((gap) => `gap          ${describeGap(gap)}`),
     ...row.problems.map((problem) => `problem      ${problem}`),
   ]

@@ -49,8 +49,9 @@ export const verifyCommand = defineCommand({
     )
     for (const problem of problems) await writeText(`${problem}\n`)
     for (const { file, wasNamed } of findUnnamedSnapshots(chain.inventory)) {
-      const causes = 'the .changes file that belongs to it is missing or not written yet'
-      if (!wasNamed) ctx.warn(`${file} is not used for restores: ${causes}\n`)
+      const cause = 'no change log file refers to it'
+      const advice = 'this is normal if `backup follow` is still saving it or was interrupted'
+      if (!wasNamed) ctx.warn(`restores ignore the snapshot ${file}, because ${cause}; ${advice}\n`)
     }
     const snapshots = formatCount(snapshotCount, 'snapshot')
     const compared = `, ${comparedCount} compared with a replay of the change log`
@@ -122,7 +123,7 @@ async function compareWithLiveCluster(
   }
   if (comparison.kind === 'unrestorable') {
     const problem = `the backup cannot restore the cluster's revision ${revision}`
-    throw new CommandError(`${problem}: \`backup status --ranges\` shows why`, {
+    throw new CommandError(`${problem}; \`backup status --ranges\` lists what can be restored`, {
       exitCode: ExitCode.failure,
     })
   }

@@ -61,10 +61,11 @@ async function checkBackup(ctx: CommandContext, path: string): Promise<FileFindi
   })
   const [firstProblem] = problems
   const checked = `${formatCount(snapshotCount, 'snapshot')} checked`
-  const compared = `${comparedCount} compared with a replay of the change log`
+  const compared =
+    comparedCount === 0 ? '' : `, ${comparedCount} compared with a replay of the change log`
   const backupFinding: FileFinding =
     firstProblem === undefined
-      ? okFileFinding('database', `intact, ${checked}, ${compared}`)
+      ? okFileFinding('database', `intact, ${checked}${compared}`)
       : {
           step: 'database',
           result: 'failure',

@@ -76,7 +76,10 @@ async function loadUserLookup(
   const { firstRevision, hasUsers, findUsers } = await readAuthors(path, records, { files })
   if (firstRevision === undefined) ctx.warn(`the WAL in ${path} has no key changes\n`)
   else if (hasUsers)
-    ctx.warn(`the WAL in ${path} has user names only since revision ${firstRevision}\n`)
+    ctx.warn(
+      `users are shown only for changes made with authentication enabled, ` +
+        `and the WAL in ${path} begins at revision ${firstRevision}\n`,
+    )
   else {
     const since = `since revision ${firstRevision}`
     ctx.warn(

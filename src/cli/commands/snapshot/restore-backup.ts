@@ -87,7 +87,8 @@ function raiseBump(
   const notices: string[] = []
   if (amount > bumpRevision) {
     notices.push(
-      `--bump-revision was added to the backup's newest revision (${highest}), ` +
+      `the cluster will start at revision ${highest + bumpRevision}: ` +
+        `--bump-revision counts from the backup's newest revision (${highest}), ` +
         'which clients may have seen',
     )
   }

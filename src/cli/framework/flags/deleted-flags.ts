@@ -75,7 +75,9 @@ async function describeUnsearchedRevisions(
   const sentences: string[] = []
   if (isHistoryCut) {
     const start = `the history of ${name} begins after revision ${afterRevision}`
-    sentences.push(`${start}; to search further back, specify a backup or a snapshot with --from`)
+    sentences.push(
+      `${start}; to search further back, use --from with an intact backup or an older snapshot`,
+    )
   }
   if (target !== undefined) {
     const revision = await source.revision()
@@ -102,7 +104,9 @@ function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirecto
       : `${keys.count} deleted keys begin with ${prefix} but not with ${below}, and are`
   // A prefix that ends with the separator selects every key that begins with it.
   const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
-  const advice = `to match every key that begins with the prefix, add ${flag}`
+  const advice =
+    'to match every key that begins with the prefix, ' +
+    `make its last character the separator: ${flag}`
   return [`${subject} left out: ${keys.format(displayText)}; ${advice}`]
 }
 

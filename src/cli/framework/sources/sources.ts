@@ -89,7 +89,8 @@ async function rejectHiddenContext(
   if (backup === undefined || (await isBackup(path, ctx.files))) return
   const advice = `run the command in another folder, or use ${backup.path}@${formatMoment(spec)}`
   throw new SourceError(
-    `${path} was read as a local path, which hides the context of that name; ${advice}`,
+    `"${path}" is both a context and a local path; ` +
+      `the path takes precedence, but is not a backup; ${advice}`,
   )
 }
 

@@ -69,7 +69,8 @@ function findFailure(chain: Chain, now: number): string | undefined {
   if (mixture !== undefined) return mixture
   const end = chain.histories.at(-1)?.ranges.at(-1)
   if (end === undefined) return 'nothing can be restored: no change log file can be read'
-  if (!isRestorable(end)) return `${formatRevisions(end)} cannot be restored: ${end.cause}`
+  const where = chain.histories.length > 1 ? 'in the newest history, ' : ''
+  if (!isRestorable(end)) return `${where}${formatRevisions(end)} cannot be restored: ${end.cause}`
   if (end.toTime - now <= maxClockSkewMs) return undefined
   const time = new Date(end.toTime).toISOString()
   return `the newest time in the backup, ${time}, is in the future: a clock is wrong`

@@ -136,10 +136,13 @@ export async function lockBucket(
     const problem = `${store.name} is already the name of an S3 object, such as a snapshot`
     if (names.length === 0)
       throw new FolderError(`${problem}: rename that object, or use another prefix`)
-    const advice = 'rename the object, or end the location with / to read the backup'
-    uploadOptions.log.warn(`an S3 object has the same name as the backup; ${advice}`, {
-      backup: store.name,
-    })
+    const advice = 'to read the backup later, end the location with / or rename the object'
+    uploadOptions.log.warn(
+      `continuing, although an S3 object has the same name as the backup; ${advice}`,
+      {
+        backup: store.name,
+      },
+    )
   }
   const openSegment = await store.findOpenSegment()
   if (openSegment !== undefined) {

@@ -85,7 +85,7 @@ export function selectBackup(
   const histories = restricted.histories.map((one) => ({ ...one, number: history.number }))
   const warning =
     `${path} holds the files of different backups; ` +
-    `reading only that of ${describeOrigin(history)}`
+    `reading only the backup of ${describeOrigin(history)}`
   return { chain: { ...restricted, histories }, warnings: [warning] }
 }
 
@@ -94,15 +94,15 @@ const clusterIdOf = (history: History | undefined): string | undefined =>
 
 function describeOrigin(history: History): string {
   const segment = lastSegment(history)
-  const end = segment === undefined ? '' : `, until ${formatLocalTime(endTimeOf(segment))}`
-  return `cluster ${clusterIdOf(history)}${end}`
+  const end = segment === undefined ? '' : `, which ends at ${formatLocalTime(endTimeOf(segment))}`
+  return `cluster ID ${clusterIdOf(history)}${end}`
 }
 
 function describeUnlinkedHistories({ inventory }: Chain, path: string): string[] {
   return findUnlinkedHistories(inventory).map(
     ({ earlier }) =>
       `${path} also holds older files that may be from another backup ` +
-      `(cluster ${earlier.header.clusterId}, up to ${earlier.name}); ` +
+      `(cluster ID ${earlier.header.clusterId}, up to ${earlier.name}); ` +
       'the newer data does not need them',
   )
 }
@@ -153,7 +153,7 @@ export async function matchCluster(
     if (evidence.kind === 'none') {
       return {
         kind: 'unknown',
-        reason: 'there is no key to compare',
+        reason: 'no key of the cluster could be compared with the backup',
       }
     }
     const difference = `the cluster and the backup differ at revision ${evidence.revision}`

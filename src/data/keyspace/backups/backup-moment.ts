@@ -94,13 +94,15 @@ export async function withMoment<Result>(
   const { warnings: ownerWarnings = [], refusal: writeRefusal } = owner
     ? await checkBackupOwner({ store, ...selectBackup(unverified, spec) }, { path, owner })
     : {}
+  const outcome = writeRefusal === undefined ? '; reading from the backup anyway' : ''
+  const doubts = ownerWarnings.map((warning) => warning + outcome)
   for (let chain = unverified; ; ) {
     const { problems } = chain
     const selected = selectBackup(chain, spec)
     const damage = problems
       .filter((problem) => !unverified.problems.includes(problem))
       .map((problem) => `${problem}; using other files of the backup instead`)
-    const warnings = [...ownerWarnings, ...selected.warnings, ...damage]
+    const warnings = [...doubts, ...selected.warnings, ...damage]
     const backup = { store, chain: selected.chain, now, warnings }
     const resolved = { ...(await resolveMoment(backup, spec)), writeRefusal }
     await check?.(resolved)
@@ -154,7 +156,7 @@ async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<Resolved
   if (spec.revision === undefined && time !== undefined) {
     const name = spec.history === undefined ? path : `${path}@h${history.number}`
     notices.push(
-      `reading the last state in ${name}: revision ${revision}, ${formatLocalTime(time)}`,
+      `reading the backup ${name} up to its end: revision ${revision}, ${formatLocalTime(time)}`,
     )
   }
   return { store, chain, history, moment, time, warnings, notices }
@@ -213,7 +215,7 @@ function requireMoment(chain: Chain, ref: RevisionRef & { time?: number }): Mome
   const others = otherHistoriesWith(chain, ref)
   if (others.length === 0) throw new SourceError(explainMissingRevision(chain, ref))
   const problem = `${ref.path} has revision ${revision} only from ${describeBreak(history)}`
-  throw new SourceError(`${problem}; to read it, use ${others.join(' or ')}`)
+  throw new SourceError(`${problem}; ` + `to read it, use ${others.join(' or ')}`)
 }
 
 /** Names the time before `history` by the event that began it. */
@@ -318,7 +320,10 @@ export function describeEarlierHistory(
   const revisionSuffix = last === earlier.ranges.at(-1) ? '' : `:${last.to}`
   const end = `until ${formatLocalTime(last.toTime)}`
   const name = `${path}@h${earlier.number}${revisionSuffix}`
-  return [`for the data from ${describeBreak(history)} (${end}), use ${name}`]
+  return [
+    `the backup also has older data, from ${describeBreak(history)} (${end}); ` +
+      `to read it, use ${name}`,
+  ]
 }
 
 /** Returns sentences that name the changes before `revision` that a key's history leaves out. */

@@ -39,11 +39,11 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
   if (lost !== undefined && !isSameAuth(lost.snapshot.auth, snapshot.auth)) {
     const { time, auth } = lost.snapshot
     const name = `the snapshot of ${formatLocalTime(time)}`
-    const loss = describeAuthLoss(snapshot.auth, { snapshot: name, auth })
-    return { notices, fallback: `${loss}; that snapshot cannot be used, because ${lost.cause}` }
+    const loss = describeAuthLoss(snapshot.auth, { snapshot: name, auth, cause: lost.cause })
+    return { notices, fallback: loss }
   }
   if (lost !== undefined)
-    notices.push(`the snapshot ${lost.snapshot.file} is unusable, which does not affect the result`)
+    notices.push(`the unusable snapshot ${lost.snapshot.file} had the same users and roles`)
   const next = snapshots.find(({ file }) => file > (lost?.snapshot ?? snapshot).file)
   if (next !== undefined && (await mayMissAuthentication(selection, next))) {
     const interval = [next.authDisabledAt ?? snapshot.time, next.time].map(formatLocalTime)

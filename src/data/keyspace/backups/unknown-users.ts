@@ -21,14 +21,15 @@ export const describeAuth = (auth: AuthState): string =>
 /** Says what a restore with the state `restored` lacks, compared with an unusable `snapshot`. */
 export const describeAuthLoss = (
   restored: AuthState,
-  { snapshot, auth }: { snapshot: string; auth: AuthState },
+  { snapshot, auth, cause }: { snapshot: string; auth: AuthState; cause: string },
 ): string =>
-  restored.isEnabled === auth.isEnabled
-    ? `the restored users and roles will differ from those in ${snapshot}`
-    : `the restored data will have authentication ${formatAuthStatus(restored)}, ` +
-      `although it was ${formatAuthStatus(auth)} in ${snapshot}`
+  `${snapshot} cannot be used (${cause}), so users and roles come from another snapshot, ` +
+  (restored.isEnabled === auth.isEnabled
+    ? 'in which they are different'
+    : `in which authentication is ${formatAuthStatus(restored)} ` +
+      `instead of ${formatAuthStatus(auth)}`)
 
-const possibleLoss = 'the restored users and roles may be out of date'
+const possibleLoss = 'users and roles may be out of date'
 
 /** Returns a sentence that says why the users may differ, or undefined if they cannot. */
 export async function findUnknownUsers(selection: MomentSelection): Promise<string | undefined> {
@@ -53,13 +54,12 @@ async function compareUnnamedSnapshots(
     .filter((file) => time === undefined || creationTimeOf(file) <= time)
   for (const file of files.toReversed()) {
     const snapshot = `the snapshot ${file}`
-    const cause = 'its .changes file is missing or damaged'
+    const cause = 'its change log file is missing or damaged'
     const found = chain.inventory.files.has(file) ? await readIfIntact(store, file) : undefined
     if (found === undefined) return `${possibleLoss}: ${snapshot} is lost`
     const { revision, auth } = found
     if ((isEnd || revision <= moment.revision) && !isSameAuth(auth, moment.snapshot.auth)) {
-      const loss = describeAuthLoss(moment.snapshot.auth, { snapshot, auth })
-      return `${loss}, which cannot be used: ${cause}`
+      return describeAuthLoss(moment.snapshot.auth, { snapshot, auth, cause })
     }
   }
   return undefined

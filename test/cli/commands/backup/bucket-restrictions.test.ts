@@ -156,7 +156,7 @@ describe('on a scripted server', () => {
     const agent = startFollowing()
     await agent.waitForOutput(/took a snapshot/)
     validKey = 'second'
-    await agent.waitForOutput(/retrying.*session of the access key first has expired/)
+    await agent.waitForOutput(/retrying.*session of the access key \\"first\\" has expired/)
     issuedKey = 'second'
     await agent.stopAfterPut('1')
   })

@@ -128,8 +128,8 @@ test('status shows the ranges below its summary only on a terminal', async () =>
 })
 
 test.each([
-  ['B', 'x\n', 'reading the last state in B: revision 3, 2026-12-23 14:07:00\n'],
-  ['B@h1', 'b\nc\n', 'reading the last state in B@h1: revision 8, 2026-12-23 14:04:00\n'],
+  ['B', 'x\n', 'reading the backup B up to its end: revision 3, 2026-12-23 14:07:00\n'],
+  ['B@h1', 'b\nc\n', 'reading the backup B@h1 up to its end: revision 8, 2026-12-23 14:04:00\n'],
   ['B@h1:3', 'a\nb\n', ''],
   ['B@3', 'x\n', 'restored or replaced, use B@h1:3\n'],
   ['B@8', '', 'only from before the cluster was restored or replaced; to read it, use B@h1:8\n'],
@@ -164,7 +164,7 @@ test('a restore says what it restored, and bumps from the highest revision of an
     'snapshot restore B@2 --data-dir D/new --bump-revision 100 --mark-compacted',
   )
   expect(stderr).toContain(
-    'restored revision 2, 2026-12-23 14:06:00: 1 key\nfor the data from before the cluster was restored or replaced (until 2026-12-23 14:04:00), use B@h1\n',
+    'restored revision 2, 2026-12-23 14:06:00: 1 key\nthe backup also has older data, from before the cluster was restored or replaced (until 2026-12-23 14:04:00); to read it, use B@h1\n',
   )
   expect((await cli('export --from D/new')).stdout).toContain('"revision":108')
 })

@@ -34,7 +34,7 @@ const leaseNote = '1 key had a lease and is left out; --include-leased lists suc
 
 test('lists the deleted keys of a directory, and counts those with a lease', async () => {
   const adjacent =
-    '1 deleted key begins with /app but not with /app/, and is left out: /application; to match every key that begins with the prefix, add --separator=p\n'
+    '1 deleted key begins with /app but not with /app/, and is left out: /application; to match every key that begins with the prefix, make its last character the separator: --separator=p\n'
   const listed = { code: 0, stdout: '/app\n/app/mode\n/app/url\n', stderr: adjacent + leaseNote }
   expect(await cli('find /app --deleted')).toEqual(listed)
   expect(await cli(`find /app --deleted --from ${cluster.dir}/s.db`)).toEqual(listed)
@@ -75,7 +75,7 @@ test('--since takes a revision or a time', async () => {
 })
 
 test('the user is pointed to --from if a compacted cluster has no deletions left', async () => {
-  const hint = 'specify a backup or a snapshot with --from'
+  const hint = 'use --from with an intact backup or an older snapshot'
   const withoutBackup = `find /app --deleted --endpoints ${cluster.endpoint}`
   expect((await cli(withoutBackup, onTerminal())).stderr).toContain(hint)
   expect((await cli(withoutBackup)).stderr).toContain(hint)

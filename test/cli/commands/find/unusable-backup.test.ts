@@ -217,7 +217,7 @@ test('the snapshot commands say what to use in place of a context that they cann
   })
   const files = { ...systemFiles, exists: async (file: string) => file === 'prod' }
   const { stderr } = await cli(`snapshot save ${cluster.dir}/new.db --from prod@1s`, { files })
-  expect(stderr).toMatch(/prod was read as a local path, .* B@1s/)
+  expect(stderr).toMatch(/"prod" is both a context and a local path; .* B@1s/)
 })
 
 test('a reader says so if the cluster has no key left to compare', async () => {
@@ -228,7 +228,7 @@ test('a reader says so if the cluster has no key left to compare', async () => {
   for (let count = 0; count < 3; count++) await twin.connection.lease.leaseGrant({ TTL: '60' })
   const twinCli = await createContextCli({ ...twin, folder: cluster.folder })
   for (const line of ['get /app/old --from @h1:2', 'find /app --deleted']) {
-    expect((await twinCli(line)).stderr, line).toContain('there is no key to compare')
+    expect((await twinCli(line)).stderr, line).toContain('no key of the cluster could be compared')
   }
 })
 

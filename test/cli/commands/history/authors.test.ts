@@ -40,10 +40,7 @@ async function readAuthors(dataDir: string): Promise<unknown> {
     '-w',
     'jsonl',
   ])
-  expect([code, stderr]).toEqual([
-    0,
-    expect.stringMatching(/ has user names only since revision \d+\n$/),
-  ])
+  expect([code, stderr]).toEqual([0, expect.stringMatching(/ begins at revision \d+\n$/)])
   const rows = `${stdout}`
     .trimEnd()
     .split('\n')

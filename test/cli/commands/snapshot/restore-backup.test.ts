@@ -176,13 +176,13 @@ describe('users and roles', () => {
     const [, , newer = ''] = await writeBackup('b', { auths })
     await lose(newer)
     const loss = auths[0]?.isEnabled
-      ? 'users and roles will differ from those in'
-      : 'data will have authentication disabled, although it was enabled in'
+      ? 'they are different'
+      : 'authentication is disabled instead of enabled'
     for (const line of ['restore D/b --data-dir D/new', 'save D/new.db --from D/b']) {
       const refusal = {
         code: 7,
         stderr: expect.stringMatching(
-          `^the restored ${loss} the snapshot of .*; that snapshot cannot be used, because `,
+          `^the snapshot of .* cannot be used .* another snapshot, in which ${loss}`,
         ),
       }
       expect(await cli(`snapshot ${line}`)).toMatchObject(refusal)
@@ -201,9 +201,9 @@ describe('users and roles', () => {
     test.each([rm, damageHeader])('its other users need --yes: %#', async (lose) => {
       const [, , , header = ''] = await writeBackup('b', { auths: [noUsers, withUsers] })
       await lose(header)
-      expect(await restore('D/b@h1:3')).toMatchObject(asks('disabled, although it was enabled'))
+      expect(await restore('D/b@h1:3')).toMatchObject(asks('disabled instead of enabled'))
       expect((await cli('auth export --from D/b@h1:3')).stderr).toContain(
-        'the restored data will have authentication disabled',
+        'in which authentication is disabled',
       )
       expect((await restore('D/b@h1:2')).code).toBe(0)
     })
@@ -228,7 +228,7 @@ describe('users and roles', () => {
     test('verify names the snapshot, and fails if its index shows the loss', async () => {
       const [, , snapshot = '', header = ''] = await writeBackup('b')
       await rm(header)
-      const stderr = expect.stringContaining(`${path.basename(snapshot)} is not used`)
+      const stderr = expect.stringContaining(`ignore the snapshot ${path.basename(snapshot)}`)
       expect(await cli('backup verify D/b')).toMatchObject({ code: 0, stderr })
       await writeFile(`${snapshot}.keys`, '')
       const stdout = expect.stringContaining(`follows ${path.basename(snapshot)} is missing`)
@@ -306,8 +306,10 @@ describe('two backups in one folder', () => {
       const refusal = { code: 1, stderr: expect.stringContaining('the files of different backups') }
       expect(await cli(line), line).toMatchObject(refusal)
     }
-    expect((await restore('D/b')).stderr).toMatch(/D\/b@h1 \(cluster a, .* D\/b@h2 \(cluster b, /s)
-    expect((await restore('D/b@h1')).stderr).toContain('reading only that of cluster a')
+    expect((await restore('D/b')).stderr).toMatch(
+      /D\/b@h1 \(cluster ID a, .* D\/b@h2 \(cluster ID b, /s,
+    )
+    expect((await restore('D/b@h1')).stderr).toContain('reading only the backup of cluster ID a')
     expect(await valueIn('D/new')).toBe('a4')
     expect(await valueIn('D/b@h2:4')).toBe('b4')
   })
