@@ -81,9 +81,6 @@ function startFollowing(location: string, env: Env) {
 /** The sentences of `backup verify` and `backup status` are for people, and have been reworded. */
 const withCurrentWording = (recorded: string): string =>
   recorded
-    .replace(/^(cluster +)(\w+) since/m, '$1ID $2; the backup begins at')
-    .replace(/^reaches +/m, "$&the cluster's state of ")
-    .replace(/^(compared .*), at revision/m, '$1: matched the cluster at revision')
     .replace(
       /^(histories +\d+: )(the cluster was restored)$/m,
       '$1a new one began when $2 or replaced; --ranges lists each history',

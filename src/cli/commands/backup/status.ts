@@ -125,7 +125,7 @@ function describeHistoryStarts({ histories, inventory }: Chain): string {
   return `${histories.length}: a new one began when ${when}; ${advice}`
 }
 
-/** Scripts read the labels `reaches` and `compared`, so only a terminal gets the clearer ones. */
+/** Scripts read the labels and the values by position, so only a terminal gets clearer lines. */
 function formatStatusLines(
   row: StatusRow,
   { isTerminal, now }: { isTerminal: boolean; now: number },
@@ -137,23 +137,23 @@ function formatStatusLines(
   const lag = isTerminal ? formatDuration(Math.round(lagSeconds ?? 0)) : `${lagSeconds} s`
   const isFuture = reachedSample !== undefined && reachedSample.time - now > maxClockSkewMs
   const age = isFuture ? 'which is in the future' : `${lag} ago`
-  const lead = isTerminal ? 'until' : "the cluster's state of"
+  const lead = isTerminal ? 'until ' : ''
   const coverageText = reachedSample
-    ? `${lead} ${formatLocalTime(reachedSample.time)}, ${age}${lagSuffix}`
+    ? `${lead}${formatLocalTime(reachedSample.time)}, ${age}${lagSuffix}`
     : 'never (the backup agent has not reached the cluster yet)'
   const lastSnapshot = snapshots.at(-1)
   const lastSnapshotSuffix = lastSnapshot
     ? `, the last at ${formatLocalTime(lastSnapshot.time)}, revision ${lastSnapshot.revision}`
     : ''
   const sinceSuffix = snapshots[0]
-    ? `; the backup begins at ${formatLocalTime(snapshots[0].time)}`
+    ? `${isTerminal ? '; the backup begins at' : ' since'} ${formatLocalTime(snapshots[0].time)}`
     : ''
   const verifiedText = verification
-    ? `${formatLocalTime(verification.time)}: ` +
-      `matched the cluster at revision ${verification.revision}`
+    ? `${formatLocalTime(verification.time)}, ` +
+      `${isTerminal ? 'matched the cluster ' : ''}at revision ${verification.revision}`
     : 'never; run `backup verify --live` to compare it with the cluster'
   return [
-    `cluster      ID ${cluster}${sinceSuffix}`,
+    `${isTerminal ? 'cluster ID' : 'cluster   '}   ${cluster}${sinceSuffix}`,
     `${isTerminal ? 'backed up ' : 'reaches   '}   ${coverageText}`,
     `revision     ${revision}`,
     `snapshots    ${snapshots.length}${lastSnapshotSuffix}`,

@@ -215,7 +215,7 @@ function requireMoment(chain: Chain, ref: RevisionRef & { time?: number }): Mome
   const others = otherHistoriesWith(chain, ref)
   if (others.length === 0) throw new SourceError(explainMissingRevision(chain, ref))
   const problem = `${ref.path} has revision ${revision} only from ${describeBreak(history)}`
-  throw new SourceError(`${problem}; ` + `to read it, use ${others.join(' or ')}`)
+  throw new SourceError(`${problem}; to read it, use ${others.join(' or ')}`)
 }
 
 /** Names the time before `history` by the event that began it. */
