@@ -88,7 +88,7 @@ describe('import of a broken input', () => {
     ['an export that ended between two keys', () => withoutLine(4), /not complete/],
     ['an export that ended in a key', () => fullExport.slice(0, -30), /not a JSON object/],
     ['a filter that dropped a key', () => withoutLine(2), /not complete/],
-    ['a filter that dropped the first line', () => withoutLine(0), /the key is missing/],
+    ['a filter that dropped the first line', () => withoutLine(0), /header line .* missing/],
     [
       'a filter that kept only one key',
       () => `${lines(fullExport)[1]}\n`,
