@@ -72,7 +72,7 @@ function parseUnquoted(text: string, { nextLine }: { nextLine: string }): Parsed
 
 const onlyCommentMistake =
   'the value is empty, because # starts a comment; ' +
-  'if the text is the value, quote it; if it is a comment, put a space after #'
+  'quote a value that begins with #, or confirm the comment with a space after #'
 const multiLineMistake = 'a multi-line value must be quoted'
 
 function findMistake(unquoted: string): string | undefined {

@@ -304,7 +304,7 @@ class YamlConverter {
       this.#reportMistake(
         line,
         'the value is empty, because # starts a comment; ' +
-          'if the text is the value, quote it; if it is a comment, put a space after #',
+          'quote a value that begins with #, or confirm the comment with a space after #',
       )
   }
 

@@ -25,7 +25,7 @@ export const describeAuthLoss = (
 ): string =>
   `${snapshot} cannot be used (${cause}), so users and roles come from another snapshot, ` +
   (restored.isEnabled === auth.isEnabled
-    ? 'in which they are different'
+    ? 'and differ from those in the unusable one'
     : `in which authentication is ${formatAuthStatus(restored)} ` +
       `instead of ${formatAuthStatus(auth)}`)
 

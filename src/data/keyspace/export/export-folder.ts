@@ -50,7 +50,9 @@ export async function openExportFolder(options: FolderOptions): Promise<ExportSo
   if (entries.length === 0 && metadata.keyCount > 0)
     throw new SourceError(`${folder} contains no key files`)
   if (!mayLackFiles && entries.length < metadata.keyCount) {
-    const problem = `${folder} has ${entries.length} of the ${metadata.keyCount} keys of the export`
+    const problem =
+      `files are missing: ${folder} has ${entries.length} of the ${metadata.keyCount} keys ` +
+      'of the export that created it'
     const metadataFile = path.join(folder, metadataFileName)
     const advice = `if that is intended, set "count" to ${entries.length} in ${metadataFile}`
     throw new SourceError(`${problem}; ${advice}`)

@@ -116,7 +116,9 @@ class MirrorAgent {
     if (!this.#hasSeenPosition) return
     if (await isCopyEmpty(mirror, (await fetchHeader(mirror, mirror.destination)).revision)) return
     const key = quoteGoString(mirror.positionKey)
-    throw new MirrorError(`the mirror has ended: its key ${key} was removed from the destination`)
+    throw new MirrorError(
+      `the mirror has ended: its progress record ${key} was removed from the destination`,
+    )
   }
 
   /** On a slow link, a call can take longer than its timeout at every attempt. */

@@ -176,13 +176,13 @@ describe('users and roles', () => {
     const [, , newer = ''] = await writeBackup('b', { auths })
     await lose(newer)
     const loss = auths[0]?.isEnabled
-      ? 'they are different'
-      : 'authentication is disabled instead of enabled'
+      ? 'and differ from those in the unusable one'
+      : 'in which authentication is disabled instead of enabled'
     for (const line of ['restore D/b --data-dir D/new', 'save D/new.db --from D/b']) {
       const refusal = {
         code: 7,
         stderr: expect.stringMatching(
-          `^the snapshot of .* cannot be used .* another snapshot, in which ${loss}`,
+          `^the snapshot of .* cannot be used .* another snapshot, ${loss}`,
         ),
       }
       expect(await cli(`snapshot ${line}`)).toMatchObject(refusal)
