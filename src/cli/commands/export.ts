@@ -231,8 +231,8 @@ function parseManifestFlags(flags: ManifestFlags, prefix: string) {
   }
   if (since !== undefined && container) {
     throw new UsageError(
-      `--since cannot be used with ${container}: ` +
-        'the export always shows the state before its latest deletion',
+      `--since cannot be used with ${container}: with that flag, ` +
+        '--deleted always selects the latest deletion',
     )
   }
   const outputFlags = [

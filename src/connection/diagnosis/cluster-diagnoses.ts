@@ -65,7 +65,7 @@ export const clusterDiagnoses = {
     ),
   }),
   ...atStep('permissions', {
-    permissionDenied: permanent('{caller} has no {what}', 'to grant it {whom}, run: {grant}'),
+    permissionDenied: permanent('{caller} has no {what}', 'to grant access {whom}, run: {grant}'),
     rootNeeded: permanent(
       'this request needs the role root, which {caller} does not have',
       'run the command as a user with that role: {userFlag}root',
@@ -78,7 +78,7 @@ export const clusterDiagnoses = {
     ),
     noMajority: transient(
       'only {count} of {total} members respond, too few for a quorum',
-      'restart the missing members: {members}',
+      'check and restart the members that do not respond: {members}',
     ),
     neverMet: transient(
       '{where} has not yet connected to the other members of its cluster',

@@ -71,8 +71,8 @@ function parseUnquoted(text: string, { nextLine }: { nextLine: string }): Parsed
 }
 
 const onlyCommentMistake =
-  'the value is empty, because # starts a comment; ' +
-  'quote a value that begins with #, or confirm the comment with a space after #'
+  'the value is empty, because # starts a comment; write "#text" in quotes for a value, ' +
+  'or # text with a space for a comment'
 const multiLineMistake = 'a multi-line value must be quoted'
 
 function findMistake(unquoted: string): string | undefined {

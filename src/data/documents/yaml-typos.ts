@@ -24,7 +24,7 @@ const negativeNumberPattern = /^-(\.inf|\.?\d(?!\d*\.\d+\.\d))/i
 export function describeTypo(line: string): string | undefined {
   if (ordinaryTextPattern.test(line) || negativeNumberPattern.test(line)) return undefined
   const cause = findCause(line)
-  return cause && `${cause}, so the line is read as text; quote the value if that is intended`
+  return cause && `${cause}; correct the line, or put it in quotes if it is plain text`
 }
 
 function findCause(line: string): string | undefined {

@@ -303,8 +303,8 @@ class YamlConverter {
     else if (valueLikeCommentPattern.test(this.#source))
       this.#reportMistake(
         line,
-        'the value is empty, because # starts a comment; ' +
-          'quote a value that begins with #, or confirm the comment with a space after #',
+        'the value is empty, because # starts a comment; write "#text" in quotes for a value, ' +
+          'or # text with a space for a comment',
       )
   }
 

@@ -89,8 +89,12 @@ export function coveredDirectory(
   const [coveredText, requestedText] = [covered, requested].map(({ prefix }) =>
     JSON.stringify(prefix.toString()),
   )
-  const relation = source.isExport === false ? 'has only keys below' : 'is an export of'
-  throw new SourceError(`${name} ${relation} ${coveredText}, and does not cover ${requestedText}`)
+  throw new SourceError(
+    source.isExport === false
+      ? `the keys of ${name} are placed below ${coveredText}, so none is below ${requestedText}; ` +
+          'use the same prefix for both'
+      : `${name} is an export of ${coveredText}, and does not cover ${requestedText}`,
+  )
 }
 
 const isSubdirectory = (inner: KeyDirectory, outer: KeyDirectory): boolean =>

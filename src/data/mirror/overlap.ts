@@ -29,7 +29,10 @@ export async function requireNoOverlap({
     if (prefix === undefined || separator === undefined || state === 'promoted') continue
     const others = new Side(connection, { prefix, separator }).ranges
     if (ranges.some((range) => others.some((other) => rangesOverlap(range, other)))) {
-      throw new MirrorError(`nothing written: the prefix overlaps that of the mirror "${prefix}"`)
+      throw new MirrorError(
+        `nothing written: the destination prefix overlaps "${prefix}", ` +
+          'to which another mirror writes',
+      )
     }
   }
 }

@@ -55,6 +55,8 @@ export const pruneCommand = defineCommand({
       : await removePrunedFiles(store, plan)
     if (options.printsRows) await ctx.printRows(fileColumns, [removed], () => undefined)
     else {
+      if (ctx.isTerminal && removed.length > 0)
+        await ctx.write(isDryRun ? 'Files to remove:\n' : 'Removed files:\n')
       for (const { name, size } of removed) await ctx.write(`${name} ${humanSize(size)}\n`)
       const size = humanSize(removed.reduce((sum, file) => sum + file.size, 0))
       const outcome = isDryRun ? 'would be removed' : 'removed'

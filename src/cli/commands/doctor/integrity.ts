@@ -76,8 +76,8 @@ function checkLog(
   }
   if (wal.endsInInvalidLength && database?.storageVersion === undefined) {
     const seen =
-      `the WAL is damaged after entry ${lastIndex}, ` +
-      'so etcd 3.4 fails to start with "max entry size limit exceeded"'
+      `the WAL is damaged after entry ${lastIndex}; if this member runs etcd 3.4, ` +
+      'it fails to start with "max entry size limit exceeded"'
     return failure('log', 'damagedLog', seen)
   }
   // etcd 3.7 and later do not read .snap files.

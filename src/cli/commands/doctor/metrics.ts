@@ -235,7 +235,7 @@ function describeStep(
       watchers: slowWatchers === undefined ? noSlowWatcherCount : `${watcherCount}, none lagging`,
       load:
         measuredMs < loadPeriodMsMin
-          ? 'use --for to measure request rates'
+          ? 'no sign of high load (--for shows the request rate)'
           : `${Math.round(callRate)} calls per second`,
     }
     return `${name}: ${figures[step]}`

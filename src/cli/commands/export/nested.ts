@@ -34,7 +34,7 @@ export async function exportNested(
   let fileText = ''
   for (const { key, text } of formatNested(entries, `${directory.separator}`)) {
     fileText += text
-    if (fileText.length > nestedCharactersMax) throw cannotExport(key, tooLargeReason)
+    if (fileText.length > nestedCharactersMax) throw tooLargeError(key)
   }
   await ctx.write(fileText)
 }
@@ -70,7 +70,12 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   )
 }
 
-const tooLargeReason = 'the file would exceed the 4 MB that import reads; export a longer prefix'
+const tooLargeError = (key: Buffer): CommandError =>
+  new CommandError(
+    `too much data for --nested: at the key ${displayText(key)}, the file would exceed the 4 MB ` +
+      'that `import` reads; export fewer keys, or leave out --nested',
+    { exitCode: ExitCode.failure },
+  )
 
 const cannotExport = (key: Buffer, reason: string): CommandError =>
   new CommandError(`cannot export ${displayText(key)} with --nested: ${reason}`, {
@@ -96,7 +101,7 @@ async function readEntries(source: Source, directory: KeyDirectory) {
           continue
         }
         fileCharactersMin += lineCharactersMin + value.length / bytesPerCharacterMax
-        if (fileCharactersMin > nestedCharactersMax) throw cannotExport(key, tooLargeReason)
+        if (fileCharactersMin > nestedCharactersMax) throw tooLargeError(key)
         entries.push({ key, name: nameOf(key, directory), value })
       }
     }

@@ -55,8 +55,9 @@ export async function loadAuthorLookup(
 }
 
 const unconfirmedManagerWarning = (revision: string): string =>
-  `the author shown for an object's oldest change (such as revision ${revision}) is a guess ` +
-  'from its managedFields, because there is no earlier version to compare with\n'
+  "the Kubernetes field manager shown for an object's oldest change (such as revision " +
+  `${revision}) is a guess from its managedFields, ` +
+  'because there is no earlier version to compare with\n'
 
 async function loadUserLookup(
   ctx: CommandContext,
@@ -67,7 +68,7 @@ async function loadUserLookup(
   const isDirectory = async (name: string) => (await files.stat(name))?.isDirectory === true
   if (path === undefined || !(await isDirectory(path)) || !(await isDirectory(`${path}/member`))) {
     ctx.warn(
-      'etcd records the user of a change only in its WAL; to see users, ' +
+      'etcd user names are not shown, because only the WAL records them; to see them, ' +
         'pass the data directory of a stopped member to --from\n',
     )
     return undefined
@@ -77,8 +78,8 @@ async function loadUserLookup(
   if (firstRevision === undefined) ctx.warn(`the WAL in ${path} has no key changes\n`)
   else if (hasUsers)
     ctx.warn(
-      `users are shown only for changes made with authentication enabled, ` +
-        `and the WAL in ${path} begins at revision ${firstRevision}\n`,
+      'a change has no user if it was made without authentication, ' +
+        `or before revision ${firstRevision}, where the WAL in ${path} begins\n`,
     )
   else {
     const since = `since revision ${firstRevision}`

@@ -78,7 +78,9 @@ export async function requirePrunablePrefix(plan: PrunePlan): Promise<void> {
     const key = await findKeyAtRisk()
     if (key === undefined) continue
     const problem = `nothing written: --prune would delete ${displayText(key)}`
-    const advice = 'if the prefix is right, import once without --prune, and then again with it'
+    const advice =
+      'if the prefix is right, import without --prune first: ' +
+      "it is allowed once the file's keys exist there"
     throw new UsageError(
       `${problem}, but the prefix looks wrong: ${cause}; ${advice}`,
       ExitCode.failure,

@@ -100,7 +100,7 @@ async function reachSource(
 async function promoteWithoutSource(ctx: CommandContext, target: MirrorTarget): Promise<void> {
   const { position, isIntact } = await forcePromotion(target)
   const { revision, reachedMs, reason, leases } = position
-  ctx.warn('the copy was not compared with the source\n')
+  ctx.warn('the destination was promoted without a comparison with the source\n')
   if (leases === 'skip') ctx.warn('keys that have a lease were not copied\n')
   if (reason !== undefined) ctx.warn(`copying had stopped before the promotion: ${reason}\n`)
   if (reachedMs !== undefined) {
@@ -109,7 +109,7 @@ async function promoteWithoutSource(ctx: CommandContext, target: MirrorTarget): 
   }
   requireCompleteCopy(position)
   if (isIntact === false)
-    ctx.warn('another client has changed the copy since the agent last wrote\n')
+    ctx.warn('another client has changed the destination since the last write of `mirror follow`\n')
   if (isIntact === undefined)
     ctx.warn('the copy could not be checked for writes of other clients\n')
   await ctx.write(`Changes were copied up to source revision ${revision}. The mirror has ended.\n`)
@@ -119,10 +119,10 @@ function requireCompleteCopy({ partial, revision }: Position): void {
   if (!partial) return
   const detail =
     revision === 0
-      ? 'the first copy or a reset had not finished'
+      ? 'its initial sync or `mirror reset` had not finished'
       : `it has only some of the changes after source revision ${revision}`
   throw new MirrorError(
-    `the promotion is done, but the copy is incomplete: ${detail}; ` +
-      'before you use the copy, complete it from the source or from a backup',
+    `the destination is promoted, but its data is incomplete: ${detail}; before you use it, ` +
+      'complete it from the source or from a backup',
   )
 }

@@ -94,7 +94,10 @@ function raiseBump(
   }
   if (memberCount > 1) {
     const advice = 'keep `backup follow` stopped until all members are restored'
-    notices.push(`every member must start at revision ${highest + bumpRevision}: ${advice}`)
+    notices.push(
+      `${advice}: if the backup grows, ` +
+        `the other members would not start at revision ${highest + bumpRevision}`,
+    )
   }
   return { amount, notices }
 }

@@ -130,7 +130,7 @@ export const callColumns: readonly Column<CallRow>[] = [
   rateColumn('callsPerSecond', 'CALLS/S'),
   {
     name: 'busiestMember',
-    title: 'MOST AT',
+    title: 'BUSIEST MEMBER',
     value: ({ busiestMember }) => busiestMember,
     cell: ({ busiestMember, busiestPercent }) => `${busiestMember} ${busiestPercent}%`,
   },

@@ -74,10 +74,10 @@ export function activityCoverage(activity: Activity): Coverage {
     }
   }
   add(
-    'growth',
+    'quota forecast',
     measurableSpace(members).length > 0
       ? undefined
-      : 'a forecast of the database size needs at least 5 s of observation and a known quota',
+      : 'it needs at least 5 s of observation and a known quota',
   )
   return { examined, notMeasured }
 }

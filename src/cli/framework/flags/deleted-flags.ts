@@ -105,8 +105,8 @@ function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirecto
   // A prefix that ends with the separator selects every key that begins with it.
   const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
   const advice =
-    'to match every key that begins with the prefix, ' +
-    `make its last character the separator: ${flag}`
+    'to include such keys, ' +
+    `add ${flag} (a prefix that ends with the separator matches every key that begins with it)`
   return [`${subject} left out: ${keys.format(displayText)}; ${advice}`]
 }
 

@@ -87,10 +87,10 @@ async function rejectHiddenContext(
   const { isBackup } = await import('../../../data/keyspace/backups/backup-source.js')
   const backup = await contextBackupSpec(ctx, { kind: 'cluster', context: path })
   if (backup === undefined || (await isBackup(path, ctx.files))) return
-  const advice = `run the command in another folder, or use ${backup.path}@${formatMoment(spec)}`
+  const advice = `for the backup of that context, use ${backup.path}@${formatMoment(spec)}`
   throw new SourceError(
-    `"${path}" is both a context and a local path; ` +
-      `the path takes precedence, but is not a backup; ${advice}`,
+    `"${path}" was read as a local path, which is not a backup, instead of as the context ` +
+      `with that name; ${advice}`,
   )
 }
 

@@ -277,7 +277,7 @@ export class BackupSession {
     const { clock, snapshotEveryMs, leases } = this.#deps
     const { snapshot, pendingSnapshot, changedBytes } = this.#position
     if (pendingSnapshot !== undefined) return undefined
-    if (snapshot === undefined) return 'the backup has no usable snapshot'
+    if (snapshot === undefined) return 'no usable snapshot covers the current revision'
     if (this.#outdated?.file === snapshot.file) return this.#outdated.reason
     // Use the absolute difference: if the clock was ahead when the snapshot was taken, the
     // snapshot's time is in the future, which would delay the next snapshot.

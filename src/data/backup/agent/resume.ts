@@ -100,7 +100,7 @@ async function startHistory(
   const compactRevision = await fetchCompactRevision(connection, -1, signal)
   const feed = await openChangeFeed(deps, cluster.revision + 1)
   const fields = { revision: cluster.revision, reason }
-  if (reason === undefined) log.info('backup started at the current revision', fields)
+  if (reason === undefined) log.info('backup started', fields)
   else log.warn('starting a new history in the backup; earlier data is kept separately', fields)
   await journal.resume(cluster, { isSameHistory: false, isAfterDamage })
   return { feed, compactRevision, minSnapshotRevision: cluster.revision, chain: undefined }

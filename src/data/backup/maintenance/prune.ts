@@ -40,7 +40,7 @@ export async function planPrune(
       return { files, reasons: [...reasons, reason] }
     }
     const problem = damage ?? `${file} or the changes after it cannot be read`
-    reasons.push(`keeping older files, because ${problem}`)
+    reasons.push(`${problem}; an earlier snapshot is kept in its place`)
   }
   return { files: [], reasons: [...reasons, explainNoExpiredSnapshot(chain, retention)] }
 }

@@ -153,7 +153,7 @@ export async function matchCluster(
     if (evidence.kind === 'none') {
       return {
         kind: 'unknown',
-        reason: 'no key of the cluster could be compared with the backup',
+        reason: 'the cluster no longer has the keys to compare, or this user may not read them',
       }
     }
     const difference = `the cluster and the backup differ at revision ${evidence.revision}`
@@ -213,7 +213,8 @@ export async function checkBackupOwner(
       const advice = "start `backup follow` for this cluster, or correct the context's --backup"
       return { warnings, mismatch: `the context's cluster is not backed up in ${path}; ${advice}` }
     }
-    const advice = "correct the context's --backup, or name this path explicitly to use it anyway"
+    const advice =
+      "correct the context's --backup, " + 'or put this path on the command line to use it anyway'
     const refusal = `${path} is not the backup of the context's cluster; ${advice}`
     return { warnings, mismatch: refusal, refusal }
   } catch (error) {
@@ -240,7 +241,7 @@ async function explainMismatch(
   if (await isBeingWritten(deps).catch(() => false)) {
     return {
       isOtherCluster: true,
-      verdict: 'belongs to another cluster, which is still being backed up to it',
+      verdict: 'belongs to another cluster, whose `backup follow` is still running',
     }
   }
   const verdict =

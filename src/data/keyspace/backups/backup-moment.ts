@@ -302,7 +302,7 @@ function describeOtherHistories(chain: Chain, ref: RevisionRef): string[] {
   const names = otherHistoriesWith(chain, ref)
   if (names.length === 0) return []
   return [
-    `reading the most recent revision ${ref.revision}; ` +
+    `revision ${ref.revision} occurs more than once in this backup; reading the newest; ` +
       `for the one from ${describeBreak(ref.history)}, use ${names.join(' or ')}`,
   ]
 }

@@ -43,7 +43,10 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
     return { notices, fallback: loss }
   }
   if (lost !== undefined)
-    notices.push(`the unusable snapshot ${lost.snapshot.file} had the same users and roles`)
+    notices.push(
+      `the snapshot ${lost.snapshot.file} cannot be used (${lost.cause}), ` +
+        'so another one with the same users and roles was used',
+    )
   const next = snapshots.find(({ file }) => file > (lost?.snapshot ?? snapshot).file)
   if (next !== undefined && (await mayMissAuthentication(selection, next))) {
     const interval = [next.authDisabledAt ?? snapshot.time, next.time].map(formatLocalTime)

@@ -23,11 +23,11 @@ export const describeAuthLoss = (
   restored: AuthState,
   { snapshot, auth, cause }: { snapshot: string; auth: AuthState; cause: string },
 ): string =>
-  `${snapshot} cannot be used (${cause}), so users and roles come from another snapshot, ` +
+  `${snapshot} cannot be used (${cause}), so users and roles come from another snapshot; ` +
   (restored.isEnabled === auth.isEnabled
-    ? 'and differ from those in the unusable one'
-    : `in which authentication is ${formatAuthStatus(restored)} ` +
-      `instead of ${formatAuthStatus(auth)}`)
+    ? 'they were changed between the two snapshots, so check them'
+    : `this leaves authentication ${formatAuthStatus(restored)}, ` +
+      `although it was ${formatAuthStatus(auth)} when the unusable snapshot was taken`)
 
 const possibleLoss = 'users and roles may be out of date'
 

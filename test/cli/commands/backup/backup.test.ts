@@ -178,6 +178,10 @@ test('prune removes the oldest files and leaves a valid backup', async () => {
   const before = await readdir(folder)
   const dry = await cli('backup', 'prune', folder, '--keep-for', '0s', '--dry-run')
   expect(dry.stdout).toMatch(/\.db .*\n[\s\S]* files would be removed/)
+  const onTerminal = await run(['backup', 'prune', folder, '--keep-for=0s', '--dry-run'], {
+    terminal: { columns: 80 },
+  })
+  expect(`${onTerminal.stdout}`).toBe(`Files to remove:\n${dry.stdout}`)
   expect(await readdir(folder)).toEqual(before)
   const { stdout } = await cli('backup', 'prune', folder, '--keep-for', '0s')
   expect(stdout.replace('removed', 'would be removed')).toBe(dry.stdout)

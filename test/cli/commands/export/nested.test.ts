@@ -76,7 +76,7 @@ test.each<[string, [string, string | Buffer][], string]>([
   [
     'more than import reads',
     ['a', 'b', 'c'].map((name) => [`/app/${name}`, Buffer.alloc(1_100_000, 0xff)]),
-    'cannot export /app/c with --nested: the file would exceed',
+    '--nested: at the key /app/c, the file would exceed',
   ],
 ])('%s is refused, and nothing is written', async (_what, entries, message) => {
   await setKeys(entries)

@@ -34,7 +34,7 @@ const leaseNote = '1 key had a lease and is left out; --include-leased lists suc
 
 test('lists the deleted keys of a directory, and counts those with a lease', async () => {
   const adjacent =
-    '1 deleted key begins with /app but not with /app/, and is left out: /application; to match every key that begins with the prefix, make its last character the separator: --separator=p\n'
+    '1 deleted key begins with /app but not with /app/, and is left out: /application; to include such keys, add --separator=p (a prefix that ends with the separator matches every key that begins with it)\n'
   const listed = { code: 0, stdout: '/app\n/app/mode\n/app/url\n', stderr: adjacent + leaseNote }
   expect(await cli('find /app --deleted')).toEqual(listed)
   expect(await cli(`find /app --deleted --from ${cluster.dir}/s.db`)).toEqual(listed)

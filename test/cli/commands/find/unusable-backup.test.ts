@@ -173,7 +173,9 @@ test('the backup of a clone is refused while it is being written', async () => {
   await staging.put('/app/db', 'staging')
   const prodCli = await createContextCli({ ...prod, folder: staging.folder })
   await staging.record(async () => {
-    const stderr = expect.stringContaining('another cluster, which is still being backed up to it')
+    const stderr = expect.stringContaining(
+      'another cluster, whose `backup follow` is still running',
+    )
     expect(await prodCli('rollback /app --from @h1 --yes')).toMatchObject({ code: 1, stderr })
   })
   // The last sample is recent, but none follows.
@@ -217,7 +219,7 @@ test('the snapshot commands say what to use in place of a context that they cann
   })
   const files = { ...systemFiles, exists: async (file: string) => file === 'prod' }
   const { stderr } = await cli(`snapshot save ${cluster.dir}/new.db --from prod@1s`, { files })
-  expect(stderr).toMatch(/"prod" is both a context and a local path; .* B@1s/)
+  expect(stderr).toMatch(/"prod" was read as a local path, .* B@1s/)
 })
 
 test('a reader says so if the cluster has no key left to compare', async () => {
@@ -228,7 +230,7 @@ test('a reader says so if the cluster has no key left to compare', async () => {
   for (let count = 0; count < 3; count++) await twin.connection.lease.leaseGrant({ TTL: '60' })
   const twinCli = await createContextCli({ ...twin, folder: cluster.folder })
   for (const line of ['get /app/old --from @h1:2', 'find /app --deleted']) {
-    expect((await twinCli(line)).stderr, line).toContain('no key of the cluster could be compared')
+    expect((await twinCli(line)).stderr, line).toContain('no longer has the keys to compare')
   }
 })
 

@@ -40,7 +40,10 @@ async function readAuthors(dataDir: string): Promise<unknown> {
     '-w',
     'jsonl',
   ])
-  expect([code, stderr]).toEqual([0, expect.stringMatching(/ begins at revision \d+\n$/)])
+  expect([code, stderr]).toEqual([
+    0,
+    expect.stringMatching(/ before revision \d+, where the WAL .* begins\n$/),
+  ])
   const rows = `${stdout}`
     .trimEnd()
     .split('\n')

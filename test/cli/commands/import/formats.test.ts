@@ -336,7 +336,7 @@ test('--separator with JSON Lines and a prefix is a likely mistake', async () =>
   expect(await tsctl(...args)).toBe('0 | 1 written, 0 deleted')
   expect(await allKeys()).toBe('a=1 app/a=1')
   expect(await tsctl('diff', 'b', '--to', file, '--file-prefix', 'app')).toContain(
-    'has only keys below "app/"',
+    'are placed below "app/"',
   )
 })
 

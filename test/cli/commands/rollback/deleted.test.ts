@@ -105,7 +105,7 @@ test.each([
     expect(await cli(`rollback ${prefix} --deleted`)).toMatchObject({
       stdout: '1 written, 0 deleted\n',
       stderr: expect.stringContaining(
-        `are left out: ${keys.join(', ')}; to match every key that begins with the prefix, make its last character the separator: ${flag}`,
+        `are left out: ${keys.join(', ')}; to include such keys, add ${flag} `,
       ),
     })
     expect(await cli(`rollback ${prefix} --deleted ${flag}`)).toMatchObject({

@@ -147,7 +147,7 @@ describe('several members', () => {
   test('a bump names the revision that all members must have', async () => {
     await writeBackup('b')
     const { stderr } = await restore(`D/b@h1:3 ${members} --bump-revision 100 --mark-compacted`)
-    expect(stderr).toContain('every member must start at revision 104')
+    expect(stderr).toContain('other members would not start at revision 104')
     expect(stderr).toContain('newest revision (4)')
   })
 })
@@ -176,13 +176,13 @@ describe('users and roles', () => {
     const [, , newer = ''] = await writeBackup('b', { auths })
     await lose(newer)
     const loss = auths[0]?.isEnabled
-      ? 'and differ from those in the unusable one'
-      : 'in which authentication is disabled instead of enabled'
+      ? 'they were changed between the two snapshots, so check them'
+      : 'this leaves authentication disabled, although it was enabled'
     for (const line of ['restore D/b --data-dir D/new', 'save D/new.db --from D/b']) {
       const refusal = {
         code: 7,
         stderr: expect.stringMatching(
-          `^the snapshot of .* cannot be used .* another snapshot, ${loss}`,
+          `^the snapshot of .* cannot be used .* another snapshot; ${loss}`,
         ),
       }
       expect(await cli(`snapshot ${line}`)).toMatchObject(refusal)
@@ -201,9 +201,9 @@ describe('users and roles', () => {
     test.each([rm, damageHeader])('its other users need --yes: %#', async (lose) => {
       const [, , , header = ''] = await writeBackup('b', { auths: [noUsers, withUsers] })
       await lose(header)
-      expect(await restore('D/b@h1:3')).toMatchObject(asks('disabled instead of enabled'))
+      expect(await restore('D/b@h1:3')).toMatchObject(asks('disabled, although it was enabled'))
       expect((await cli('auth export --from D/b@h1:3')).stderr).toContain(
-        'in which authentication is disabled',
+        'this leaves authentication disabled',
       )
       expect((await restore('D/b@h1:2')).code).toBe(0)
     })

@@ -93,7 +93,7 @@ test('a report without findings says what it covers', async () => {
   const text = await runSteppedTop(['/app', endpointFlag(server)], [idle])
   expect(text).toMatch(/^No findings\.\n\nExamined: writes to \/app, alarms, calls, .*quota\.\n/m)
   expect(text).toMatch(
-    /^Not measured: disk latency \(no disk write to measure\), growth \(.* at least 5 s/m,
+    /^Not measured: disk latency \(no disk write to measure\), quota forecast \(.* at least 5 s/m,
   )
 })
 

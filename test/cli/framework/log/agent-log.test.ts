@@ -68,8 +68,8 @@ test('--log-format json writes one object for each event to every output', async
   expect([stderr, await readFile(file, 'utf8')]).toEqual(['', stdout])
   const event = { level: 'info', ts: expect.stringMatching(/Z$/), revision: 1 }
   expect(parseLines(stdout).slice(0, 2)).toMatchObject([
-    { ...event, msg: 'backup started at the current revision' },
-    { ...event, msg: 'took a snapshot', reason: 'the backup has no usable snapshot' },
+    { ...event, msg: 'backup started' },
+    { ...event, msg: 'took a snapshot', reason: 'no usable snapshot covers the current revision' },
   ])
 })
 

@@ -56,7 +56,8 @@ export function describeChangedMetadata(differences: ReadonlyMap<Candidate, Diff
   }
   return [
     ...listMetadata(
-      'these objects have gained metadata in the cluster, which the commands below remove',
+      'reverting these objects removes the metadata in parentheses, ' +
+        'which was added after the exported revision',
       ({ added }) => added,
     ),
     ...listMetadata(

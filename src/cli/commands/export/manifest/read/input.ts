@@ -54,9 +54,8 @@ export async function withInput(
       ctx.warn(
         groups.length === 1
           ? `exporting the last state before the deletion${formatDeletionTime(time)}\n`
-          : 'the exported objects were deleted at different times; ' +
-              `for only those of the latest deletion (revision ${revision} onward), ` +
-              `add --since ${revision}\n`,
+          : `exporting the objects of ${groups.length} separate deletions; ` +
+              `to export only those of the latest one, add --since ${revision}\n`,
       )
     }
     return action({

@@ -290,7 +290,7 @@ describe('--deleted', () => {
     const all = await exportManifest('/registry/configmaps/d', '--deleted')
     expect([all.names, all.stderr]).toEqual([
       ['ConfigMap c', 'ConfigMap obsolete'],
-      expect.stringContaining('deleted at different times'),
+      expect.stringContaining('2 separate deletions'),
     ])
     const recent = await exportManifest(
       '/registry/configmaps/d',
