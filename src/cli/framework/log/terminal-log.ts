@@ -1,7 +1,7 @@
 // This module formats a log for a terminal. It is loaded lazily because it needs the
 // code that measures text width.
 import { escapeControlCharacters } from '../../output/display-text.js'
-import { truncateText } from '../../output/text-width.js'
+import { textWidth, truncateText } from '../../output/text-width.js'
 
 /**
  * Converts a JSON log line to a short form such as `12:04:09 WARN slow fdatasync took=1.2s`. Info
@@ -15,8 +15,16 @@ export function formatTerminalLogLine(line: string, columns = Infinity): string 
   })
   const isInformational = level === 'info' || level === 'debug'
   const levelLabel = isInformational ? '' : `${String(level).toUpperCase().padEnd(5)} `
-  const text = escapeControlCharacters(
-    [`${time} ${levelLabel}${msg}`, ...fieldTexts].join(' '),
-  ).replaceAll('\n', ' ')
-  return `${isInformational ? truncateText(text, columns) : text}\n`
+  const parts = [`${time} ${levelLabel}${msg}`, ...fieldTexts].map((part) =>
+    escapeControlCharacters(part).replaceAll('\n', ' '),
+  )
+  return `${isInformational ? joinWithin(parts, columns) : parts.join(' ')}\n`
+}
+
+/** Leaves out the last fields whole, because the start of a value can be mistaken for all of it. */
+function joinWithin(parts: readonly string[], columns: number): string {
+  let text = parts.join(' ')
+  for (let count = parts.length - 1; count > 0 && textWidth(text) > columns; count--)
+    text = `${parts.slice(0, count).join(' ')} …`
+  return truncateText(text, columns)
 }

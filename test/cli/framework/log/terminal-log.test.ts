@@ -10,6 +10,7 @@ test('formats a log line in the short form', () => {
   const line = (level: string) =>
     JSON.stringify({ level, ts, caller: 'x', msg: 'became leader', term: 2, name: 'm\x1b1' })
   expect(formatTerminalLogLine(line('info'))).toBe('03:04:05 became leader term=2 name=m\\x1b1\n')
+  expect(formatTerminalLogLine(line('info'), 38)).toBe('03:04:05 became leader term=2 …\n')
   expect(formatTerminalLogLine(line('info'), 20)).toBe('03:04:05 became lea…\n')
   expect(formatTerminalLogLine(line('warn'), 20)).toBe(
     '03:04:05 WARN  became leader term=2 name=m\\x1b1\n',
