@@ -198,9 +198,9 @@ async function checkOwnKey(
   if (!namesDirectory || Number(response?.count ?? 0) === 0) return
   const name = displayText(destination.prefix)
   throw new UsageError(
-    `nothing moved: ${displayText(key)} is itself a key, and would be renamed to ${name} ` +
-      `rather than moved into ${displayText(childPrefix(destination))}; ` +
-      'give its full new name as the destination, without a trailing separator',
+    `nothing moved: ${displayText(key)} is itself a key, ` +
+      `so the destination ${displayText(childPrefix(destination))} is ambiguous; ` +
+      `give the full new key, such as ${name} or ${displayText(childPrefix(destination))}NAME`,
   )
 }
 

@@ -118,7 +118,8 @@ export function flattenMapping(
   function addFields({ values }: MappingNode, prefix: string): void {
     for (const [name, value] of values) {
       if (name === '') {
-        const location = prefix === '' ? '' : ` in "${prefix.slice(0, -separator.length)}"`
+        const location =
+          prefix === '' ? '' : ` in the object "${prefix.slice(0, -separator.length)}"`
         throw new WrittenProblem(value.line, `empty field name${location}`)
       }
       add(prefix + name, value)

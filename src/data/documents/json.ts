@@ -79,7 +79,8 @@ class JsonParser {
 
   expectEnd(): void {
     this.#consume(whitespacePattern)
-    if (this.#offset < this.#text.length) throw this.#syntaxError('the end of the input')
+    if (this.#offset < this.#text.length)
+      throw this.#syntaxError('nothing after the document, but found more text')
   }
 
   #parseObject(depth: number): Pick<MappingNode, 'values' | 'nameLines'> {

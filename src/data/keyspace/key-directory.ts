@@ -91,8 +91,8 @@ export function coveredDirectory(
   )
   throw new SourceError(
     source.isExport === false
-      ? `the keys of ${name} are placed below ${coveredText}, so none is below ${requestedText}; ` +
-          'use the same prefix for both'
+      ? `the prefix given for the keys of ${name} is ${coveredText}, ` +
+          `but the requested prefix is ${requestedText}; make the two match`
       : `${name} is an export of ${coveredText}, and does not cover ${requestedText}`,
   )
 }

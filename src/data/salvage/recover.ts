@@ -46,7 +46,10 @@ export async function recoverMember(
   const caveats =
     chosen.base === 'emptyStore'
       ? []
-      : ['the database has no checksums, so only the values that are also in the WAL were verified']
+      : [
+          'the database has no checksums, ' +
+            'so a damaged value goes unnoticed unless the WAL has a copy of it',
+        ]
   const losesV2Keys = evidence.survey.hasV2Keys || (await hasV2KeysInSnapFile(dirs.snapDir, files))
   const losses: Losses = losesV2Keys ? { ...chosen.losses, v2Keys: true } : chosen.losses
   const recovery = withNotices({ ...chosen, losses }, ...notices, ...caveats)

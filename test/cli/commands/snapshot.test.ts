@@ -66,10 +66,10 @@ function fakeSnapshotConnection(responses: DeepPartial<SnapshotResponse>[], fail
 test('save does not replace a device or a pipe with a file', async () => {
   execFileSync('mkfifo', [file])
   const result = await run(['snapshot', 'save', file], fakeSnapshotConnection(chunks))
-  const advice = `to write to it, use: snapshot save - > ${file}`
+  const advice = `to write into a pipe or device, use: snapshot save - > ${file}`
   expect(result).toMatchObject({
     code: 5,
-    stderr: `Error: ${file} is not a regular file and would be replaced; ${advice}\n`,
+    stderr: `Error: ${file} is not a regular file, and saving would replace it with one; ${advice}\n`,
   })
   expect((await stat(file)).isFIFO()).toBe(true)
 })

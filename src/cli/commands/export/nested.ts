@@ -47,11 +47,10 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
     throw new CommandError(problem, { exitCode: ExitCode.failure })
   }
   if (isErrorMessage(entries, `${directory.separator}`)) {
-    const keys = entries.length === 1 ? 'this key' : 'these keys'
     throw cannotExport(
       first.key,
-      `a file with only ${keys} looks like the error response of a failed download, ` +
-        'so `import --prune` would reject it; export without --nested',
+      '`import --prune` would reject the file, because it has only field names that are ' +
+        "typical of a server's error response; export without --nested",
     )
   }
   const { prefix, separator } = directory
@@ -64,9 +63,9 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   const { key } = entries.find(({ name }) => name.startsWith(wholeKey.name)) ?? first
   throw cannotExport(
     key,
-    `its name in the file, ${JSON.stringify(wholeKey.name)}, looks like a full key rather than ` +
-      `a name relative to ${displayText(prefix)}, so \`import\` would reject the file; ` +
-      'export without --nested',
+    `its name in the file, ${JSON.stringify(wholeKey.name)}, ` +
+      'repeats the prefix or looks like a full key, rather than a name relative to ' +
+      `${displayText(prefix)}, so \`import\` would reject the file; export without --nested`,
   )
 }
 

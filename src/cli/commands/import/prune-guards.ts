@@ -79,8 +79,8 @@ export async function requirePrunablePrefix(plan: PrunePlan): Promise<void> {
     if (key === undefined) continue
     const problem = `nothing written: --prune would delete ${displayText(key)}`
     const advice =
-      'if the prefix is right, import without --prune first: ' +
-      "it is allowed once the file's keys exist there"
+      'if the prefix is right, first import without --prune; ' +
+      'this check passes once the imported keys exist'
     throw new UsageError(
       `${problem}, but the prefix looks wrong: ${cause}; ${advice}`,
       ExitCode.failure,

@@ -133,8 +133,8 @@ async function checkTargetPath({ files }: CommandContext, file: string): Promise
       hint: `${file} is a folder; specify a file name, such as ${name}`,
     })
   }
-  const hint = `to write to it, use: snapshot save - > ${file}`
-  throw saveError(`${file} is not a regular file and would be replaced; ${hint}`)
+  const hint = `to write into a pipe or device, use: snapshot save - > ${file}`
+  throw saveError(`${file} is not a regular file, and saving would replace it with one; ${hint}`)
 }
 
 /** The file name that means standard output. */

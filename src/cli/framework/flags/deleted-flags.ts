@@ -104,9 +104,7 @@ function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirecto
       : `${keys.count} deleted keys begin with ${prefix} but not with ${below}, and are`
   // A prefix that ends with the separator selects every key that begins with it.
   const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
-  const advice =
-    'to include such keys, ' +
-    `add ${flag} (a prefix that ends with the separator matches every key that begins with it)`
+  const advice = `to include such keys, add ${flag} (the last character of the prefix)`
   return [`${subject} left out: ${keys.format(displayText)}; ${advice}`]
 }
 
@@ -120,7 +118,9 @@ export function reportSearch(
   const keys = `${keyCount === 0 ? 'no' : keyCount} deleted ${keyCount === 1 ? 'key' : 'keys'}`
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   const time =
-    fromTime === undefined ? '' : ` (deletion times are known since ${formatLocalTime(fromTime)})`
+    fromTime === undefined
+      ? ''
+      : `; deletions before ${formatLocalTime(fromTime)} have no timestamp`
   ctx.warn(`${keys}${location}; searched back to revision ${afterRevision + 1}${time}\n`)
 }
 

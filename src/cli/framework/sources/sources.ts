@@ -89,8 +89,8 @@ async function rejectHiddenContext(
   if (backup === undefined || (await isBackup(path, ctx.files))) return
   const advice = `for the backup of that context, use ${backup.path}@${formatMoment(spec)}`
   throw new SourceError(
-    `"${path}" was read as a local path, which is not a backup, instead of as the context ` +
-      `with that name; ${advice}`,
+    `"${path}" names both a context and a local path. The path was used, ` +
+      `and it is not a backup; ${advice}`,
   )
 }
 

@@ -154,7 +154,7 @@ export class SegmentUploader implements AppendOnlyFile {
     } catch (error) {
       if (!isRefusal(error)) throw error
       // The parts are complete without the merge, and further merges would only add copies.
-      this.#options.log.warn('failed to merge the uploaded parts of a file; keeping the parts', {
+      this.#options.log.warn('failed to merge small change log objects into one; no data is lost', {
         file: this.name,
         error: error.message,
       })

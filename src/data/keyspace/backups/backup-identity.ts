@@ -85,7 +85,7 @@ export function selectBackup(
   const histories = restricted.histories.map((one) => ({ ...one, number: history.number }))
   const warning =
     `${path} holds the files of different backups; ` +
-    `reading only the backup of ${describeOrigin(history)}`
+    `@h${history.number} selects the backup of ${describeOrigin(history)}`
   return { chain: { ...restricted, histories }, warnings: [warning] }
 }
 
@@ -214,7 +214,8 @@ export async function checkBackupOwner(
       return { warnings, mismatch: `the context's cluster is not backed up in ${path}; ${advice}` }
     }
     const advice =
-      "correct the context's --backup, " + 'or put this path on the command line to use it anyway'
+      "correct the context's --backup, or, to use this backup anyway, " +
+      'give its path in --from or as the folder argument'
     const refusal = `${path} is not the backup of the context's cluster; ${advice}`
     return { warnings, mismatch: refusal, refusal }
   } catch (error) {

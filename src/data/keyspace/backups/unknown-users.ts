@@ -26,8 +26,8 @@ export const describeAuthLoss = (
   `${snapshot} cannot be used (${cause}), so users and roles come from another snapshot; ` +
   (restored.isEnabled === auth.isEnabled
     ? 'they were changed between the two snapshots, so check them'
-    : `this leaves authentication ${formatAuthStatus(restored)}, ` +
-      `although it was ${formatAuthStatus(auth)} when the unusable snapshot was taken`)
+    : `authentication is ${formatAuthStatus(restored)} in that one, ` +
+      `but was ${formatAuthStatus(auth)} in the unusable one`)
 
 const possibleLoss = 'users and roles may be out of date'
 

@@ -47,7 +47,8 @@ interface OlderChangesDeps extends ClusterBackup, StoreDeps {
  */
 const readBytesMax = 512 * 1024 * 1024
 
-const consequence = 'without the backup, compacted changes and timestamps are not available'
+const consequence =
+  "ignoring the context's backup, so the result lacks compacted changes and timestamps"
 
 /**
  * Opens the newest history of the backup. Warns and returns undefined if the backup is unavailable,

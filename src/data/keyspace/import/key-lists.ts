@@ -50,7 +50,11 @@ export function parseGetOutput(
   if (!hasRevision && !isEmptyList && kvs.length === 0) return undefined
   if (more === true)
     onMistake?.(
-      new WrittenProblem(1, 'the output of `get` is incomplete: it was truncated by --limit'),
+      new WrittenProblem(
+        1,
+        'the file was saved from `get --limit` and lacks some keys; ' +
+          'save it again without --limit',
+      ),
     )
   return kvs.map((kv) => ({ key: decodeField(kv.key), value: decodeField(kv.value), line: 1 }))
 }

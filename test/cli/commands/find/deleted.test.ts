@@ -34,7 +34,7 @@ const leaseNote = '1 key had a lease and is left out; --include-leased lists suc
 
 test('lists the deleted keys of a directory, and counts those with a lease', async () => {
   const adjacent =
-    '1 deleted key begins with /app but not with /app/, and is left out: /application; to include such keys, add --separator=p (a prefix that ends with the separator matches every key that begins with it)\n'
+    '1 deleted key begins with /app but not with /app/, and is left out: /application; to include such keys, add --separator=p (the last character of the prefix)\n'
   const listed = { code: 0, stdout: '/app\n/app/mode\n/app/url\n', stderr: adjacent + leaseNote }
   expect(await cli('find /app --deleted')).toEqual(listed)
   expect(await cli(`find /app --deleted --from ${cluster.dir}/s.db`)).toEqual(listed)
@@ -48,7 +48,7 @@ test('a terminal gets column titles, and learns how far back the search went', a
       'DELETED               REVISION     SIZE  KEY\n' +
       'TIME          9      4 B  /app/mode\n' +
       'TIME          8     13 B  /app/url\n',
-    stderr: `${leaseNote}2 deleted keys below /app/; searched back to revision 2 (deletion times are known since TIME)\n`,
+    stderr: `${leaseNote}2 deleted keys below /app/; searched back to revision 2; deletions before TIME have no timestamp\n`,
   })
 })
 

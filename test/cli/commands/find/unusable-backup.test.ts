@@ -219,7 +219,7 @@ test('the snapshot commands say what to use in place of a context that they cann
   })
   const files = { ...systemFiles, exists: async (file: string) => file === 'prod' }
   const { stderr } = await cli(`snapshot save ${cluster.dir}/new.db --from prod@1s`, { files })
-  expect(stderr).toMatch(/"prod" was read as a local path, .* B@1s/)
+  expect(stderr).toMatch(/"prod" names both a context and a local path\. .* B@1s/)
 })
 
 test('a reader says so if the cluster has no key left to compare', async () => {

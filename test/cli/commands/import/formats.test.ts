@@ -90,8 +90,8 @@ describe('the format', () => {
     ],
     ['a.json', exported, ['--format=env'], 'a=1', 'is an export, so --format does not apply'],
     ['a.json', `{${header},${kvs}}`, ['--lists=index'], 'a=1', '--lists does not apply'],
-    ['a.yaml', 'A=1', [], 'A=1', 'reading the file as env instead'],
-    ['a.jsonl', '{"a":1}', [], 'a=1', 'reading the file as json instead'],
+    ['a.yaml', 'A=1', [], 'A=1', 'falling back to --format env'],
+    ['a.jsonl', '{"a":1}', [], 'a=1', 'falling back to --format json'],
     [
       'a.yaml',
       'a: 1\ns: []',
@@ -129,7 +129,7 @@ test.each([
   ['a.json', 'v=1', 'invalid JSON'],
   ['a', '{"v": [1\n2]}', 'line 2: invalid JSON'],
   ['a', 'db.url=jdbc\\:h2', 'read this value differently'],
-  ['a', `{${header},${kvs},"more":true}`, 'truncated by --limit'],
+  ['a', `{${header},${kvs},"more":true}`, 'saved from `get --limit`'],
   ['a.yaml', 'A=1', 'expected an object'],
   ['a.jsonl', '{"a":1}', 'expected JSON Lines'],
   ['a.yaml', 'db:\n  port:5433', 'line 2: a space is missing'],
@@ -336,7 +336,7 @@ test('--separator with JSON Lines and a prefix is a likely mistake', async () =>
   expect(await tsctl(...args)).toBe('0 | 1 written, 0 deleted')
   expect(await allKeys()).toBe('a=1 app/a=1')
   expect(await tsctl('diff', 'b', '--to', file, '--file-prefix', 'app')).toContain(
-    'are placed below "app/"',
+    'is "app/", but the requested prefix',
   )
 })
 

@@ -177,7 +177,7 @@ describe('users and roles', () => {
     await lose(newer)
     const loss = auths[0]?.isEnabled
       ? 'they were changed between the two snapshots, so check them'
-      : 'this leaves authentication disabled, although it was enabled'
+      : 'authentication is disabled in that one, but was enabled'
     for (const line of ['restore D/b --data-dir D/new', 'save D/new.db --from D/b']) {
       const refusal = {
         code: 7,
@@ -201,9 +201,9 @@ describe('users and roles', () => {
     test.each([rm, damageHeader])('its other users need --yes: %#', async (lose) => {
       const [, , , header = ''] = await writeBackup('b', { auths: [noUsers, withUsers] })
       await lose(header)
-      expect(await restore('D/b@h1:3')).toMatchObject(asks('disabled, although it was enabled'))
+      expect(await restore('D/b@h1:3')).toMatchObject(asks('disabled in that one, but was enabled'))
       expect((await cli('auth export --from D/b@h1:3')).stderr).toContain(
-        'this leaves authentication disabled',
+        'authentication is disabled',
       )
       expect((await restore('D/b@h1:2')).code).toBe(0)
     })
@@ -309,7 +309,7 @@ describe('two backups in one folder', () => {
     expect((await restore('D/b')).stderr).toMatch(
       /D\/b@h1 \(cluster ID a, .* D\/b@h2 \(cluster ID b, /s,
     )
-    expect((await restore('D/b@h1')).stderr).toContain('reading only the backup of cluster ID a')
+    expect((await restore('D/b@h1')).stderr).toContain('selects the backup of cluster ID a')
     expect(await valueIn('D/new')).toBe('a4')
     expect(await valueIn('D/b@h2:4')).toBe('b4')
   })

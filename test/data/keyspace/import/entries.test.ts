@@ -135,7 +135,7 @@ test.each<[string, string, string]>([
   [
     'lines of JSON without keys',
     '{"a":1}\n{"a":2}',
-    'line 2: invalid JSON: expected the end of the input in column 1',
+    'line 2: invalid JSON: expected nothing after the document, but found more text in column 1',
   ],
   ['half a character', '{"a":"\\ud83d"}', 'unpaired surrogate'],
   ['excessive nesting', '['.repeat(100_000), 'nesting exceeds 500 levels'],

@@ -55,10 +55,10 @@ export async function explainAbsence(
   const when = formatDeletion(newest.deletion)
   if (keyCount === 1) {
     const key = newest.firstKeys.map(displayText).join()
-    return `${key} was deleted ${when}; --deleted exports its last state`
+    return `nothing to export: ${key} was deleted ${when}; --deleted exports its last state`
   }
   const subject = `${keyCount} objects below ${displayText(directory.prefix)} were deleted`
-  return `${subject}, the last one ${when}; --deleted exports their last states`
+  return `nothing to export: ${subject}, the last one ${when}; --deleted exports their last states`
 }
 
 function formatDeletion({ revision, revisionBefore, time }: Deletion): string {

@@ -177,9 +177,9 @@ function describeCustomResources(plan: RestorePlan): string[] {
   if (deleted === undefined || namespace !== undefined || definition !== undefined) return []
   if (hasResources) {
     return [
-      'look for deleted objects that these resources owned, such as Secrets, ' +
-        'using `find --deleted` (if their CRD was deleted too, ' +
-        '--crd NAME --deleted exports them all)',
+      'these resources may have owned other objects, such as Secrets; ' +
+        'look for those with `find --deleted`. If the CRD was deleted too, ' +
+        '`export --manifest --crd NAME --deleted` includes the owned objects',
     ]
   }
   const hint = options.encryptionConfig

@@ -211,8 +211,8 @@ function describeVolumeProblem(
 ): string[] {
   const volume = `the volume ${claim.volumeName} of the claim ${claim.namespace}/${claim.name}`
   const remedy =
-    'the restored claim will stay Pending. To get an empty volume, ' +
-    'remove volumeName from the claim before you apply it'
+    'the restored claim will stay Pending. To get an empty volume, save the export to a file, ' +
+    'remove volumeName from the claim, and apply that file instead'
   switch (state.kind) {
     case 'free':
       return []

@@ -56,8 +56,8 @@ export function describeChangedMetadata(differences: ReadonlyMap<Candidate, Diff
   }
   return [
     ...listMetadata(
-      'reverting these objects removes the metadata in parentheses, ' +
-        'which was added after the exported revision',
+      'the following objects have new metadata in the cluster (in parentheses), ' +
+        'and lose it if you revert them',
       ({ added }) => added,
     ),
     ...listMetadata(

@@ -54,8 +54,8 @@ export async function withInput(
       ctx.warn(
         groups.length === 1
           ? `exporting the last state before the deletion${formatDeletionTime(time)}\n`
-          : `exporting the objects of ${groups.length} separate deletions; ` +
-              `to export only those of the latest one, add --since ${revision}\n`,
+          : `found ${groups.length} separate deletions; ` +
+              `to export only the objects of the latest one, add --since ${revision}\n`,
       )
     }
     return action({

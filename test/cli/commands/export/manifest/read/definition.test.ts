@@ -66,7 +66,7 @@ test('the deleted definition alone is a v1 manifest, and points to its objects',
 
 test('the deleted objects alone come with a warning about what they owned', async () => {
   const { stderr } = await exportManifest('/registry/example.com/databases', '--deleted')
-  expect(stderr).toMatch(/these resources owned.*--crd/)
+  expect(stderr).toMatch(/these resources may have owned.*--crd/)
 })
 
 test('exports the objects of all namespaces, after the data that they owned', async () => {
