@@ -10,7 +10,7 @@ import { atStep, permanent, transient, variant, warning } from './diagnosis-entr
 /** On a large database, compacting and defragmenting take longer than the default 5 seconds. */
 const longTimeout = '--command-timeout 10m'
 const compactAll = `{tsctl} compaction --keep 0 --physical ${longTimeout}`
-const defragAndDisarm = `{defrag} ${longTimeout} &&\n  {tsctl} alarm disarm`
+const defragAndDisarm = `{defrag} ${longTimeout} && {tsctl} alarm disarm`
 const rollingDefrag = '{tsctl} defrag --cluster --rolling'
 const checkKeys = 'delete the keys that you do not need ({keysHint})'
 const reduceKeys =
@@ -195,7 +195,7 @@ export const clusterDiagnoses = {
       'the database of {where} uses {percent}% of its quota',
       `{beforeDefrag}${checkKeys}\nthen compact and defragment, ` +
         'which removes all old revisions:\n  ' +
-        `${compactAll} &&\n  ${rollingDefrag}`,
+        `${compactAll} && ${rollingDefrag}`,
     ),
     nearlyFullOfKeys: variant(
       'quotaNearlyFull',
@@ -203,7 +203,7 @@ export const clusterDiagnoses = {
         'the database of {where} uses {percent}% of its quota, mainly for current keys ({usage})',
         `{beforeDefrag}${reduceKeys}\nthen compact and defragment, ` +
           'which removes all old revisions:\n  ' +
-          `${compactAll} &&\n  ${rollingDefrag}`,
+          `${compactAll} && ${rollingDefrag}`,
       ),
     ),
     nearlyFullOfHistory: variant(
@@ -211,7 +211,7 @@ export const clusterDiagnoses = {
       warning(
         'the database of {where} uses {percent}% of its quota, much of it for old revisions',
         '{beforeDefrag}compact and defragment, which removes all old revisions:\n  ' +
-          `${compactAll} &&\n  ${rollingDefrag}`,
+          `${compactAll} && ${rollingDefrag}`,
       ),
     ),
     nearlyFullOfLeases: variant(
@@ -228,7 +228,7 @@ export const clusterDiagnoses = {
         'the database of {where} uses {percent}% of its quota, ' +
           'much of it for old revisions or for pages held by a snapshot download in progress',
         '{beforeDefrag}when the download has ended, compact and defragment, ' +
-          `which removes all old revisions:\n  ${compactAll} &&\n  ${rollingDefrag}`,
+          `which removes all old revisions:\n  ${compactAll} && ${rollingDefrag}`,
       ),
     ),
     nearlyFullUnexplained: variant(
@@ -236,7 +236,7 @@ export const clusterDiagnoses = {
       warning(
         `the database of {where} uses {percent}% of its quota ${unexplained}`,
         `{beforeDefrag}${tryAnyway}, which removes all old revisions:\n  ` +
-          `${compactAll} &&\n  ${rollingDefrag}`,
+          `${compactAll} && ${rollingDefrag}`,
       ),
     ),
     nearlyFullOfFreePages: variant(
@@ -259,7 +259,7 @@ export const clusterDiagnoses = {
       'the database is full, and the cluster refuses writes',
       `{beforeDefrag}${checkKeys}\nthen compact and defragment, ` +
         'which removes all old revisions:\n  ' +
-        `${compactAll} &&\n  ${defragAndDisarm}`,
+        `${compactAll} && ${defragAndDisarm}`,
     ),
     fullOfKeys: variant(
       'noSpace',
@@ -267,7 +267,7 @@ export const clusterDiagnoses = {
         'the database is full of current keys ({usage}), and the cluster refuses writes',
         `{beforeDefrag}${reduceKeys}\nthen compact and defragment, ` +
           'which removes all old revisions:\n  ' +
-          `${compactAll} &&\n  ${defragAndDisarm}`,
+          `${compactAll} && ${defragAndDisarm}`,
       ),
     ),
     fullOfHistory: variant(
@@ -275,7 +275,7 @@ export const clusterDiagnoses = {
       permanent(
         'the database is full of old revisions and free pages, and the cluster refuses writes',
         '{beforeDefrag}compact and defragment, which removes all old revisions:\n  ' +
-          `${compactAll} &&\n  ${defragAndDisarm}`,
+          `${compactAll} && ${defragAndDisarm}`,
       ),
     ),
     fullOfLeases: variant(
@@ -292,7 +292,7 @@ export const clusterDiagnoses = {
         'the database is full, and the cluster refuses writes; a client is downloading a ' +
           'snapshot, so even a compaction frees no space',
         '{beforeDefrag}when the download has ended, compact and defragment, ' +
-          `which removes all old revisions:\n  ${compactAll} &&\n  ${defragAndDisarm}`,
+          `which removes all old revisions:\n  ${compactAll} && ${defragAndDisarm}`,
       ),
     ),
     fullUnexplained: variant(
@@ -300,7 +300,7 @@ export const clusterDiagnoses = {
       permanent(
         `the database is full ${unexplained}, and the cluster refuses writes`,
         `{beforeDefrag}${tryAnyway}, which removes all old revisions:\n  ` +
-          `${compactAll} &&\n  ${defragAndDisarm}`,
+          `${compactAll} && ${defragAndDisarm}`,
       ),
     ),
     fullOfFreePages: variant(
@@ -322,8 +322,8 @@ export const clusterDiagnoses = {
     memoryFull: permanent(
       'the memory of {member} is full, and the cluster refuses writes',
       'restart it with more memory (its log shows the heap and memory limits), or delete keys\n' +
-        `then remove all history and allow writes again:\n  ${compactAll} &&\n` +
-        '  {tsctl} alarm disarm',
+        `then remove all history and allow writes again:\n  ${compactAll} && ` +
+        '{tsctl} alarm disarm',
     ),
     corrupt: permanent(
       'members hold different data (alarm CORRUPT)',

@@ -215,3 +215,8 @@ test.each([
   expect(causeAt('a:1')).toMatch(new RegExp(`^a:1 ${predicate}`))
   expect(causeAt('a:1, b:2')).toMatch(new RegExp(`^at least one of a:1, b:2 ${predicate}`))
 })
+
+test('a chain of commands stays on one line, so that it can be pasted into any shell', () => {
+  const remedies = signs.map((symptom) => diagnose({ symptom, facts: {} }).remedy)
+  expect(remedies.filter((remedy) => /&&$/m.test(remedy))).toEqual([])
+})
