@@ -156,8 +156,9 @@ function parseMove(oldPrefix: string, to: KeyDirectory): Move {
   const isDirectory = (one: KeyDirectory): boolean => childPrefix(one).equals(one.prefix)
   if (isOverlapping({ from, to })) {
     throw new UsageError(
-      'to undo a move, name both prefixes: rollback NEW --moved-from OLD; ' +
-        'neither may contain the other',
+      to.prefix.length === 0
+        ? 'to undo a move, name both prefixes: rollback NEW --moved-from OLD'
+        : 'the two prefixes of a move must not contain each other',
     )
   }
   if (isDirectory(from) !== isDirectory(to)) {

@@ -142,7 +142,7 @@ test('a context with a backup serves compacted revisions and times from that bac
     await outputOf('context', 'set', 'here', '--backup', home)
     const partialHistory = await outputOf('history', '/app/mode', '--from', 'here')
     expect(partialHistory).toMatch(
-      / PUT .*\n.* newer tsctl.*; ignoring the context's backup, .* timestamps\n$/,
+      / PUT .*\n.* newer tsctl.*; the context's backup is ignored, .* timestamps are not available\n$/,
     )
   } finally {
     await rm(home, { recursive: true })

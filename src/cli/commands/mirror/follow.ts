@@ -90,7 +90,7 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
     if (!(error instanceof ResetRequiredError)) throw explainDenial(error, mirror)
     const reset = formatMirrorCommand(ctx, 'reset', { target, settings: options })
     const advice =
-      'the mirror can resume only after `mirror reset`, ' +
+      'to mirror with these arguments, first run `mirror reset`, ' +
       "which overwrites the destination with the source's keys; " +
       `preview it with:\n  ${reset} --dry-run`
     throw new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode })

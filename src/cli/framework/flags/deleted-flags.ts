@@ -118,7 +118,7 @@ export function reportSearch(
   const keys = `${keyCount === 0 ? 'no' : keyCount} deleted ${keyCount === 1 ? 'key' : 'keys'}`
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   const time =
-    fromTime === undefined
+    fromTime === undefined || keyCount === 0
       ? ''
       : `; deletions before ${formatLocalTime(fromTime)} have no timestamp`
   ctx.warn(`${keys}${location}; searched back to revision ${afterRevision + 1}${time}\n`)

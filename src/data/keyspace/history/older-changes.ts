@@ -48,7 +48,7 @@ interface OlderChangesDeps extends ClusterBackup, StoreDeps {
 const readBytesMax = 512 * 1024 * 1024
 
 const consequence =
-  "ignoring the context's backup, so the result lacks compacted changes and timestamps"
+  "the context's backup is ignored, so compacted changes and timestamps are not available"
 
 /**
  * Opens the newest history of the backup. Warns and returns undefined if the backup is unavailable,

@@ -184,6 +184,7 @@ test('an undo reads only the two prefixes, and can itself be undone', async () =
 test.each([
   ['/b --moved-from /a --from 2', 'needs --changes'],
   ['--moved-from /a --changes 2', 'name both prefixes'],
+  ['/a/b --moved-from /a --changes 2', 'must not contain each other'],
   ['/b/ --moved-from /a --changes 2', 'with a trailing separator'],
 ])('`rollback %s` is refused', async (args, text) => {
   const { code, stderr } = await tsctl(`rollback ${args}`)

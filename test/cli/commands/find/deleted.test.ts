@@ -80,4 +80,5 @@ test('the user is pointed to --from if a compacted cluster has no deletions left
   expect((await cli(withoutBackup, onTerminal())).stderr).toContain(hint)
   expect((await cli(withoutBackup)).stderr).toContain(hint)
   expect((await cli('find /none --deleted', onTerminal())).stderr).not.toContain(hint)
+  expect((await cli('find /none --deleted', onTerminal())).stderr).not.toContain('timestamp')
 })

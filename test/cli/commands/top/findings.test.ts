@@ -46,7 +46,7 @@ test.each([
   [{ hasSkipped: true }, 'top fell behind and skipped writes'],
 ])('incomplete counts are reported: %j', (fields, start) => {
   expect(messagesOf({ writes: { ...idle.writes, ...fields } })).toEqual([
-    `${start}, so the write rates by prefix are too low or missing`,
+    `${start}, so some or all writes were not counted`,
   ])
 })
 

@@ -28,7 +28,7 @@ function watchFindings({ writes, readableRanges, isWatchStalled }: Activity): To
     const message = `only the keys that this user may read are counted by prefix: ${ranges}`
     findings.push(missingFinding('partlyReadable', message))
   }
-  const consequence = 'so the write rates by prefix are too low or missing'
+  const consequence = 'so some or all writes were not counted'
   const remedy = 'specify a narrower prefix, or run top on a host with a faster link to the cluster'
   if (writes.isInterrupted) {
     const message = `top cannot watch writes on any member with a leader, ${consequence}`
