@@ -41,7 +41,7 @@ export const declareMirrorArgs = <Flags>(command: ArgsDeclaration<Flags>) =>
 
 export function parseMirrorLeases(text: string): MirrorSettings['leases'] {
   if (text === 'skip' || text === 'drop') return text
-  throw new ValueError('must be skip or drop')
+  throw new ValueError('must be skip (leave out leased keys) or drop (copy them without a lease)')
 }
 
 export const defaultPositionKey = (prefix: string): Buffer =>

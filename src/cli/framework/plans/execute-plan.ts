@@ -320,9 +320,13 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
   for (const [lease, key] of leases) {
     if (ttls === undefined || ttls.get(lease) !== undefined) continue
     const message = `nothing written: the TTL of the lease on ${displayText(key)} is unknown`
-    throw new CommandError(`${message}; choose --leases skip or drop`, {
-      exitCode: ExitCode.failure,
-    })
+    throw new CommandError(
+      `${message}; use --leases skip to leave out leased keys, ` +
+        'or --leases drop to write them without a lease',
+      {
+        exitCode: ExitCode.failure,
+      },
+    )
   }
   return summary
 }

@@ -215,7 +215,7 @@ export async function checkBackupOwner(
     }
     const advice =
       "correct the context's --backup, or, to use this backup anyway, " +
-      'give its path in --from or as the folder argument'
+      'name its path in the command (with --from: PATH@TIME instead of @TIME)'
     const refusal = `${path} is not the backup of the context's cluster; ${advice}`
     return { warnings, mismatch: refusal, refusal }
   } catch (error) {
