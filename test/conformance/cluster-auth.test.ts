@@ -202,6 +202,10 @@ describe.concurrent.each(programs)('authentication on three members of %s', (pro
     }
     const password = { name: 'ann', password: 'b' }
     expect(await users.at(first, 'UserChangePassword', password, users.root)).toBe('ok')
+    // etcd raises the auth revision before it invalidates the token, and accepts a request that
+    // arrives in between. A linearizable read waits until a member has done both.
+    if (program === 'etcd')
+      expect(await users.settledEverywhere('Range', { key }, users.root)).toEqual(all('ok'))
     expect(await users.settledEverywhere('Put', { key }, ann)).toEqual(all(invalidToken))
     expect(await users.client(second).logIn('ann', 'b')).toMatch(/^[A-Za-z]{16}\.\d+$/)
     const states = new Set<string>()
