@@ -74,7 +74,10 @@ export async function parseDocument(
   const jsonResult = format === 'json' || looksLikeJson(text) ? tryParseJson(text) : undefined
   if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
   if (jsonResult !== undefined && format !== 'yaml') {
-    onMistake(jsonResult, 'falling back to --format yaml; check that the values are as intended')
+    onMistake(
+      jsonResult,
+      'reading the file in the yaml format instead; check that the values are as intended',
+    )
   }
   try {
     return await parseYamlText(text, onMistake)

@@ -24,7 +24,9 @@ const negativeNumberPattern = /^-(\.inf|\.?\d(?!\d*\.\d+\.\d))/i
 export function describeTypo(line: string): string | undefined {
   if (ordinaryTextPattern.test(line) || negativeNumberPattern.test(line)) return undefined
   const cause = findCause(line)
-  return cause && `${cause}; correct the line, or put it in quotes if it is plain text`
+  return (
+    cause && `${cause}, so YAML reads the line as text; correct it, or quote it if that is intended`
+  )
 }
 
 function findCause(line: string): string | undefined {

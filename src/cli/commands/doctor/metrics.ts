@@ -235,7 +235,7 @@ function describeStep(
       watchers: slowWatchers === undefined ? noSlowWatcherCount : `${watcherCount}, none lagging`,
       load:
         measuredMs < loadPeriodMsMin
-          ? 'no sign of high load (--for shows the request rate)'
+          ? 'use --for 1s or longer to measure request rates'
           : `${Math.round(callRate)} calls per second`,
     }
     return `${name}: ${figures[step]}`

@@ -78,9 +78,7 @@ export async function requirePrunablePrefix(plan: PrunePlan): Promise<void> {
     const key = await findKeyAtRisk()
     if (key === undefined) continue
     const problem = `nothing written: --prune would delete ${displayText(key)}`
-    const advice =
-      'if the prefix is right, first import without --prune; ' +
-      'this check passes once the imported keys exist'
+    const advice = 'if the prefix is right, import once without --prune, and then again with it'
     throw new UsageError(
       `${problem}, but the prefix looks wrong: ${cause}; ${advice}`,
       ExitCode.failure,

@@ -119,7 +119,7 @@ function requireCompleteCopy({ partial, revision }: Position): void {
   if (!partial) return
   const detail =
     revision === 0
-      ? 'its initial sync or `mirror reset` had not finished'
+      ? 'the first full copy or `mirror reset` had not finished'
       : `it has only some of the changes after source revision ${revision}`
   throw new MirrorError(
     `the destination is promoted, but its data is incomplete: ${detail}; before you use it, ` +

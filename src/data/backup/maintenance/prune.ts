@@ -40,7 +40,7 @@ export async function planPrune(
       return { files, reasons: [...reasons, reason] }
     }
     const problem = damage ?? `${file} or the changes after it cannot be read`
-    reasons.push(`${problem}; an earlier snapshot is kept in its place`)
+    reasons.push(`${problem}; looking for an earlier snapshot to keep`)
   }
   return { files: [], reasons: [...reasons, explainNoExpiredSnapshot(chain, retention)] }
 }

@@ -153,7 +153,7 @@ export async function matchCluster(
     if (evidence.kind === 'none') {
       return {
         kind: 'unknown',
-        reason: 'the cluster no longer has the keys to compare, or this user may not read them',
+        reason: 'no key of the cluster could be compared with the backup',
       }
     }
     const difference = `the cluster and the backup differ at revision ${evidence.revision}`

@@ -118,7 +118,7 @@ export async function findOriginEvidence(deps: EvidenceDeps): Promise<OriginEvid
     sample.toSorted((a, b) => Number(a[field]) - Number(b[field]))[0]
   const [created, written] = [oldestBy('create_revision'), oldestBy('mod_revision')]
   if (created === undefined || written === undefined) {
-    return { kind: 'none', cause: 'no key was found in the cluster' }
+    return { kind: 'none', cause: 'the cluster has no key that this user can read' }
   }
   const request = { key: created.key, revision: created.create_revision }
   const firstVersion = (await readIfPossible(deps, request))?.kvs[0] ?? created

@@ -116,7 +116,8 @@ async function parseOtherFormat(
     // The error of another format would only confuse the author.
     throw error instanceof WrittenProblem ? problem : error
   }
-  const fallback = `falling back to --format ${format}; check that the values are as intended`
+  const fallback =
+    `reading the file in the ${format} format instead; ` + 'check that the values are as intended'
   options.onMistake?.(problem, fallback)
   for (const mistake of mistakes) options.onMistake?.(mistake)
   return parsed

@@ -117,7 +117,7 @@ class MirrorAgent {
     if (await isCopyEmpty(mirror, (await fetchHeader(mirror, mirror.destination)).revision)) return
     const key = quoteGoString(mirror.positionKey)
     throw new MirrorError(
-      `the mirror has ended: its progress record ${key} was removed from the destination`,
+      `the mirror has ended: its position key ${key} was removed from the destination`,
     )
   }
 

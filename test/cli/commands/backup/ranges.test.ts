@@ -210,7 +210,7 @@ test('prune keeps the snapshot before a damaged one, and history numbers stay', 
   await flipAfter(await fileNumber(5), valueTag)
   expect(await cli('backup prune B --keep-for 3m')).toMatchObject({
     stdout: expect.stringMatching(/^00000001.db .*\n00000002.changes .*\n2 files removed/),
-    stderr: expect.stringMatching(/^00000005.db is damaged.*an earlier snapshot is kept/),
+    stderr: expect.stringMatching(/^00000005.db is damaged.*looking for an earlier snapshot/),
   })
   await cli('backup prune B --keep-for 1m')
   expect((await cli('backup status B --ranges -w csv')).stdout).toMatch(

@@ -230,7 +230,7 @@ test('a reader says so if the cluster has no key left to compare', async () => {
   for (let count = 0; count < 3; count++) await twin.connection.lease.leaseGrant({ TTL: '60' })
   const twinCli = await createContextCli({ ...twin, folder: cluster.folder })
   for (const line of ['get /app/old --from @h1:2', 'find /app --deleted']) {
-    expect((await twinCli(line)).stderr, line).toContain('no longer has the keys to compare')
+    expect((await twinCli(line)).stderr, line).toContain('no key of the cluster could be compared')
   }
 })
 

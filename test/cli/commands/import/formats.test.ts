@@ -90,8 +90,8 @@ describe('the format', () => {
     ],
     ['a.json', exported, ['--format=env'], 'a=1', 'is an export, so --format does not apply'],
     ['a.json', `{${header},${kvs}}`, ['--lists=index'], 'a=1', '--lists does not apply'],
-    ['a.yaml', 'A=1', [], 'A=1', 'falling back to --format env'],
-    ['a.jsonl', '{"a":1}', [], 'a=1', 'falling back to --format json'],
+    ['a.yaml', 'A=1', [], 'A=1', 'reading the file in the env format instead'],
+    ['a.jsonl', '{"a":1}', [], 'a=1', 'reading the file in the json format instead'],
     [
       'a.yaml',
       'a: 1\ns: []',
@@ -132,7 +132,11 @@ test.each([
   ['a', `{${header},${kvs},"more":true}`, 'saved from `get --limit`'],
   ['a.yaml', 'A=1', 'expected an object'],
   ['a.jsonl', '{"a":1}', 'expected JSON Lines'],
-  ['a.yaml', 'db:\n  port:5433', 'line 2: a space is missing'],
+  [
+    'a.yaml',
+    'db:\n  port:5433',
+    'line 2: a space is missing after the colon, so YAML reads the line as text',
+  ],
   ['a.env', 'PW = #x7', '# starts a comment'],
   ['a.properties', 're=^\\d+\\.txt$', 'a backslash is not part of a valid escape'],
   ['a.properties', 'dir=C:\\new', 'Windows path'],

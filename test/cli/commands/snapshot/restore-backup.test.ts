@@ -203,7 +203,7 @@ describe('users and roles', () => {
       await lose(header)
       expect(await restore('D/b@h1:3')).toMatchObject(asks('disabled in that one, but was enabled'))
       expect((await cli('auth export --from D/b@h1:3')).stderr).toContain(
-        'authentication is disabled',
+        'another snapshot; authentication is disabled',
       )
       expect((await restore('D/b@h1:2')).code).toBe(0)
     })
