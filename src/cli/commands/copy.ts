@@ -197,10 +197,11 @@ async function checkOwnKey(
     })
   if (!namesDirectory || Number(response?.count ?? 0) === 0) return
   const name = displayText(destination.prefix)
+  const directory = displayText(childPrefix(destination))
   throw new UsageError(
     `nothing moved: ${displayText(key)} is itself a key, ` +
-      `so the destination ${displayText(childPrefix(destination))} is ambiguous; ` +
-      `give the full new key, such as ${name} or ${displayText(childPrefix(destination))}NAME`,
+      `so the destination ${directory} is ambiguous; ` +
+      `give the full new key, such as ${name} or ${directory}NAME`,
   )
 }
 

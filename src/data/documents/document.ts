@@ -161,3 +161,8 @@ export function decodeBase64(text: string): Buffer | undefined {
   const isBase64 = compactText.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(compactText)
   return isBase64 ? Buffer.from(compactText, 'base64') : undefined
 }
+
+/** An unquoted value such as `#fff` is a comment both in YAML and in an env file. */
+export const onlyCommentMistake =
+  'the value is empty, because # starts a comment; write "#text" in quotes for a value, ' +
+  'or # text with a space for a comment'

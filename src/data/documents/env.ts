@@ -11,6 +11,7 @@ import {
   duplicateNameMessage,
   type ImportEntry,
   type MistakeListener,
+  onlyCommentMistake,
   WrittenProblem,
 } from './document.js'
 
@@ -70,9 +71,6 @@ function parseUnquoted(text: string, { nextLine }: { nextLine: string }): Parsed
   return { value, lineCount: 1, mistake: isContinued ? multiLineMistake : findMistake(value) }
 }
 
-const onlyCommentMistake =
-  'the value is empty, because # starts a comment; write "#text" in quotes for a value, ' +
-  'or # text with a space for a comment'
 const multiLineMistake = 'a multi-line value must be quoted'
 
 function findMistake(unquoted: string): string | undefined {

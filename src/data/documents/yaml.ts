@@ -11,6 +11,7 @@ import {
   type MappingNode,
   type MistakeListener,
   notAMappingMessage,
+  onlyCommentMistake,
   type ScalarNode,
   tooDeepMessage,
   WrittenProblem,
@@ -301,11 +302,7 @@ class YamlConverter {
         'the value is empty, because & starts an anchor; quote text that starts with &',
       )
     else if (valueLikeCommentPattern.test(this.#source))
-      this.#reportMistake(
-        line,
-        'the value is empty, because # starts a comment; write "#text" in quotes for a value, ' +
-          'or # text with a space for a comment',
-      )
+      this.#reportMistake(line, onlyCommentMistake)
   }
 
   #checkTag(node: yaml.Node, line: number, allowedTags: readonly string[]): void {

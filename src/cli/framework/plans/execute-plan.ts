@@ -323,9 +323,7 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
     throw new CommandError(
       `${message}; use --leases skip to leave out leased keys, ` +
         'or --leases drop to write them without a lease',
-      {
-        exitCode: ExitCode.failure,
-      },
+      { exitCode: ExitCode.failure },
     )
   }
   return summary
