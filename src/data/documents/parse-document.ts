@@ -74,10 +74,7 @@ export async function parseDocument(
   const jsonResult = format === 'json' || looksLikeJson(text) ? tryParseJson(text) : undefined
   if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
   if (jsonResult !== undefined && format !== 'yaml') {
-    onMistake(
-      jsonResult,
-      'reading the file in the yaml format instead; check that the values are as intended',
-    )
+    onMistake(jsonResult, 'reading the file in the yaml format instead; check the resulting values')
   }
   try {
     return await parseYamlText(text, onMistake)

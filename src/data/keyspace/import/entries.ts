@@ -116,8 +116,7 @@ async function parseOtherFormat(
     // The error of another format would only confuse the author.
     throw error instanceof WrittenProblem ? problem : error
   }
-  const fallback =
-    `reading the file in the ${format} format instead; ` + 'check that the values are as intended'
+  const fallback = `reading the file in the ${format} format instead; check the resulting values`
   options.onMistake?.(problem, fallback)
   for (const mistake of mistakes) options.onMistake?.(mistake)
   return parsed

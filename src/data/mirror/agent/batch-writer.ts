@@ -81,8 +81,8 @@ export class BatchWriter {
       const key = this.#destination.quoteKey(first.suffix)
       throw new ResetRequiredError(
         `the key ${key} with its value of ${first.value?.length ?? 0} bytes exceeds ` +
-          "--max-request-bytes; raise that limit on the destination's members (a value over 2 " +
-          'MiB also needs that flag on tsctl)',
+          "--max-request-bytes; raise that limit on the destination's members " +
+          '(a value over 2 MiB also needs that flag on tsctl)',
       )
     }
     this.#shrinkBelow(part)
