@@ -98,7 +98,9 @@ export function withRemedy({ observation, ...finding }: Finding, ctx: CommandCon
 
 /** The result of one `doctor --from` check on a data directory, snapshot or backup. */
 export interface FileFinding {
-  readonly step: 'database' | 'log' | 'members' | 'version' | 'upgrade' | 'kubernetes'
+  readonly step:
+    | ('database' | 'log' | 'values' | 'space' | 'access')
+    | ('members' | 'version' | 'upgrade' | 'kubernetes')
   readonly result: 'ok' | 'warning' | 'failure'
   /** A stable identifier of the problem, for scripts. */
   readonly problem?: string
