@@ -268,7 +268,7 @@ function buildContextOnlyRows({
 }
 
 function buildEffectiveRows({ settings }: CommandContext): ShowRow[] {
-  const { all, context } = settings
+  const { all, guardContext: context } = settings
   const contextLabel = `context ${context?.name}`
   const describeOrigin = ({ flag, origin }: Setting): string => {
     if (origin === 'context') return contextLabel
@@ -283,10 +283,8 @@ function buildEffectiveRows({ settings }: CommandContext): ShowRow[] {
       source: describeOrigin(setting),
     }
   })
-  const extraRows =
-    context === undefined
-      ? []
-      : buildContextOnlyRows({ ...context, ...settings, guard: context.guard })
+  const backupLocation = settings.context?.backupLocation
+  const extraRows = context ? buildContextOnlyRows({ ...context, ...settings, backupLocation }) : []
   return [...rows, ...extraRows.map((row) => ({ ...row, source: contextLabel }))]
 }
 

@@ -10,8 +10,9 @@ import {
 } from '../../data/keyspace/key-directory.js'
 import { planSync, withReplacedPrefix } from '../../data/keyspace/plans/plan.js'
 import { isOverlapping, planMove } from '../../data/keyspace/plans/plan-move.js'
+import { reachSameCluster } from '../../data/keyspace/sources/cluster-identity.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
-import { otherClusterOf, type SourceSpec } from '../../data/keyspace/sources/source-spec.js'
+import { formatMoment, type SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import {
@@ -30,12 +31,12 @@ import {
   planFormats,
   requireNonEmptySource,
 } from '../framework/plans/execute-plan.js'
+import { type Destination, openDestination } from '../framework/sources/destination.js'
+import { type Location, resolveLocation } from '../framework/sources/location.js'
 import {
-  connectToSource,
   fromFlagHelp,
   parseSeparator,
   parseSourceFlag,
-  resolveSourceSpec,
   withSource,
 } from '../framework/sources/sources.js'
 import { displayText } from '../output/display-text.js'
@@ -81,10 +82,6 @@ export const copyCommand = defineCommand({
     if (prefix === undefined || newPrefix === undefined || rest.length > 0) {
       throw new UsageError('copy needs the old prefix and the new one')
     }
-    const isCluster = to?.kind === 'path' ? !/[/\\]/.test(to.path) : to?.endpoints !== undefined
-    if (to !== undefined && (!isCluster || to.revision !== undefined)) {
-      throw new UsageError('--to takes the URL or the context of another cluster')
-    }
     const separator = parseSeparator(separatorText)
     const source = { prefix: argToBytes(prefix), separator }
     const destination = {
@@ -94,22 +91,15 @@ export const copyCommand = defineCommand({
     const namesDirectory = destination.prefix.length < argToBytes(newPrefix).length
     const options = { ...plan, namesDirectory, source, destination, from, to, onlyNew, prune, move }
     if (move) checkMoveOptions(options)
-    // The prefixes can conflict only within one cluster. With --to, or when reading from a file,
-    // the writes do not change what is being copied.
-    const isSameCluster = to === undefined && from?.kind !== 'path'
-    if (isSameCluster && (prefix === newPrefix || (prune && areNested(prefix, newPrefix)))) {
-      throw new UsageError('the prefixes overlap: the copy would modify its own source')
-    }
     return options
   },
   formats: planFormats,
   async run(ctx, options) {
     if (options.move) return moveKeys(ctx, options)
-    const { from, onlyNew, prune, leases } = options
-    const to = await resolveSourceSpec(ctx, options.to)
-    if (to?.kind === 'path')
-      throw new UsageError(`--to: there is no context ${to.path}`, ExitCode.failure)
-    const connection = await connectToSource(ctx, to)
+    const { onlyNew, prune, leases } = options
+    const from = await resolveLocation(ctx, options.from)
+    const to = await openDestination(ctx, options.to)
+    await rejectOverlap({ from, to }, options)
     await withSource(ctx, from, (origin) =>
       withSource(ctx, to, async (target) => {
         const { source, destination } = narrowToSource(origin, options)
@@ -123,19 +113,27 @@ export const copyCommand = defineCommand({
         const changes = () =>
           planSync({ current: target, desired }, directoryRanges(destination), rules)
         const ttlOf = (lease: bigint) => origin.ttlOf(lease)
-        const plan = {
-          targetName: target.name,
-          otherCluster: otherClusterOf(to),
-          connection,
-          changes,
-          fetchLeaseTtl: ttlOf,
-          source: origin,
-        }
+        const plan = { destination: to, changes, fetchLeaseTtl: ttlOf, source: origin }
         await executePlan(ctx, plan, options)
       }),
     )
   },
 })
+
+/** Throws if the copy would change what it reads. A file, the past and another cluster are safe. */
+async function rejectOverlap(
+  { from, to }: { from: Location; to: Destination },
+  { source, destination, prune }: CopyOptions,
+): Promise<void> {
+  const overlaps = prune
+    ? isOverlapping({ from: source, to: destination })
+    : source.prefix.equals(destination.prefix)
+  if (!overlaps || from.kind === 'path' || formatMoment(from) !== undefined) return
+  const call = { deadlineMs: to.ctx.globals.commandTimeoutMs }
+  if (await reachSameCluster([await from.ctx.connect(), to.connection], call)) {
+    throw new UsageError('the prefixes overlap: the copy would modify its own source')
+  }
+}
 
 /** Throws UsageError for a move that cannot be one plan. */
 function checkMoveOptions({ source, destination, from, to, prune }: CopyOptions): void {
@@ -156,8 +154,8 @@ function checkMoveOptions({ source, destination, from, to, prune }: CopyOptions)
 
 async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void> {
   const { source, destination, onlyNew, leases } = options
-  const connection = await ctx.connect()
-  await withSource(ctx, undefined, async (cluster) => {
+  const to = await openDestination(ctx)
+  await withSource(ctx, to, async (cluster) => {
     // This first read also pins the revision for every pass over the plan.
     const counts = await cluster.countKeys(directoryRanges(source))
     if (counts.every((count) => count === 0)) {
@@ -168,8 +166,7 @@ async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void
     const move = { from: source, to: destination }
     const plan: Plan = {
       move,
-      targetName: cluster.name,
-      connection,
+      destination: to,
       overwrites: 'confirm',
       changes: () => planMove(cluster, move, { onlyNew, leases }),
       fetchLeaseTtl: (lease) => cluster.ttlOf(lease),
@@ -204,9 +201,6 @@ async function checkOwnKey(
       `give the full new key, such as ${name} or ${directory}NAME`,
   )
 }
-
-const areNested = (first: string, second: string): boolean =>
-  first.startsWith(second) || second.startsWith(first)
 
 /**
  * Narrows both prefixes to the keys that `origin` covers. If `origin` is an export of a longer

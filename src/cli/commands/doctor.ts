@@ -8,7 +8,8 @@ import { diagnosisSteps } from '../../connection/diagnosis/diagnosis.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import { type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
-import { parseSourceFlag, resolveSourceSpec, withSource } from '../framework/sources/sources.js'
+import { resolveLocation } from '../framework/sources/location.js'
+import { parseSourceFlag, withSource } from '../framework/sources/sources.js'
 import { checkBackup } from './doctor/backup.js'
 import { checkCluster } from './doctor/cluster.js'
 import { checkEndpoint } from './doctor/endpoint.js'
@@ -95,10 +96,10 @@ async function checkSource(
   ctx: CommandContext,
   paths: CheckedPaths,
 ): Promise<readonly FindingRow[]> {
-  const spec = await resolveSourceSpec(ctx, parseSourceFlag(paths.path))
-  if (spec?.kind !== 'cluster' || paths.walDir !== undefined)
+  const location = await resolveLocation(ctx, parseSourceFlag(paths.path))
+  if (location.kind !== 'cluster' || paths.walDir !== undefined)
     return (await import('./doctor/files.js')).checkFiles(ctx, paths)
-  const findings = await withSource(ctx, spec, (source) => checkStoredTypes(ctx, source))
+  const findings = await withSource(ctx, location, (source) => checkStoredTypes(ctx, source))
   return findings.length > 0 ? findings : [okFileFinding('kubernetes', 'no Kubernetes objects')]
 }
 

@@ -14,6 +14,7 @@ import {
 import { shellQuote } from '../framework/hints/shell-quote.js'
 import { executePlan } from '../framework/plans/execute-plan.js'
 import { describeChildFailure } from '../framework/process/child-process.js'
+import { openDestination } from '../framework/sources/destination.js'
 import { kubectlEditHint } from '../output/decode.js'
 import { displayText } from '../output/display-text.js'
 import { createDraft, type Draft } from './edit/draft.js'
@@ -37,8 +38,8 @@ export const editCommand = defineCommand({
   async run(ctx, options) {
     const { key: name, isDecoded } = options
     const key = argToBytes(name)
-    const connection = await ctx.connect()
-    const { kvs } = await connection.kv.range({ key }, ctx.startCommandTimeout()())
+    const destination = await openDestination(ctx)
+    const { kvs } = await destination.connection.kv.range({ key }, ctx.startCommandTimeout()())
     const [kv] = kvs
     if (kv === undefined) {
       throw new CommandError(
@@ -58,8 +59,7 @@ export const editCommand = defineCommand({
       const before = { value: kv.value, lease }
       const change = { key, before, expectedModRevision: Number(kv.mod_revision), value, lease }
       const plan = {
-        targetName: (await ctx.endpoints()).join(','),
-        connection,
+        destination,
         fetchLeaseTtl: undefined,
         async *changes() {
           yield [change]

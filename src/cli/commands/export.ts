@@ -18,6 +18,7 @@ import { parseLocalPath, ValueError } from '../framework/arguments/flag-values.j
 import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/flags/deleted-flags.js'
 import type { SupportedFormats } from '../framework/flags/supported-formats.js'
+import { resolveLocation } from '../framework/sources/location.js'
 import {
   fromFlagHelp,
   parseSeparator,
@@ -134,7 +135,8 @@ export const exportCommand = defineCommand({
     return to.manifest.output === 'manifests' ? ['simple', 'yaml'] : ['simple']
   },
   async run(ctx, options) {
-    const { from, to } = options
+    const { to } = options
+    const from = await resolveLocation(ctx, options.from)
     await withSource(ctx, from, async (source) => {
       await source.checkDigest?.()
       // The source may itself be an export of a longer prefix. Narrow the prefix to what the source

@@ -21,6 +21,7 @@ import {
 } from '../framework/flags/decode-flags.js'
 import { parsePeriodBound } from '../framework/flags/deleted-flags.js'
 import { describeKeysBelow } from '../framework/hints/keys-below.js'
+import { resolveLocation } from '../framework/sources/location.js'
 import {
   fromFlagHelp,
   parseSeparator,
@@ -92,8 +93,11 @@ export const historyCommand = defineCommand({
     const terminal = await loadTerminal(ctx.terminalWidth)
     const decode = decoding?.decode
     const diff = withDiff ? await loadValueDiff({ decode: decoding?.decodeForDisplay }) : undefined
-    const addAuthors = options.withAuthors ? await loadAuthorLookup(ctx, options) : undefined
-    await withSource(ctx, options.from, async (source) => {
+    const from = await resolveLocation(ctx, options.from)
+    const addAuthors = options.withAuthors
+      ? await loadAuthorLookup(ctx, { ...options, from })
+      : undefined
+    await withSource(ctx, from, async (source) => {
       printNotices(ctx, source.describeMissingChanges?.())
       const afterRevision =
         since === undefined ? 0 : await findRevisionBefore(ctx, source, { range, since })

@@ -20,6 +20,7 @@ import {
   type PlanFlags,
   planFormats,
 } from '../framework/plans/execute-plan.js'
+import { openDestination } from '../framework/sources/destination.js'
 import { parseSeparator, printNotices, withSource } from '../framework/sources/sources.js'
 import { displayText } from '../output/display-text.js'
 import { requirePrunableInput, requirePrunablePrefix } from './import/prune-guards.js'
@@ -86,8 +87,8 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
   const { prune, onlyNew, leases, toPrefix } = options
   const target = relocateInput(input, toPrefix)
   if (prune) await requirePrunableInput(input, target.directory.prefix)
-  const connection = await ctx.connect({ isSpread: true })
-  await withSource(ctx, undefined, async (current) => {
+  const destination = await openDestination(ctx, undefined, { isSpread: true })
+  await withSource(ctx, destination, async (current) => {
     let notableKeys: NotableKeys | undefined
     const changes = await planImport(
       { current, input, target },
@@ -99,8 +100,7 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
     if (prune) await requirePrunablePrefix({ current, input, target, toPrefix, changes })
     const ttlOf = (lease: bigint) => input.source.ttlOf(lease)
     const plan = {
-      targetName: current.name,
-      connection,
+      destination,
       changes,
       fetchLeaseTtl: ttlOf,
       lacksTtls: input.kind !== 'export',

@@ -9,13 +9,16 @@ import { prefixRange } from '../../connection/key-range.js'
 import { isCausedBySlowReader } from '../../connection/watch/slow-reader.js'
 import { splitIntoTransactions } from '../../data/keyspace/plans/apply.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
+import { formatMoment } from '../../data/keyspace/sources/source-spec.js'
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
 import { parseInt64, parseUint64 } from '../framework/arguments/flag-values.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
 import { resolveCredentials } from '../framework/cluster/connect-options.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import { parseSourceFlag } from '../framework/flags/source-flag.js'
 import { reportOutages } from '../framework/hints/waiting-notice.js'
+import { openDestination } from '../framework/sources/destination.js'
 
 interface MirrorOptions {
   prefix: Buffer
@@ -131,7 +134,11 @@ async function connectToDestination(
   const { endpoints, tls } = destination
   const [name = ''] = endpoints
   const hasFlags = credentials.user !== '' || (tls?.cert ?? tls?.cacert) !== undefined
-  if (!hasFlags && (await ctx.hasContext(name))) return ctx.connectTo({ context: name })
+  const spec = name.includes('@') ? parseSourceFlag(name) : ({ kind: 'path', path: name } as const)
+  // etcdctl reads any other text as an endpoint, and reports an invalid one in its own way.
+  const isOwnSyntax =
+    (!hasFlags && (await ctx.hasContext(name))) || formatMoment(spec) !== undefined
+  if (isOwnSyntax) return (await openDestination(ctx, spec)).connection
   const prompts = { password: (prompt: string) => ctx.promptPassword(prompt) }
   const user = await resolveCredentials(credentials, prompts, 'Destination Password: ')
   return ctx.connectTo({ endpoints, access: { tls, user } }, { isSpread: true })

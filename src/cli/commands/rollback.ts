@@ -35,6 +35,8 @@ import {
   requireNonEmptySource,
 } from '../framework/plans/execute-plan.js'
 import { parseRevisionRanges, type RevisionRange, undoLocation } from '../framework/plans/undo.js'
+import { openDestination } from '../framework/sources/destination.js'
+import { resolveLocation } from '../framework/sources/location.js'
 import {
   fromFlagHelp,
   openCommandSource,
@@ -97,16 +99,15 @@ export const rollbackCommand = defineCommand({
   async run(ctx, options) {
     const { directory, to, leases } = options
     if (to === undefined) return refuseWithoutMoment(ctx, directory.prefix)
-    const connection = await ctx.connect()
+    const destination = await openDestination(ctx)
     const ranges = directoryRanges(directory)
-    await withSource(ctx, undefined, async (current) => {
-      const target = current.name
+    await withSource(ctx, destination, async (current) => {
       await pinRevision(current, ranges)
       if ('deleted' in to) {
         const { from, since } = to.deleted
         const { restoreDeletedKeys } = await import('./rollback/deleted.js')
         const restoreFrom = (source: Source) =>
-          restoreDeletedKeys(ctx, { source, cluster: current }, { ...options, since })
+          restoreDeletedKeys(ctx, { source, cluster: current, destination }, { ...options, since })
         return from === undefined ? restoreFrom(current) : withSource(ctx, from, restoreFrom)
       }
       if ('changes' in to) {
@@ -124,26 +125,26 @@ export const rollbackCommand = defineCommand({
             planRevert({ ...statePair, current }, directoryRanges(reverted), leases),
           )
         const plan = {
-          connection,
+          destination,
           fetchLeaseTtl: (lease: bigint) => current.ttlOf(lease),
           source: current,
-          targetName: target,
           changes: () => (move === undefined ? revertIn(directory) : planMoveBack(move, revertIn)),
           move: move && { from: move.to, to: move.from },
         }
         return executePlan(ctx, plan, options)
       }
-      await withSource(ctx, to.from, async (source) => {
+      const from = await resolveLocation(ctx, to.from)
+      await withSource(ctx, from, async (source) => {
         const restorableDirectory = coveredDirectory(source, directory)
         // Pruning against an empty source would delete every key, so reject that if the source is a
         // file or another cluster. An older revision of this cluster may legitimately have no keys.
-        const isExternalSource = to.from.kind === 'path' || to.from.endpoints !== undefined
+        const isExternalSource = from.kind === 'path' || from.selector !== ''
         if (to.prune && isExternalSource) await requireNonEmptySource(source, restorableDirectory)
         const rules = { prune: to.prune, onlyNew: false, leases }
         const changes = () =>
           planSync({ current, desired: source }, directoryRanges(restorableDirectory), rules)
         const ttlOf = (lease: bigint) => source.ttlOf(lease)
-        const plan = { connection, fetchLeaseTtl: ttlOf, source, targetName: target, changes }
+        const plan = { destination, fetchLeaseTtl: ttlOf, source, changes }
         await executePlan(ctx, { ...plan, overwrites: 'confirm' }, options)
       })
     })

@@ -64,8 +64,8 @@ export interface CommandContext extends HostDeps {
   clusterOf(error: unknown): SecondCluster | undefined
   /** Returns the settings that a command would have if `cluster` were its own. */
   settingsOf(cluster: SecondCluster): Promise<CommandContext['settings']>
-  /** Returns the endpoints from --endpoints, or those that --discovery-srv finds. */
-  endpoints(): Promise<readonly string[]>
+  /** Returns the endpoints of `cluster`, or by default of --endpoints or --discovery-srv. */
+  endpoints(cluster?: SecondCluster): Promise<readonly string[]>
   /**
    * Opens an S3 bucket without sending a request. The server's URL is the first of these that is
    * set: (1) the --s3-endpoint flag, (2) the `endpoint` argument, (3) ETCDCTL_S3_ENDPOINT or the

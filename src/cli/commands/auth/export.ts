@@ -1,5 +1,6 @@
 // `auth export` prints the users, roles and permissions of a cluster, a snapshot or a backup as the
 // file that `auth import` reads.
+
 import { toAccessDocument } from '../../../data/access/access-document.js'
 import {
   type AccessState,
@@ -11,11 +12,8 @@ import { readClusterAccess } from '../../../data/access/cluster-access.js'
 import { SourceError } from '../../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import type { CommandContext } from '../../framework/command.js'
-import {
-  connectToSource,
-  printNotices,
-  resolveStoredSpec,
-} from '../../framework/sources/sources.js'
+import { resolveStoredLocation } from '../../framework/sources/location.js'
+import { printNotices } from '../../framework/sources/sources.js'
 import { formatJson } from '../../output/value.js'
 import { formatYaml } from '../../output/yaml.js'
 import { type AccessRow, accessColumns, displayName, formatGrant } from './access-rows.js'
@@ -34,14 +32,14 @@ export async function exportAccess(
 }
 
 async function readAccess(ctx: CommandContext, from: SourceSpec | undefined): Promise<AccessState> {
-  const spec = from && (await resolveStoredSpec(ctx, from))
-  if (spec === undefined || (spec.kind === 'cluster' && formatMoment(spec) === undefined)) {
-    const { auth } = await connectToSource(ctx, spec)
+  const location = await resolveStoredLocation(ctx, from)
+  if (location.kind === 'cluster' && formatMoment(location) === undefined) {
+    const { auth } = await location.ctx.connect()
     return readClusterAccess(auth, { deadlineMs: ctx.globals.commandTimeoutMs })
   }
   const stored = await import('../../../data/access/stored-access.js')
-  if (spec.kind === 'cluster') throw new SourceError(stored.noAccessHistoryMessage)
-  const { state, notices } = await stored.readStoredAccess(spec, ctx)
+  if (location.kind === 'cluster') throw new SourceError(stored.noAccessHistoryMessage)
+  const { state, notices } = await stored.readStoredAccess(location, ctx)
   printNotices(ctx, notices)
   return state
 }

@@ -10,9 +10,10 @@ import { applyAccessChange, readClusterAccess } from '../../../data/access/clust
 import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { findCaller, readCertificateUser } from '../../framework/cluster/caller.js'
-import { requireSingleCluster } from '../../framework/cluster/single-cluster.js'
+import { clusterName } from '../../framework/cluster/cluster-context.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { confirmAction } from '../../framework/plans/execute-plan.js'
+import { openDestination } from '../../framework/sources/destination.js'
 import { printNotices } from '../../framework/sources/sources.js'
 import { checkChangeFormat, displayName, formatChange, printChanges } from './access-rows.js'
 
@@ -37,8 +38,7 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
       ? await parseAccessFile(await ctx.readStdin(), 'standard input', onMistake)
       : await parseAccessFile(await ctx.files.readFile(options.file), options.file, onMistake)
   const passwordDeps = { env: ctx.env, files: ctx.files, folder: path.dirname(options.file) }
-  await requireSingleCluster(ctx)
-  const connection = await ctx.connect()
+  const { connection } = await openDestination(ctx)
   const call = { deadlineMs: ctx.globals.commandTimeoutMs }
   const current = await readClusterAccess(connection.auth, call)
   const resetUsers = options.resetPasswords ? current.users.keys() : []
@@ -136,7 +136,7 @@ async function confirmLosses(ctx: CommandContext, changes: readonly AccessChange
   if (actions.length === 0) return
   if (ctx.isInteractive)
     ctx.writeStderr(changes.map((change) => `  ${formatChange(change)}\n`).join(''))
-  const targetName = ctx.settings.context?.name ?? (await ctx.endpoints()).join(',')
+  const targetName = await clusterName(ctx)
   await confirmAction(ctx, { action: actions.join(' and '), targetName })
 }
 

@@ -32,7 +32,7 @@ export async function folderOrDefault(
   { failsOn }: { failsOn: 'mismatch' | 'refusal' | undefined },
 ): Promise<string> {
   if (folder !== undefined) return folder
-  const { path, owner } = (await contextBackupSpec(ctx, { kind: 'cluster' })) ?? {}
+  const { path, owner } = contextBackupSpec(ctx) ?? {}
   if (path === undefined || owner === undefined) {
     const advice =
       'specify the backup folder as an argument, or store it in a context: ' +

@@ -9,7 +9,7 @@ import type { Source } from '../../../data/keyspace/sources/source.js'
 import { type Selection, selectObjects } from '../../../data/kubernetes/manifest/selection.js'
 import type { CommandContext } from '../../framework/command.js'
 import { readEncryptionKeys } from '../../framework/sources/encryption-config.js'
-import { printNotices, resolveSourceSpec } from '../../framework/sources/sources.js'
+import { printNotices } from '../../framework/sources/sources.js'
 import { explainAbsence } from './manifest/advice/absence.js'
 import { describeNextSteps } from './manifest/advice/next-steps.js'
 import { countObjects, describeSelection, describeVolumes } from './manifest/advice/notes.js'
@@ -39,12 +39,12 @@ export async function exportManifests(
   source: Source,
   givenOptions: ManifestExportOptions,
 ): Promise<void> {
-  const from = await resolveSourceSpec(ctx, givenOptions.from)
+  const { from } = givenOptions
   const directory =
-    from?.kind === 'path'
+    from.kind === 'path'
       ? givenOptions.directory
       : await choosePermittedDirectory(ctx, source, givenOptions.directory)
-  const options = { ...givenOptions, from, directory }
+  const options = { ...givenOptions, directory }
   const { encryptionConfig } = options
   const keys =
     encryptionConfig === undefined ? [] : await readEncryptionKeys(ctx.files, encryptionConfig)

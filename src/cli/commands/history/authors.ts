@@ -2,12 +2,12 @@
 // log of a stopped member. Kubernetes writes all objects as the same etcd user, so for Kubernetes
 // objects the output also names the field manager that made the change, if the object records one.
 
-import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { FieldManagerTracker } from '../../../data/kubernetes/field-managers.js'
 import { readAuthors } from '../../../data/snapshot/wal/authors.js'
 import { openMemberRecords } from '../../../data/snapshot/wal/member-records.js'
 import type { CommandContext } from '../../framework/command.js'
 import { type DecodeOptions, loadValueDecoder } from '../../framework/flags/decode-flags.js'
+import type { Location } from '../../framework/sources/location.js'
 import type { Column } from '../../output/column.js'
 import type { EventRow } from '../../output/key-value-columns.js'
 
@@ -31,7 +31,7 @@ export const authorColumn: Column<AuthoredRow> = {
  */
 export async function loadAuthorLookup(
   ctx: CommandContext,
-  options: DecodeOptions & { from: SourceSpec | undefined },
+  options: DecodeOptions & { from: Location },
 ): Promise<AuthorLookup> {
   const users = await loadUserLookup(ctx, options.from)
   const decoder = await loadValueDecoder(ctx, { ...options, shouldDecode: true })
@@ -73,11 +73,8 @@ interface UserLookup {
   readonly absenceReason: string
 }
 
-async function loadUserLookup(
-  ctx: CommandContext,
-  from: SourceSpec | undefined,
-): Promise<UserLookup> {
-  const path = from?.kind === 'path' ? from.path : undefined
+async function loadUserLookup(ctx: CommandContext, from: Location): Promise<UserLookup> {
+  const path = from.kind === 'path' ? from.path : undefined
   const { files } = ctx
   const isDirectory = async (name: string) => (await files.stat(name))?.isDirectory === true
   if (path === undefined || !(await isDirectory(path)) || !(await isDirectory(`${path}/member`))) {

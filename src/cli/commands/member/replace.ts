@@ -5,7 +5,6 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import { pause } from '../../../connection/retry.js'
-import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
@@ -98,7 +97,7 @@ export async function repeatNextSteps(
 function printNextSteps(
   ctx: CommandContext,
   newMember: NewMember,
-  { members, cluster }: { members: readonly Member[]; cluster?: OtherCluster },
+  { members, cluster }: { members: readonly Member[]; cluster?: { endpoints: readonly string[] } },
 ): void {
   const startCommand = formatSuggestedCommand(serverStartArgs(newMember, members))
   const promoteArgs = ['member', 'promote', BigInt(newMember.id).toString(16)]

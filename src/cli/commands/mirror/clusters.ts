@@ -3,11 +3,6 @@
 
 import type { Connection } from '../../../connection/connection.js'
 import {
-  formatMoment,
-  type OtherCluster,
-  otherClusterOf,
-} from '../../../data/keyspace/sources/source-spec.js'
-import {
   createMirror,
   hasErrorCode,
   type Mirror,
@@ -16,16 +11,16 @@ import {
 } from '../../../data/mirror/mirror.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
+import { clusterName } from '../../framework/cluster/cluster-context.js'
 import { requireSingleCluster } from '../../framework/cluster/single-cluster.js'
-import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
-import { resolveSourceSpec } from '../../framework/sources/sources.js'
+import { type Destination, openDestination } from '../../framework/sources/destination.js'
 import { type DestinationOptions, defaultPositionKey } from './arguments.js'
 
 /** The cluster that --to names, and the position in it. */
 export interface MirrorTarget extends PositionDeps {
-  readonly destination: { readonly connection: Connection }
-  readonly cluster: OtherCluster
+  readonly destination: Destination
   readonly name: string
 }
 
@@ -33,19 +28,10 @@ export async function connectToTarget(
   ctx: CommandContext,
   { to, positionKey }: DestinationOptions,
 ): Promise<MirrorTarget> {
-  const spec = (await resolveSourceSpec(ctx, to)) ?? to
-  if (spec.kind === 'path') {
-    throw new UsageError(`--to: there is no context ${spec.path}`, ExitCode.failure)
-  }
-  const cluster = otherClusterOf(spec)
-  if (cluster === undefined || formatMoment(spec) !== undefined) {
-    throw new UsageError('--to takes the URL or the context of another cluster')
-  }
-  await requireSingleCluster(ctx, cluster)
+  const destination = await openDestination(ctx, to)
   return {
-    destination: { connection: await ctx.connectTo(cluster) },
-    cluster,
-    name: 'context' in cluster ? cluster.context : cluster.endpoints.join(','),
+    destination,
+    name: destination.name,
     positionKey,
     random: ctx.random,
     call: { deadlineMs: ctx.globals.commandTimeoutMs },
@@ -61,7 +47,7 @@ export async function openMirror(
   const { positionKey, random, call, destination } = target
   await requireSingleCluster(ctx)
   const source = await ctx.connect()
-  const sourceName = ctx.settings.context?.name ?? (await ctx.endpoints()).join(',')
+  const sourceName = await clusterName(ctx)
   const warnings = new Set<string>()
   const warn = (message: string): void => {
     if (!warnings.has(message)) (ctx.logWarning ?? ctx.warning)(message)

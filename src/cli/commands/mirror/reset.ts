@@ -55,9 +55,7 @@ export const resetCommand = defineCommand({
       })
     }
     const plan: Plan = {
-      targetName: target.name,
-      otherCluster: target.cluster,
-      connection: target.destination.connection,
+      destination: target.destination,
       overwrites: 'confirm',
       changes: reset.changes,
       beforeWrite: reset.begin,

@@ -1,5 +1,6 @@
 // `rollback --deleted` restores the deleted keys below a prefix with their last values. Keys from
 // several deletions need a confirmation, because some were probably deleted on purpose.
+
 import type { DeletedKeysQuery } from '../../../data/keyspace/deleted/deleted-keys.js'
 import {
   type DeletionGroup,
@@ -16,12 +17,13 @@ import {
   reportSearch,
 } from '../../framework/flags/deleted-flags.js'
 import { confirmAction, executePlan, type PlanFlags } from '../../framework/plans/execute-plan.js'
+import type { Destination } from '../../framework/sources/destination.js'
 import { displayText } from '../../output/display-text.js'
 
 /** Restores in `cluster` what `source` has of its deleted keys. The two may be the same. */
 export async function restoreDeletedKeys(
   ctx: CommandContext,
-  { source, cluster }: { source: Source; cluster: Source },
+  { source, cluster, destination }: { source: Source; cluster: Source; destination: Destination },
   options: PlanFlags & Pick<DeletedKeysQuery, 'directory' | 'since'>,
 ): Promise<void> {
   const { directory, since, leases } = options
@@ -34,7 +36,7 @@ export async function restoreDeletedKeys(
         recreatedKeys.format(displayText),
     )
   }
-  const connection = await ctx.connect()
+  const { connection } = destination
   const call = { deadlineMs: ctx.globals.commandTimeoutMs }
   const liveLeases = leases === 'keep' ? new LiveLeases({ connection, call }) : undefined
   const deletions = await groupByDeletion(deleted, { leases }, liveLeases)
@@ -42,9 +44,8 @@ export async function restoreDeletedKeys(
   if (keyCount === 0) reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount })
   const needsConfirmation = !isOneDeletion(deletions)
   const plan = {
-    connection,
+    destination,
     source,
-    targetName: cluster.name,
     changes: () => planUndelete(deleted, { leases }),
     fetchLeaseTtl: deleted.ttlOf,
     ...(needsConfirmation && { confirm: () => confirmDeletions(ctx, deletions, cluster.name) }),

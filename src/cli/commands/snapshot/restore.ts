@@ -179,10 +179,9 @@ async function rejectContextName(ctx: CommandContext, file: string): Promise<voi
   if (parseS3Location(file) !== undefined || (await ctx.files.exists(file).catch(() => true)))
     return
   if (!(await ctx.hasContext(name))) return
-  const { contextBackupSpec } = await import('../../framework/sources/context-backup.js')
-  const backup = await contextBackupSpec(ctx, { kind: 'cluster', context: name })
+  const backup = (await ctx.settingsOf({ context: name })).context?.backupLocation
   const advice = backup
-    ? `specify its backup instead: ${backup.path}${moment}`
+    ? `specify its backup instead: ${backup}${moment}`
     : 'specify a snapshot file or the location of a backup'
   const problem = `${name} is a context, which \`snapshot restore\` does not read`
   throw new CommandError(`${problem}; ${advice}`, { exitCode: ExitCode.failure })

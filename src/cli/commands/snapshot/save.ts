@@ -21,11 +21,8 @@ import {
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
-import {
-  parseSourceFlag,
-  printNotices,
-  resolveStoredSpec,
-} from '../../framework/sources/sources.js'
+import { resolveStoredLocation } from '../../framework/sources/location.js'
+import { parseSourceFlag, printNotices } from '../../framework/sources/sources.js'
 import { withoutProgress, withSpinner } from '../../framework/terminal/progress-line.js'
 import { confirmOtherUsers, yesFlag } from './confirm-users.js'
 import { parseObjectLocation, uploadViaTempFile, withUpload } from './upload.js'
@@ -66,7 +63,7 @@ export const saveCommand = defineCommand({
     if (damaged !== undefined) return (await import('./salvage.js')).runSalvage(ctx, file, damaged)
     if (from !== undefined) {
       const { saveSourceAsSnapshot } = await import('../../../data/keyspace/sources/save-source.js')
-      const spec = await resolveStoredSpec(ctx, from)
+      const spec = await resolveStoredLocation(ctx, from)
       const s3Location = parseObjectLocation(file)
       const writeSnapshot = async (target: string): Promise<number> => {
         const { revision, notices } = await saveSourceAsSnapshot(target, spec, ctx, {

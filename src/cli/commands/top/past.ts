@@ -8,7 +8,7 @@ import { parseS3Location } from '../../../data/s3/location.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { contextBackupSpec } from '../../framework/sources/context-backup.js'
-import { resolveStoredSpec } from '../../framework/sources/sources.js'
+import { resolveStoredLocation } from '../../framework/sources/location.js'
 import { describeWrites } from './coverage.js'
 import { missingFinding } from './findings/finding.js'
 import { massDeletionFindings } from './findings/mass-deletion.js'
@@ -23,9 +23,9 @@ interface PastOptions extends Pick<PastWritesQuery, 'since' | 'until'> {
 }
 
 export async function reportOnBackup(ctx: CommandContext, options: PastOptions): Promise<Report> {
-  const { from = { kind: 'cluster' }, since, until, grouping, ranking } = options
-  const spec = await resolveStoredSpec(ctx, from)
-  const backup = spec.kind === 'path' ? spec : await contextBackupSpec(ctx, spec)
+  const { from, since, until, grouping, ranking } = options
+  const location = await resolveStoredLocation(ctx, from)
+  const backup = location.kind === 'path' ? location : contextBackupSpec(location.ctx)
   if (backup === undefined) {
     throw new UsageError(
       'a report on past writes needs a continuous backup; specify one with --from FOLDER',

@@ -4,17 +4,13 @@
 
 import { assessHealth } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
-import {
-  formatMoment,
-  otherClusterOf,
-  type SourceSpec,
-} from '../../../data/keyspace/sources/source-spec.js'
+import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
-import { contextForCluster } from '../../framework/cluster/cluster-context.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import type { DecodeFlags } from '../../framework/flags/decode-flags.js'
-import { openCommandSource, resolveSourceSpec } from '../../framework/sources/sources.js'
+import { resolveLocation } from '../../framework/sources/location.js'
+import { openCommandSource } from '../../framework/sources/sources.js'
 import type { ValueDecoder } from '../../output/decode.js'
 import type { HealthPoll } from '../../ui/model/cluster/health-monitor.js'
 import { formatUndoHint, type UndoableWrite } from '../../ui/model/editing/undo-summary.js'
@@ -93,29 +89,13 @@ async function prepareDecoder(
 
 /** Resolves --from to a cluster or a file, and to a revision or time within it. */
 async function resolveStartingPoint(ctx: CommandContext, from: SourceSpec | undefined) {
-  const spec = await resolveSourceSpec(ctx, from)
-  if (spec === undefined) return { ctx, file: undefined, at: undefined }
-  const { time, revision, ...location } = spec
-  const at = time ?? revision?.toString()
-  if (location.kind === 'cluster') {
-    if (location.history !== undefined) throw new UsageError(earlierHistoryMessage)
-    const otherCluster = otherClusterOf(location)
-    return {
-      ctx: otherCluster ? await contextForCluster(ctx, otherCluster) : ctx,
-      file: undefined,
-      at,
-    }
-  }
-  // `PATH@X` normally means the file PATH at the revision or time X, but a file whose name really
-  // contains the `@` takes precedence.
-  const moment = formatMoment(spec)
-  const literalPath = `${location.path}@${moment}`
-  const isLiteralPath = moment !== undefined && (await ctx.files.exists(literalPath))
-  if (location.history !== undefined && !isLiteralPath) throw new UsageError(earlierHistoryMessage)
-  const file = isLiteralPath ? ({ kind: 'path', path: literalPath } as const) : location
+  const location = await resolveLocation(ctx, from)
+  if (location.history !== undefined) throw new UsageError(earlierHistoryMessage)
+  const at = formatMoment(location)
+  if (location.kind === 'cluster') return { ctx: location.ctx, file: undefined, at }
   // Fail before the UI starts if the source cannot be opened.
-  await (await openCommandSource(ctx, isLiteralPath ? file : spec)).close()
-  return { ctx, file, at: isLiteralPath ? undefined : at }
+  await (await openCommandSource(ctx, location)).close()
+  return { ctx, file: { kind: 'path', path: location.path } as const, at }
 }
 
 /** The timeout for each member's status. The UI shows the previous result while it waits. */

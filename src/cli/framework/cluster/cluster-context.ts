@@ -3,7 +3,6 @@
 // restrictions) apply, and suggested commands refer to it.
 
 import type { CommandContext, SecondCluster } from '../command.js'
-import { clusterEndpoints } from './other-cluster.js'
 
 /**
  * Returns a `CommandContext` like `ctx` whose connections and settings refer to the cluster
@@ -13,11 +12,10 @@ export async function contextForCluster(
   ctx: CommandContext,
   target: SecondCluster,
 ): Promise<CommandContext> {
-  const endpoints = await clusterEndpoints(ctx, target)
   const settings = await ctx.settingsOf(target)
   const overrides = {
     connect: (changes) => ctx.connectTo(target, changes),
-    endpoints: async () => endpoints,
+    endpoints: (cluster = target) => ctx.endpoints(cluster),
     isPasswordMissing: () =>
       !('context' in target || 'access' in target) && ctx.isPasswordMissing(),
     settings,
@@ -27,3 +25,7 @@ export async function contextForCluster(
   // effects: reading the one for standard input claims the stream.
   return Object.create(ctx, Object.getOwnPropertyDescriptors(overrides))
 }
+
+/** Returns the name by which messages refer to the cluster of `ctx`. */
+export const clusterName = async (ctx: CommandContext): Promise<string> =>
+  ctx.settings.context?.name ?? (await ctx.endpoints()).join(',')

@@ -7,7 +7,6 @@
 import { spawn } from 'node:child_process'
 import type { ConnectOptions } from '../../../connection/connect.js'
 import type { GuardRules } from '../../../connection/guard.js'
-import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import {
   type CommandContext,
@@ -40,13 +39,13 @@ export async function contextConnectOptions(
   settings: Settings,
   deps: ContextDeps & { env: Environment },
 ): Promise<ConnectOptions> {
-  const { options, context } = settings
+  const { options, guardContext } = settings
   const authJwtToken = options.authJwtToken || (await findIssuedToken(settings, deps.env))
   const baseOptions = await resolveConnectOptions(
     { ...options, authJwtToken },
     { ...deps, password: passwordSource(settings, deps) },
   )
-  const guard = context && guardWithWarning(context, deps.warning)
+  const guard = guardContext && guardWithWarning(guardContext, deps.warning)
   return guard === undefined ? baseOptions : { ...baseOptions, guard }
 }
 
@@ -93,25 +92,6 @@ function guardWithWarning(
   return { context: name, ...noRules, ...guard, onWrite }
 }
 
-/** Returns the connection options for a second cluster, given as URLs or as a context name. */
-export async function otherClusterConnectOptions(
-  cluster: OtherCluster,
-  input: SettingsInput,
-  deps: ContextDeps,
-): Promise<ConnectOptions> {
-  const { env } = input
-  if ('endpoints' in cluster)
-    return resolveConnectOptions((await secondClusterSettings(cluster, input)).options, deps)
-  const { readContexts } = await import('../contexts/file.js')
-  const context = (await readContexts(locateContextsFile(env))).getContext(cluster.context, true)
-  const password = (): Promise<string> => deps.password(`Password for ${context.name}: `)
-  return contextConnectOptions(resolveOtherClusterSettings(input, context), {
-    ...deps,
-    password,
-    env,
-  })
-}
-
 /** Implements `CommandContext.settingsOf`. */
 export async function secondClusterSettings(
   cluster: SecondCluster,
@@ -156,25 +136,6 @@ const accessOptions = ({ tls, user }: Pick<ConnectOptions, 'tls' | 'user'>) => (
   insecureSkipTlsVerify: tls.insecureSkipVerify,
   tlsServerName: '',
 })
-
-/**
- * Returns the endpoints of `cluster`, or of the current cluster if it is undefined. For a context
- * that uses DNS discovery, it returns the discovery domain instead.
- */
-export async function clusterEndpoints(
-  ctx: Pick<CommandContext, 'endpoints' | 'env'>,
-  cluster: OtherCluster | undefined,
-): Promise<readonly string[]> {
-  if (cluster === undefined) return ctx.endpoints()
-  if ('endpoints' in cluster) return cluster.endpoints
-  const { readContexts } = await import('../contexts/file.js')
-  const { values } = (await readContexts(locateContextsFile(ctx.env))).getContext(
-    cluster.context,
-    true,
-  )
-  const { endpoints, discoverySrv } = values
-  return Array.isArray(endpoints) ? endpoints : [String(discoverySrv)]
-}
 
 /**
  * Returns whether a context has this name. The code that parses the contexts file is loaded only if

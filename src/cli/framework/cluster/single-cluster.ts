@@ -2,8 +2,6 @@
 // If --endpoints names two clusters by mistake, the requests could be split between them. A single
 // put, del or txn is one RPC and does not need this check.
 
-import type { Connection, ConnectOptions } from '../../../connection/connect.js'
-import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../command.js'
 
@@ -14,24 +12,16 @@ import { type CommandContext, CommandError } from '../command.js'
 const probeTimeoutMs = 1000
 
 /**
- * Compares the cluster IDs of the endpoints of `otherCluster`, or of the current cluster.
+ * Compares the cluster IDs of the endpoints of `ctx`.
  * @throws CommandError if they differ; the message lists the cluster of each endpoint
  */
-export async function requireSingleCluster(
-  ctx: CommandContext,
-  otherCluster?: OtherCluster,
-): Promise<void> {
-  const endpoints =
-    otherCluster === undefined
-      ? await ctx.endpoints()
-      : await (await import('./other-cluster.js')).clusterEndpoints(ctx, otherCluster)
+export async function requireSingleCluster(ctx: CommandContext): Promise<void> {
+  const endpoints = await ctx.endpoints()
   if (endpoints.length < 2) return
   const { queryEndpoint, detectMixedClusters } = await import(
     '../../../connection/diagnosis/cluster-view.js'
   )
-  const open = (overrides: Partial<ConnectOptions>): Promise<Connection> =>
-    otherCluster === undefined ? ctx.connect(overrides) : ctx.connectTo(otherCluster, overrides)
-  const probeDeps = { open, clock: ctx.clock, timeoutMs: probeTimeoutMs }
+  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: probeTimeoutMs }
   const clusterMismatch = detectMixedClusters(
     await Promise.all(endpoints.map((endpoint) => queryEndpoint(endpoint, probeDeps))),
   )

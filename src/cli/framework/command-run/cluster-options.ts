@@ -30,49 +30,50 @@ export function createClusterOptions(
   let isPasswordMissing = false
 
   const resolveCurrent = once(async (): Promise<ConnectOptions> => {
-    const { context, options: globals } = settings()
-    const options = await (context === undefined
+    const { guardContext, options: globals } = settings()
+    const options = await (guardContext === undefined
       ? resolveConnectOptions(globals, connectDeps)
       : (await loadContextSupport()).contextConnectOptions(settings(), { ...connectDeps, env }))
     isPasswordMissing = globals.user !== '' && (options.user ?? options.token) === undefined
     return options
   })
 
+  const settingsOf = async (cluster: SecondCluster) =>
+    (await loadContextSupport()).secondClusterSettings(cluster, { parsed, env })
+
   async function resolveOther(cluster: SecondCluster): Promise<ConnectOptions> {
     if ('access' in cluster) {
-      const { endpoints, access } = cluster
-      return {
-        ...(await resolveCurrent()),
-        endpoints,
-        ...access,
-        token: undefined,
-        guard: undefined,
-      }
+      const overrides = { endpoints: cluster.endpoints, ...cluster.access, token: undefined }
+      return { ...(await resolveCurrent()), ...overrides, guard: undefined }
     }
-    const { otherClusterConnectOptions, secondClusterSettings } = await loadContextSupport()
+    const other = await settingsOf(cluster)
     // If no context is in use, both clusters have the same user, whose password is read only once.
     const { context, options: globals } = settings()
     if ('endpoints' in cluster && context === undefined && globals.authJwtToken === '') {
-      const { options } = await secondClusterSettings(cluster, { parsed, env })
-      return { ...(await resolveCurrent()), ...cluster, tls: tlsSettingsFromFlags(options) }
+      const tls = tlsSettingsFromFlags(other.options)
+      return { ...(await resolveCurrent()), ...cluster, tls, guard: undefined }
     }
-    return otherClusterConnectOptions(cluster, { parsed, env }, connectDeps)
+    const password = (prompt: string): Promise<string> =>
+      promptPassword('context' in cluster ? `Password for ${cluster.context}: ` : prompt)
+    const { contextConnectOptions } = await loadContextSupport()
+    return contextConnectOptions(other, { ...connectDeps, password, env })
+  }
+
+  function resolve(cluster: SecondCluster | undefined): Promise<ConnectOptions> {
+    if (cluster === undefined) return resolveCurrent()
+    const cacheKey = JSON.stringify(cluster)
+    const options = otherOptions.get(cacheKey) ?? resolveOther(cluster)
+    otherOptions.set(cacheKey, options)
+    return options
   }
 
   return {
-    resolve(cluster) {
-      if (cluster === undefined) return resolveCurrent()
-      const cacheKey = JSON.stringify(cluster)
-      const options = otherOptions.get(cacheKey) ?? resolveOther(cluster)
-      otherOptions.set(cacheKey, options)
-      return options
+    resolve,
+    async endpoints(cluster) {
+      const { discoverySrv, endpoints } = (cluster ? await settingsOf(cluster) : settings()).options
+      return discoverySrv === '' ? endpoints : (await resolve(cluster)).endpoints
     },
-    async endpoints() {
-      const { discoverySrv, endpoints } = settings().options
-      return discoverySrv === '' ? endpoints : (await resolveCurrent()).endpoints
-    },
-    settingsOf: async (cluster) =>
-      (await loadContextSupport()).secondClusterSettings(cluster, { parsed, env }),
+    settingsOf,
     hasContext: async (name) => (await loadContextSupport()).hasContext(name, env),
     isPasswordMissing: () => isPasswordMissing,
   }

@@ -4,7 +4,7 @@
 //
 //     condition                                      context
 //     invoked as etcdutl                             none
-//     --endpoints or --discovery-srv                 none (the flag may name another cluster)
+//     --endpoints or --discovery-srv                 only the guards of a named context
 //     --context prod or TSCTL_CONTEXT=prod           prod
 //     ETCDCTL_ENDPOINTS or ETCDCTL_DISCOVERY_SRV     none
 //     invoked as etcdctl                             none
@@ -36,17 +36,17 @@ export async function loadCurrentContext({
   program,
 }: ContextSelectionInput): Promise<ContextGetter> {
   const { explicitFlags, values } = parsed
-  if (program === 'etcdutl' || explicitFlags.has('endpoints') || explicitFlags.has('discovery-srv'))
-    return noContext
+  const isGuardOnly = explicitFlags.has('endpoints') || explicitFlags.has('discovery-srv')
   const name = explicitFlags.has('context')
     ? String(values.context)
     : env.TSCTL_CONTEXT || undefined
+  if (program === 'etcdutl' || (isGuardOnly && !name)) return noContext
   if (name === undefined && (program === 'etcdctl' || envSelectsCluster(env))) return noContext
   if (name === undefined && !hasContextsFile(env)) return noContext
   try {
     const { loadContext } = await import('./file.js')
     const context = await loadContext(locateContextsFile(env), name)
-    return () => context
+    return () => (isGuardOnly && context ? { ...context, isGuardOnly } : context)
   } catch (error) {
     // Defer the error, so that commands that need no connection still work.
     return () => {

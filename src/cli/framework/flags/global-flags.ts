@@ -327,6 +327,8 @@ export interface ClusterContext {
    * use`.
    */
   readonly isExplicit: boolean
+  /** Set if a flag names the endpoints. They may be another cluster's, so only `guard` applies. */
+  readonly isGuardOnly?: true
   /** The parsed values of the global flags, by key. */
   readonly values: Readonly<Partial<Record<GlobalFlagKey, unknown>>>
   /** A shell command that prints the user's password. */
@@ -355,6 +357,8 @@ export interface Settings {
   readonly all: readonly Setting[]
   readonly options: GlobalOptions
   readonly context: ClusterContext | undefined
+  /** The context whose guards apply: `context`, or a named one with `isGuardOnly`. */
+  readonly guardContext: ClusterContext | undefined
   /** A shell command that prints the password. It is used if there is a user but no password. */
   readonly passwordCommand: string | undefined
 }

@@ -61,7 +61,7 @@ export function resolveSettings(
   { parsed, env }: SettingsInput,
   context?: ClusterContext,
 ): Settings {
-  const isEnvForOtherCluster = context?.isExplicit && envSelectsCluster(env)
+  const isEnvForOtherCluster = context?.isExplicit && !context.isGuardOnly && envSelectsCluster(env)
   const flags: SettingsLayer = {
     origin: 'flag',
     value({ name, key }) {
@@ -80,7 +80,8 @@ export function resolveSettings(
     origin: 'variable',
     value: (flag) => parseEnvVariable(flag, env),
   }
-  if (context === undefined) return mergeLayers([flags, variables])
+  if (context === undefined || context.isGuardOnly)
+    return { ...mergeLayers([flags, variables]), guardContext: context }
   const contextValues = contextLayer(context)
   if (!context.isExplicit) return mergeWithContext([flags, variables, contextValues], context)
   return mergeWithContext(
@@ -111,7 +112,8 @@ export function resolveOtherClusterSettings(
 }
 
 /** Returns the settings that the command would have if no layer had a token. */
-export function settingsWithoutToken({ all, context }: Settings, env: Environment): Settings {
+export function settingsWithoutToken(settings: Settings, env: Environment): Settings {
+  const { all, guardContext: context } = settings
   const flags = all.filter(({ flag, origin }) => origin === 'flag' && flag.key !== 'authJwtToken')
   const parsed = {
     explicitFlags: new Set(flags.map(({ flag }) => flag.name)),
@@ -153,7 +155,7 @@ function mergeWithContext(layers: readonly SettingsLayer[], context: ClusterCont
     (layer, index) => layer.origin !== 'context' || filteredLayers[index] === layer,
   )
   const passwordCommand = usesContextUser ? context.passwordCommand : undefined
-  return { ...mergeLayers(filteredLayers), context, passwordCommand }
+  return { ...mergeLayers(filteredLayers), context, guardContext: context, passwordCommand }
 }
 
 function mergeLayers(layers: readonly SettingsLayer[]): Settings {
@@ -169,7 +171,7 @@ function mergeLayers(layers: readonly SettingsLayer[]): Settings {
   const timeout = all.find(({ flag }) => flag.key === 'commandTimeoutMs')
   // The cast is safe because each value was produced by the parser or the default of its flag.
   const options = { ...values, isCommandTimeoutSet: timeout?.origin !== 'default' } as GlobalOptions
-  return { all, options, context: undefined, passwordCommand: undefined }
+  return { all, options, context: undefined, guardContext: undefined, passwordCommand: undefined }
 }
 
 /** Parses the flag's environment variable. Returns undefined if it is unset or empty. */

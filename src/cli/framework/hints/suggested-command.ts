@@ -8,7 +8,6 @@
 // If a context is in use, the command names it instead of its endpoints, so that the context's
 // write restrictions still apply. A suggested command never contains a password.
 import path from 'node:path'
-import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
 import type { CommandContext } from '../command.js'
 import type { GlobalFlag, GlobalFlagKey, Setting } from '../flags/global-flags.js'
@@ -18,17 +17,19 @@ import { type Shell, shellQuote } from './shell-quote.js'
 /** The part of a command's context that a suggested command repeats. */
 export type ClusterSettings = Pick<CommandContext, 'settings' | 'env'>
 
+type Target = { readonly endpoints: readonly string[] }
+
 /**
- * Formats a tsctl command line for the cluster of `ctx`, or for `otherCluster` if it is given. Omit
- * `ctx` for commands that need no cluster. With empty `args`, the result is only the start, such as
+ * Formats a tsctl command line for the cluster of `ctx`, or for its members at `target`. Omit `ctx`
+ * for commands that need no cluster. With empty `args`, the result is only the start, such as
  * `tsctl --context prod`.
  */
 export function formatSuggestedCommand(
   args: readonly string[],
   ctx?: ClusterSettings,
-  otherCluster?: OtherCluster,
+  target?: Target,
 ): string {
-  const cluster = ctx === undefined ? [] : clusterArgs(ctx, otherCluster)
+  const cluster = ctx === undefined ? [] : clusterArgs(ctx, target)
   const bucket = ctx && args.some((arg) => /^s3:/i.test(arg)) ? bucketArgs(ctx) : []
   return ['tsctl', ...cluster, ...bucket, ...args].map(quoteForLocalShell).join(' ')
 }
@@ -51,7 +52,7 @@ export function settingsAsUser(user: string, { settings, env }: ClusterSettings)
 
 /**
  * Formats the start of a command line for one member of the cluster of `ctx`. With --endpoints, a
- * context is ignored, so its user and TLS settings become flags unless it has that endpoint itself.
+ * context gives only its guards, so its user and TLS settings become flags for any other endpoint.
  */
 export function formatCommandAtEndpoint(endpoint: string, ctx: ClusterSettings): string {
   const { settings, env } = ctx
@@ -80,22 +81,16 @@ const discoveryKeys: readonly GlobalFlagKey[] = [
 
 function clusterArgs(
   { settings, env }: ClusterSettings,
-  otherCluster: OtherCluster | undefined,
+  target: Target | undefined,
 ): readonly string[] {
-  // If the other cluster is named by a context, that context supplies all connection settings, so
-  // none of the running command's flags are repeated.
-  if (otherCluster !== undefined && 'context' in otherCluster)
-    return ['--context', otherCluster.context]
-  const { all, options, context } = settings
-  const usesDiscovery = otherCluster === undefined && options.discoverySrv !== ''
+  const { all, options, context, guardContext } = settings
+  const usesDiscovery = target === undefined && options.discoverySrv !== ''
   const keys = usesDiscovery ? [...discoveryKeys, ...identityKeys] : identityKeys
   const repeatedValue = ({ flag, value, origin }: Setting): unknown =>
-    origin === 'flag' || origin === 'variable' ? value : otherCluster && parseEnvVariable(flag, env)
+    origin === 'flag' || origin === 'variable' ? value : target && parseEnvVariable(flag, env)
   const userSetting = all.find(({ flag }) => flag.key === 'user')
   const user = String((userSetting && repeatedValue(userSetting)) ?? '')
-  const clearedKeys = otherCluster
-    ? flagsOfFirstCluster({ ...options, user }, otherCluster.endpoints)
-    : []
+  const clearedKeys = target ? flagsOfFirstCluster({ ...options, user }, target.endpoints) : []
   const connectionArgs = all.flatMap((setting) => {
     const { flag, value, origin } = setting
     // The variable is still set when the command is pasted, so an empty flag overrides it.
@@ -107,14 +102,13 @@ function clusterArgs(
     const effectiveValue = repeatedValue(setting)
     return effectiveValue === undefined ? [] : flagArgs(flag, effectiveValue)
   })
-  if (otherCluster === undefined && context !== undefined)
+  if (target === undefined && context !== undefined)
     return ['--context', context.name, ...connectionArgs]
-  if (usesDiscovery) return connectionArgs
-  return [
-    '--endpoints',
-    (otherCluster?.endpoints ?? options.endpoints).join(','),
-    ...connectionArgs,
-  ]
+  const guardArgs = guardContext?.guard ? ['--context', guardContext.name] : []
+  // The variable names the context of another cluster, whose guards must not apply to this one.
+  if (guardContext === undefined && env.TSCTL_CONTEXT) guardArgs.push('--context=')
+  const endpointArgs = usesDiscovery ? [] : ['--endpoints', (target ?? options).endpoints.join(',')]
+  return [...guardArgs, ...endpointArgs, ...connectionArgs]
 }
 
 /** Returns the --s3-* flags that a flag or variable set. A context's values need no repeating. */
@@ -129,8 +123,9 @@ function flagArgs({ name, key, isBoolean }: GlobalFlag, value: unknown): readonl
   if (isBoolean) return [value === true ? `--${name}` : `--${name}=${value}`]
   const text = String(value)
   if (key === 'user') return text === '' ? [] : [`--${name}`, text.replace(/:.*/s, '')]
+  if (text === '') return [`--${name}=`]
   // Make paths absolute, because the command may be pasted in another directory.
-  return [`--${name}`, fileKeys.includes(key) && text !== '' ? path.resolve(text) : text]
+  return [`--${name}`, fileKeys.includes(key) ? path.resolve(text) : text]
 }
 
 /** Returns the kind of shell that this machine has. */

@@ -6,7 +6,6 @@
 // The command exits with code 7 if the plan was not confirmed, keys were modified concurrently, or
 // a move has left keys behind.
 
-import type { Connection } from '../../../connection/connect.js'
 import type { GuardError } from '../../../connection/guard.js'
 import type { KeyRange } from '../../../connection/key-range.js'
 import { fetchTtls } from '../../../data/keyspace/export/lease-ttls.js'
@@ -26,7 +25,6 @@ import {
 import type { Move } from '../../../data/keyspace/plans/plan-move.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { requireIntendedSource } from '../../../data/keyspace/sources/source.js'
-import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { belongsToKubernetes } from '../../../data/kubernetes/recognize.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
@@ -35,10 +33,10 @@ import { displayText } from '../../output/display-text.js'
 import type { ValueChange } from '../../output/value-diff.js'
 import { ValueError } from '../arguments/flag-values.js'
 import type { ArgsDeclaration } from '../arguments/parse.js'
-import { requireSingleCluster } from '../cluster/single-cluster.js'
 import { type CommandContext, CommandError, UsageError } from '../command.js'
 import type { SupportedFormats } from '../flags/supported-formats.js'
 import { markOutcomeReported } from '../hints/unknown-outcome.js'
+import type { Destination } from '../sources/destination.js'
 import { startProgressBar, startProgressLine, withoutProgress } from '../terminal/progress-line.js'
 import { formatKubernetesWarning, type KubernetesKeys } from './kubernetes-warning.js'
 import {
@@ -84,11 +82,7 @@ function parseLeaseRule(text: string): LeaseRule {
 
 /** The changes that a bulk command is about to make, and the cluster to make them in. */
 export interface Plan {
-  /** The name of the target cluster, for the confirmation prompt. */
-  targetName: string
-  /** The target cluster, if it is not the one that the global flags describe. */
-  otherCluster?: OtherCluster | undefined
-  connection: Connection
+  destination: Destination
   /** Set if a user on a terminal must confirm changes of existing values, not only deletions. */
   overwrites?: 'confirm'
   /** Prints the command's own notices about the plan. It is called after a complete pass. */
@@ -158,7 +152,6 @@ export async function executePlan(
   if (flags.diff && !flags.dryRun) throw new UsageError('--diff needs --dry-run')
   if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
   if (requested.source !== undefined && !flags.dryRun) requireIntendedSource(requested.source)
-  await requireSingleCluster(ctx, requested.otherCluster)
   const endedLeaseKeys = new KeySample()
   const plan =
     flags.leases === 'keep' ? await keepLeases(ctx, requested, endedLeaseKeys) : requested
@@ -180,7 +173,7 @@ export async function executePlan(
     throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
   if (flags.dryRun) {
     // A read-only context is the usual way to preview a change, so it needs no warning.
-    const isReadOnly = plan.connection.guard?.refusal() !== undefined
+    const isReadOnly = plan.destination.connection.guard?.refusal() !== undefined
     const refusal = isReadOnly ? undefined : summary.guardError?.message
     if (refusal !== undefined) ctx.warning(`without --dry-run, this would fail with: ${refusal}`)
     return
@@ -213,7 +206,10 @@ async function keepLeases(ctx: CommandContext, plan: Plan, ended: KeySample): Pr
   const { LiveLeases, requireSameCluster } = await import(
     '../../../data/keyspace/plans/kept-leases.js'
   )
-  const target = { connection: plan.connection, call: { deadlineMs: ctx.globals.commandTimeoutMs } }
+  const target = {
+    connection: plan.destination.connection,
+    call: { deadlineMs: ctx.globals.commandTimeoutMs },
+  }
   await requireSameCluster(plan.source, target)
   const liveLeases = new LiveLeases(target)
   let isFirstPass = true
@@ -278,7 +274,7 @@ async function summarizePlan(
     listedOverwrites: [],
     guardError: undefined,
   }
-  const { guard } = plan.connection
+  const { guard } = plan.destination.connection
   const limit = ctx.globals.maxRequestBytes || requestBytesMax
   const leases = new Map<bigint, Buffer>()
   const onSkipped = ({ key, skipReason }: SkippedKey): void => {
@@ -339,9 +335,15 @@ async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<
   // The permission check below is unnecessary if authentication is disabled. With authentication
   // enabled, only administrators may call AuthStatus, so a failure of that call is ignored and the
   // check runs.
-  const authStatus = await plan.connection.auth.authStatus(callOptions).catch(() => undefined)
+  const authStatus = await plan.destination.connection.auth
+    .authStatus(callOptions)
+    .catch(() => undefined)
   if (authStatus?.enabled === false) return
-  const deniedKey = await findDeniedKey(plan.connection, effectiveChanges(plan), callOptions)
+  const deniedKey = await findDeniedKey(
+    plan.destination.connection,
+    effectiveChanges(plan),
+    callOptions,
+  )
   if (deniedKey === undefined) return
   const message = `nothing written: this user has no write permission for ${displayText(deniedKey)}`
   throw new CommandError(message, { exitCode: ExitCode.failure })
@@ -396,7 +398,7 @@ async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSumma
   // A script may overwrite without --yes. If it needs --yes for deletions, it learns of both.
   const needsConfirmation = ctx.isInteractive || deleted > 0
   const overwritten = plan.overwrites === 'confirm' && needsConfirmation ? replaced : 0
-  const { targetName } = plan
+  const targetName = plan.destination.name
   if (deleted + overwritten === 0) {
     if (summary.kubernetesKeys === undefined || !ctx.isInteractive) return
     return confirmAction(ctx, { action: 'bypass the Kubernetes API server', targetName })
@@ -446,7 +448,7 @@ async function applyPlan(
   plan: Plan,
   { total, leases: rule }: { total: number; leases: LeaseRule },
 ): Promise<void> {
-  const { connection } = plan
+  const { connection } = plan.destination
   const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
   const leases = new Map<bigint, Promise<string>>()
   const grant = async (lease: bigint): Promise<string> => {
@@ -458,7 +460,7 @@ async function applyPlan(
   let doneCount = 0
   let hasUnconfirmed = false
   const undo = ctx.isInteractive
-    ? (await import('./undo.js')).createUndoRecorder(ctx, { move: plan.move })
+    ? (await import('./undo.js')).createUndoRecorder(plan.destination.ctx, { move: plan.move })
     : undefined
   const progress = await startProgressBar(ctx, { title: 'Applying', total, unit: 'keys' })
   // Ctrl-C lets the transactions in flight end, so that the undo covers them. A second Ctrl-C ends
@@ -506,12 +508,12 @@ async function applyPlan(
       ctx.warning('some changes may have been applied; run the command again to finish')
       markOutcomeReported(error)
     }
-    await undo?.finish(plan.otherCluster)
+    await undo?.finish()
     throw error
   })
   const { writtenCount, deletedCount, conflictingKeys, deniedKeys } = result
   await ctx.write(`${writtenCount} written, ${deletedCount} deleted\n`)
-  await undo?.finish(plan.otherCluster)
+  await undo?.finish()
   const formatKeys = (keys: readonly Buffer[]): string =>
     keys.slice(0, listedKeysMax).map(displayText).join(', ')
   if (deniedKeys.length > 0) {

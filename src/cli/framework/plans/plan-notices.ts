@@ -70,7 +70,7 @@ const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
 /** The part of a `Plan` that decides which lease rules it can follow. */
 interface PlanSides {
   readonly source?: Source
-  readonly connection: Connection
+  readonly destination: { readonly connection: Connection }
   readonly lacksTtls?: boolean
 }
 
@@ -91,7 +91,7 @@ export async function reportSkipped(
 /** Suggests only the rules that would be accepted. */
 async function suggestLeaseRules(
   ctx: CommandContext,
-  { source, connection, lacksTtls }: PlanSides,
+  { source, destination: { connection }, lacksTtls }: PlanSides,
 ): Promise<string> {
   if (lacksTtls) return 'to write such keys without a lease, use --leases drop'
   const target = { connection, call: { deadlineMs: ctx.globals.commandTimeoutMs } }

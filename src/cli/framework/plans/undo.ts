@@ -9,13 +9,11 @@ import {
   type UndoFolder,
   UndoWriter,
 } from '../../../data/keyspace/plans/undo-log.js'
-import type { OtherCluster } from '../../../data/keyspace/sources/source-spec.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { displayText } from '../../output/display-text.js'
 import { hexId } from '../../output/numbers.js'
 import { bytesToArg } from '../arguments/argument.js'
 import { ValueError } from '../arguments/flag-values.js'
-import { clusterEndpoints } from '../cluster/other-cluster.js'
 import type { CommandContext } from '../command.js'
 import { stateDirectory } from '../contexts/location.js'
 import { formatSuggestedCommand } from '../hints/suggested-command.js'
@@ -32,7 +30,7 @@ export interface UndoRecorder {
   /** Records keys that may have been changed at an unknown revision, which no undo can name. */
   addUnconfirmed(keys: readonly { key: Buffer }[]): void
   /** Saves the record and prints the undo command, if anything was changed. */
-  finish(otherCluster?: OtherCluster): Promise<void>
+  finish(): Promise<void>
 }
 
 /** Returns where old values are saved, or undefined if there is no state directory. */
@@ -67,12 +65,11 @@ export function createUndoRecorder(
     failureReason ??= errorMessage(error)
   }
 
-  async function save(otherCluster: OtherCluster | undefined): Promise<void> {
+  async function save(): Promise<void> {
     const sorted = [...revisions].sort((a, b) => a - b)
     const [first = 0, last = first] = [sorted[0], sorted.at(-1)]
     if (failureReason === undefined) {
-      const endpoints = await clusterEndpoints(ctx, otherCluster)
-      const clusterInfo = { clusterId: hexId(clusterId), endpoints }
+      const clusterInfo = { clusterId: hexId(clusterId), endpoints: await ctx.endpoints() }
       await writer?.finish(clusterInfo, { first, last }).catch((error) => {
         failureReason = errorMessage(error)
       })
@@ -97,10 +94,10 @@ export function createUndoRecorder(
     addUnconfirmed(keys) {
       for (const { key } of keys) unconfirmedKeys.push(key)
     },
-    async finish(otherCluster) {
+    async finish() {
       if (unconfirmedKeys.length > 0) ctx.warning(formatUnconfirmedWarning(unconfirmedKeys))
       if (revisions.size === 0) return writer?.abandon()
-      await save(otherCluster)
+      await save()
       if (failureReason !== undefined) {
         const consequence = 'the undo works only until the next compaction of the cluster'
         ctx.warning(`the old values could not be saved locally (${failureReason}): ${consequence}`)
@@ -116,7 +113,7 @@ export function createUndoRecorder(
         move === undefined
           ? [...(prefixArg === '' ? [] : [prefixArg]), ...flags]
           : moveBackArgs(move, flags)
-      report(formatSuggestedCommand(['rollback', ...args], ctx, otherCluster))
+      report(formatSuggestedCommand(['rollback', ...args], ctx))
     },
   }
 }

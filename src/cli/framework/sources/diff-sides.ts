@@ -7,7 +7,8 @@ import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/so
 import { archiveFormatOf } from '../../../data/snapshot/file/compressed.js'
 import type { Files } from '../../../platform/files.js'
 import { type CommandContext, UsageError } from '../command.js'
-import { printNotices, resolveSourceSpec, withSource } from './sources.js'
+import { resolveLocation } from './location.js'
+import { printNotices, withSource } from './sources.js'
 
 export interface Side
   extends Pick<InputOptions, 'toPrefix' | 'acceptsPlainFolder' | 'format' | 'lists'> {
@@ -26,10 +27,10 @@ export async function withSide(
   action: (source: Source, namedKeys: NamedKeys) => Promise<void>,
 ): Promise<void> {
   const { directory, toPrefix, acceptsPlainFolder, format, lists } = side
-  const spec = await resolveSourceSpec(ctx, side.spec)
-  const file = spec?.kind === 'path' && formatMoment(spec) === undefined ? spec.path : undefined
+  const location = await resolveLocation(ctx, side.spec)
+  const file = location.kind === 'path' && !formatMoment(location) ? location.path : undefined
   if (file === undefined || !(await isImportInput(ctx.files, file, side)))
-    return withSource(ctx, side.spec, (source) => action(source, {}))
+    return withSource(ctx, location, (source) => action(source, {}))
   const { openInput } = await import('../../../data/keyspace/import/open-input.js')
   const { source, kind, ...namedKeys } = await openInput(ctx, {
     file,

@@ -1,8 +1,10 @@
 // This module implements the lease rule 'keep', which puts keys back on the leases that they had.
 // A lease ID has a meaning only in the cluster that granted it, and only until the lease ends.
+
 import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
 import { fetchTtls, type LeaseTtls } from '../export/lease-ttls.js'
+import { reachSameCluster } from '../sources/cluster-identity.js'
 import { type Source, SourceError } from '../sources/source.js'
 import { isSkipped, type PlanItem } from './plan.js'
 
@@ -28,14 +30,7 @@ export async function isSameCluster(
 ): Promise<boolean> {
   const other = source.liveCluster?.connection
   if (other === undefined) return (await source.isBackupOf?.(connection)) ?? false
-  if (other === connection) return true
-  // Clusters that were started with the same peer URLs have the same ID, so the members' client
-  // URLs are compared too.
-  const identify = async ({ cluster }: Connection): Promise<string> => {
-    const { header, members } = await cluster.memberList({}, call)
-    return [header?.cluster_id, ...members.flatMap(({ clientURLs }) => clientURLs).sort()].join()
-  }
-  return (await identify(other)) === (await identify(connection))
+  return reachSameCluster([other, connection], call)
 }
 
 /**

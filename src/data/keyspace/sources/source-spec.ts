@@ -10,7 +10,7 @@
 //     staging, staging@1800     the cluster of that context (a saved set of connection settings)
 //
 // A context name, and a time without its `@`, are parsed as paths here. The caller, which knows the
-// contexts and the files, converts them to a cluster (`resolveSourceSpec`).
+// contexts and the files, converts them to a cluster (`resolveLocation`).
 import { isAwsWebUrl, parseS3Location } from '../../s3/location.js'
 import type { BackupOwner } from '../backups/backup-identity.js'
 import { isTimeSpec } from './time-spec.js'
@@ -26,11 +26,7 @@ export interface MomentSuffix {
 
 /** A parsed source argument: a cluster or a path, optionally at a revision or time. */
 export type SourceSpec =
-  | ({
-      readonly kind: 'cluster'
-      readonly endpoints?: readonly string[]
-      readonly context?: string
-    } & MomentSuffix)
+  | ({ readonly kind: 'cluster'; readonly endpoints?: readonly string[] } & MomentSuffix)
   | ({
       readonly kind: 'path'
       readonly path: string
@@ -40,17 +36,6 @@ export type SourceSpec =
 
 /** A cluster other than the one that the global flags select. */
 export type OtherCluster = { readonly endpoints: readonly string[] } | { readonly context: string }
-
-/**
- * Returns the other cluster that `spec` names, or undefined if it names the default cluster or a
- * path.
- */
-export function otherClusterOf(spec: SourceSpec | undefined): OtherCluster | undefined {
-  if (spec?.kind !== 'cluster') return undefined
-  const { endpoints, context } = spec
-  if (context !== undefined) return { context }
-  return endpoints && { endpoints }
-}
 
 /**
  * Parses a source argument. Throws RangeError, with a reason to show to the user, if it is invalid.

@@ -13,7 +13,7 @@ test.each([
     'must be skip (leave out leased keys) or drop (copy them without a lease)',
   ],
   ['follow /app / --to dr', 'only the keys under it, use "/app/"'],
-  ['follow /app --to 5', '--to takes the URL or the context'],
+  ['follow /app --to 5', 'the past (@5) cannot be written'],
   ['reset /.tsctl/mirror/x --to dr', 'is reserved'],
   ['promote /app --to dr --force --timeout 1s', '--force does not wait'],
 ])('mirror %s is refused', async (line, message) => {

@@ -60,7 +60,7 @@ const cases: [string, string[], Record<string, string>, Expected][] = [
     { TSCTL_CONTEXT: '' },
     [['dev:1'], user('ann', 'of-ann')],
   ],
-  // Explicit endpoints disable the context entirely.
+  // Explicit endpoints disable every setting of the context.
   ['--endpoints', ['--endpoints=x:1'], {}, [['x:1']]],
   ['--endpoints overrides a named context', ['--endpoints=x:1', '--context=prod'], {}, [['x:1']]],
   ['ETCDCTL_ENDPOINTS', [], { ETCDCTL_ENDPOINTS: 'x:1' }, [['x:1']]],

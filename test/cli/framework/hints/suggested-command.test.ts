@@ -1,6 +1,7 @@
 // These tests check that a command that tsctl prints for the user to paste reaches the intended
 // cluster with the same user and TLS settings, even in a shell with other variables and another
 // current context.
+
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
@@ -8,6 +9,7 @@ import { afterAll, expect, test } from 'vitest'
 import { table } from '../../../../src/cli/commands/table.js'
 import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
+import { secondClusterSettings } from '../../../../src/cli/framework/cluster/other-cluster.js'
 import { loadCurrentContext } from '../../../../src/cli/framework/contexts/current.js'
 import { resolveSettings } from '../../../../src/cli/framework/flags/settings.js'
 import {
@@ -33,14 +35,18 @@ async function settingsFor(args: string[], variables: Record<string, string>) {
   const { remainingArgs, flags } = await resolveCommand(['get', 'k', ...args], table)
   const parsed = parseCommandLine(remainingArgs, flags)
   const context = (await loadCurrentContext({ parsed, env, program: 'tsctl' }))()
-  return { settings: resolveSettings({ parsed, env }, context), env }
+  return { settings: resolveSettings({ parsed, env }, context), parsed, env }
 }
 
-const printedCommandFor = async (
+async function printedCommandFor(
   args: string[],
   variables: Record<string, string>,
   otherCluster?: OtherCluster,
-) => formatSuggestedCommand(['get', 'k'], await settingsFor(args, variables), otherCluster)
+) {
+  const { parsed, env, settings } = await settingsFor(args, variables)
+  const other = otherCluster && (await secondClusterSettings(otherCluster, { parsed, env }))
+  return formatSuggestedCommand(['get', 'k'], { settings: other ?? settings, env })
+}
 
 /** Splits `line` into the arguments that a shell would pass to tsctl. */
 const splitWithShell = (line: string): string[] =>
@@ -67,6 +73,9 @@ const cases: [string[], Record<string, string>, string][] = [
   [['--user=bob:secret'], {}, '--context dev --user bob'],
   [[], { ETCDCTL_USER: 'bob:secret' }, '--context dev --user bob'],
   [['--endpoints=a:1,b:1'], {}, '--endpoints a:1,b:1'],
+  [['--context=prod', '--endpoints=a:1'], {}, '--context prod --endpoints a:1'],
+  [['--endpoints=a:1'], { TSCTL_CONTEXT: 'prod' }, '--context prod --endpoints a:1'],
+  [['--context=', '--endpoints=a:1'], { TSCTL_CONTEXT: 'prod' }, '--context= --endpoints a:1'],
   [[], { ETCDCTL_ENDPOINTS: 'x:1', ETCDCTL_CACERT: '/my ca' }, "--endpoints x:1 --cacert '/my ca'"],
   [
     ['--endpoints=x:1', '--user=bob', '--password=secret', '--insecure-transport=false'],
@@ -120,6 +129,9 @@ test('a command for a second cluster has the connection flags of that cluster', 
   const env = { ETCDCTL_CACERT: '/ca.crt' }
   expect(await printedCommandFor(flags, env, otherCluster)).toBe(
     'tsctl --endpoints https://y:1,https://y:2 --cacert /ca.crt --user bob get k',
+  )
+  expect(await printedCommandFor([], { TSCTL_CONTEXT: 'prod' }, { endpoints: ['y:1'] })).toBe(
+    'tsctl --context= --endpoints y:1 get k',
   )
 })
 

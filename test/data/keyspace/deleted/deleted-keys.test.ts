@@ -7,7 +7,10 @@ import {
   type DeletedKeysQuery,
   findDeletedKeys,
 } from '../../../../src/data/keyspace/deleted/deleted-keys.js'
-import { openSource } from '../../../../src/data/keyspace/sources/open-source.js'
+import {
+  openClusterSource,
+  openPathSource,
+} from '../../../../src/data/keyspace/sources/open-source.js'
 import type { SourceSpec } from '../../../../src/data/keyspace/sources/source-spec.js'
 import { systemClock as clock } from '../../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
@@ -85,15 +88,14 @@ interface Search extends Partial<DeletedKeysQuery> {
 }
 
 async function search({ spec = { kind: 'cluster' }, hasBackup = true, ...query }: Search) {
-  const source = await openSource(spec, {
-    connect: async () => cluster.connection,
-    endpoints: async () => ['prod'],
-    backup: hasBackup ? { path: cluster.folder, warn: expect.unreachable } : undefined,
-    openBucket: () => expect.unreachable(),
-    call: {},
-    clock,
-    files,
-  })
+  const deps = { openBucket: () => expect.unreachable(), call: {}, clock, files }
+  const backup = hasBackup ? { path: cluster.folder, warn: expect.unreachable } : undefined
+  const source = await (spec.kind === 'path'
+    ? openPathSource(deps, spec)
+    : openClusterSource(
+        { ...deps, connection: cluster.connection },
+        { ...spec, name: 'prod', backup },
+      ))
   const directory = { prefix: Buffer.from('/app/'), separator: Buffer.from('/') }
   const deleted = await findDeletedKeys(source, {
     directory,

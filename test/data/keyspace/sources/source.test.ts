@@ -1,6 +1,7 @@
 // Runs one test suite against every kind of source of keys: a running bundled server and a real
 // etcd (at the newest and at older revisions), a backup, a snapshot file saved by etcdctl, the data
 // directory of a member, and exports.
+
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -10,8 +11,8 @@ import type { Connection } from '../../../../src/connection/connect.js'
 import { type KeyRange, openEnd, prefixRange } from '../../../../src/connection/key-range.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import {
-  type OpenSourceDeps,
-  openSource,
+  openClusterSource,
+  openPathSource,
 } from '../../../../src/data/keyspace/sources/open-source.js'
 import type { ReadDetail, Source } from '../../../../src/data/keyspace/sources/source.js'
 import { parseSourceSpec } from '../../../../src/data/keyspace/sources/source-spec.js'
@@ -116,15 +117,11 @@ function suite(kind: string, fixture: () => Fixture, { hasHistory }: Traits = fu
   }
   const source = (at: string): Promise<Source> => {
     const { connection, specs: sourceSpecs } = fixture()
-    const deps: OpenSourceDeps = {
-      connect: async () => connection,
-      endpoints: async () => ['here'],
-      call: {},
-      clock,
-      files,
-      openBucket: noBucket,
-    }
-    return openSource(parseSourceSpec(`${sourceSpecs[kind]}${at}`), deps)
+    const deps = { connection, call: {}, clock, files, openBucket: noBucket }
+    const spec = parseSourceSpec(`${sourceSpecs[kind]}${at}`)
+    return spec.kind === 'path'
+      ? openPathSource(deps, spec)
+      : openClusterSource(deps, { name: 'here', revision: spec.revision })
   }
 
   test('returns every key of the newest revision, in order, with all its fields', async () => {

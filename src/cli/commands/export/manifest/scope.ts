@@ -2,16 +2,16 @@
 // objects that it needs besides those that it exports.
 
 import type { KeyDirectory, Source } from '../../../../data/keyspace/sources/source.js'
-import type { SourceSpec } from '../../../../data/keyspace/sources/source-spec.js'
 import type { EncryptionKeys } from '../../../../data/kubernetes/encryption.js'
 import { wellKnownRoots } from '../../../../data/kubernetes/recognize.js'
 import { ExitCode } from '../../../../platform/exit-codes.js'
 import { CommandError } from '../../../framework/command.js'
 import type { Since } from '../../../framework/flags/deleted-flags.js'
+import type { Location } from '../../../framework/sources/location.js'
 
 export interface ManifestExportOptions {
   readonly directory: KeyDirectory
-  readonly from: SourceSpec | undefined
+  readonly from: Location
   readonly namespace: string | undefined
   /** The name of a CustomResourceDefinition, set with --crd. */
   readonly definition: string | undefined

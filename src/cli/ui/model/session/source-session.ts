@@ -13,6 +13,7 @@ import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { formatSuggestedCommand, localShell } from '../../../framework/hints/suggested-command.js'
+import { openDestination } from '../../../framework/sources/destination.js'
 import type { ValueDecoder } from '../../../output/decode.js'
 import { loadAccessOverview } from '../cluster/access.js'
 import { createBackupMonitor } from '../cluster/backup-monitor.js'
@@ -433,9 +434,10 @@ async function loadPlanner(
     import('../editing/planner.js'),
     import('../../../framework/plans/undo.js'),
   ])
+  const { connection } = await openDestination(ctx)
   return new PlannerClass({
     decoder: await loadDecoder(),
-    connect: () => ctx.connect(),
+    connect: async () => connection,
     openLatest: () => cache.reopenLatest(),
     openAt: (at) => cache.at(at),
     withLatest: (read) => cache.withLatest(read),

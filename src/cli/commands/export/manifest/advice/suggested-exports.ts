@@ -1,12 +1,14 @@
 // This module formats the exports that the notes suggest. Each names the revision that was read,
 // so that it selects the same objects after the restore has begun, and after time has passed.
+
 import path from 'node:path'
 import type { Source } from '../../../../../data/keyspace/sources/source.js'
-import { formatMoment, type SourceSpec } from '../../../../../data/keyspace/sources/source-spec.js'
+import { formatMoment } from '../../../../../data/keyspace/sources/source-spec.js'
 import { parseS3Location } from '../../../../../data/s3/location.js'
 import { bytesToArg } from '../../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import { formatSuggestedCommand } from '../../../../framework/hints/suggested-command.js'
+import type { Location } from '../../../../framework/sources/location.js'
 import type { ExportInput } from '../read/input.js'
 import type { ManifestExportOptions } from '../scope.js'
 
@@ -27,9 +29,9 @@ export async function suggestExports(
   const { directory, from, namespace, definition, deleted, keepsAll, encryptionConfig } = options
   const sourceRevision = await source.revision()
   const flag = (name: string, value: string | undefined) => (value ? [name, value] : [])
-  const isLocal = from?.kind === 'path' && parseS3Location(from.path) === undefined
+  const isLocal = from.kind === 'path' && parseS3Location(from.path) === undefined
   function format(args: readonly string[], revision = sourceRevision): string {
-    const isWholeFile = from?.kind === 'path' && !source.hasChangeTimes && !formatMoment(from)
+    const isWholeFile = from.kind === 'path' && !source.hasChangeTimes && !formatMoment(from)
     const moment = isWholeFile && revision === sourceRevision ? undefined : revision
     return formatSuggestedCommand(
       [
@@ -66,16 +68,16 @@ export async function suggestExports(
 }
 
 /** Formats the argument of --from for a revision of `source`, or for all of a file. */
-function formatSource(source: Source, spec: SourceSpec | undefined, revision?: number): string {
-  const history = spec?.history ?? source.earlierHistory
+function formatSource(source: Source, from: Location, revision?: number): string {
+  const history = from.history ?? source.earlierHistory
   const hasRevisions = source.recordedHistory !== undefined
   const moment = formatMoment({
     ...(history && { history }),
     ...(hasRevisions && revision && { revision }),
   })
   const location =
-    spec?.kind !== 'path'
-      ? (spec?.context ?? spec?.endpoints?.join(',') ?? '')
+    from.kind !== 'path'
+      ? from.selector
       : parseS3Location(source.name) === undefined
         ? path.resolve(source.name)
         : source.name

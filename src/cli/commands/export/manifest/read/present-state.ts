@@ -1,13 +1,10 @@
 // This module compares exported objects with the cluster as it is now, because an object that
 // exists needs another kubectl command than one that does not. A source that is a file names no
 // cluster, so none is contacted for it.
+
 import { ConnectionError, ContextError } from '../../../../../connection/errors.js'
 import { type Source, SourceError } from '../../../../../data/keyspace/sources/source.js'
-import {
-  formatMoment,
-  otherClusterOf,
-  type SourceSpec,
-} from '../../../../../data/keyspace/sources/source-spec.js'
+import { formatMoment } from '../../../../../data/keyspace/sources/source-spec.js'
 import { type JsonObject, stringAt } from '../../../../../data/kubernetes/json.js'
 import {
   formatOwner,
@@ -23,6 +20,7 @@ import { wellKnownRoots } from '../../../../../data/kubernetes/recognize.js'
 import { parseStoredObject, tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
 import { EtcdError } from '../../../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../../../framework/command.js'
+import type { Location } from '../../../../framework/sources/location.js'
 import { openCommandSource } from '../../../../framework/sources/sources.js'
 import type { ExportScope } from '../scope.js'
 import { type Candidate, digestManifest, type ManifestDeps } from './candidates.js'
@@ -30,18 +28,18 @@ import { findExistingOwners } from './existing-owners.js'
 import { valuesPerRead } from './object-reader.js'
 
 /**
- * Returns the present state of the cluster that `spec` names, or undefined if it names a file or
+ * Returns the present state of the cluster that `from` names, or undefined if it names a file or
  * the cluster cannot be read. The caller closes the result unless it is the scope's source.
  */
 export async function openPresentState(
   ctx: CommandContext,
   { source, directory }: Pick<ExportScope, 'source' | 'directory'>,
-  spec: SourceSpec | undefined,
+  from: Location,
 ): Promise<Source | undefined> {
-  if (spec?.kind === 'path') return undefined
-  if (spec === undefined || formatMoment(spec) === undefined) return source
+  if (from.kind === 'path') return undefined
+  if (formatMoment(from) === undefined) return source
   try {
-    const cluster = await openCommandSource(ctx, { kind: 'cluster', ...otherClusterOf(spec) })
+    const cluster = await openCommandSource(from.ctx, undefined)
     // The first read shows whether the cluster responds.
     const prefix = directory.prefix.length > 0 ? directory.prefix : Buffer.from(wellKnownRoots[0])
     await cluster.get([Buffer.concat([prefix, directory.separator])])

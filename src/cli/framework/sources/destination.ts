@@ -1,0 +1,42 @@
+// This module decides whether a location can be written. A plan or a mirror needs a `Destination`,
+// and only `openDestination` creates one. A context's guards are enforced later, for each plan and
+// each request, because a read-only context may still preview a plan.
+
+import type { Connection, ConnectOptions } from '../../../connection/connect.js'
+import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
+import { ExitCode } from '../../../platform/exit-codes.js'
+import { clusterName } from '../cluster/cluster-context.js'
+import { requireSingleCluster } from '../cluster/single-cluster.js'
+import { type CommandContext, UsageError } from '../command.js'
+import { type ClusterLocation, type Location, resolveLocation } from './location.js'
+
+const isWritable = Symbol('isWritable')
+
+/** The present state of one running cluster. */
+export interface Destination extends ClusterLocation {
+  readonly [isWritable]: true
+  readonly name: string
+  readonly connection: Connection
+}
+
+/**
+ * Connects to the cluster that `spec` names, or by default to the current cluster.
+ * @throws UsageError for a path or a past moment, and CommandError for endpoints of two clusters
+ */
+export async function openDestination(
+  ctx: CommandContext,
+  spec?: SourceSpec | Location,
+  overrides?: Partial<ConnectOptions>,
+): Promise<Destination> {
+  const location = await resolveLocation(ctx, spec)
+  const moment = formatMoment(location)
+  const rule = 'the destination must be the URL or the context of a cluster'
+  if (moment !== undefined) throw new UsageError(`${rule}: the past (@${moment}) cannot be written`)
+  if (location.kind === 'path') {
+    if (/[/\\]/.test(location.path)) throw new UsageError(`${rule}, but ${location.path} is a path`)
+    throw new UsageError(`${rule}, but there is no context ${location.path}`, ExitCode.failure)
+  }
+  await requireSingleCluster(location.ctx)
+  const connection = await location.ctx.connect(overrides)
+  return { ...location, [isWritable]: true, name: await clusterName(location.ctx), connection }
+}
