@@ -8,8 +8,9 @@ import { isatty } from 'node:tty'
 import { systemClock } from '../platform/clock.js'
 import { DescriptorOutput, type OutputStream } from '../platform/descriptor-output.js'
 import { errorMessage } from '../platform/error-message.js'
-import { ExitCode, exitCodeOfError } from '../platform/exit-codes.js'
+import { ExitCode } from '../platform/exit-codes.js'
 import { blockingFiles } from '../platform/files.js'
+import { causeChain, hasErrorCode, OperatingError } from '../platform/operating-error.js'
 import { systemRandom } from '../platform/random.js'
 import { formatFileError, originalError } from '../platform/system-error.js'
 import { table } from './commands/table.js'
@@ -31,6 +32,7 @@ import { colorizeError, isTsctl } from './framework/command-run/appearance.js'
 import type { Io, OutputState } from './framework/command-run/io.js'
 import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
+import { exitCodeOf } from './framework/errors.js'
 import { isLongRunning } from './framework/process/long-running.js'
 import { type ProgramName, programName } from './framework/process/program.js'
 import {
@@ -127,7 +129,7 @@ export async function main(argv: readonly string[], io: ProcessIo): Promise<numb
     const text = await formatError(error, argv, program, { ...output, isInteractive })
     if (isInteractive) writeToStderr(await colorizeError(escapeForTerminal(text), io, output))
     else writeStderr(text)
-    return exitCodeOfError(error)
+    return exitCodeOf(error)
   }
 }
 
@@ -258,33 +260,21 @@ const etcdctlErrorPattern =
   /^(etcd(server|client): |rpc error: |context (deadline|canceled)|tls: |x509: |open |KeyFile ).*$/
 
 /** Formats the stack traces of an error and all its causes, for --debug. */
-function formatCauseChain(error: unknown): string {
-  let text = ''
-  for (let next = error; next instanceof Error; next = next.cause) {
-    text += `${next.stack ?? next.message}\n`
-  }
-  return text
-}
+const formatCauseChain = (error: unknown): string =>
+  causeChain(error)
+    .map(({ stack, message }) => `${stack ?? message}\n`)
+    .join('')
 
 /**
  * Finds a `GuardError` (a write that the context's restrictions forbid) in the chain of causes. It
  * is reported directly, even if the command wrapped it.
  */
-function findGuardError(error: unknown): Error | undefined {
-  let next = error instanceof Error ? error : undefined
-  while (next !== undefined && next.name !== 'GuardError') next = causeOf(next)
-  return next
-}
-
-const causeOf = (error: unknown): Error | undefined =>
-  error instanceof Error && error.cause instanceof Error ? error.cause : undefined
+const findGuardError = (error: unknown): Error | undefined =>
+  causeChain(error).find((each) => hasErrorCode(each, 'forbiddenByContext'))
 
 /** Returns the error's `hint` as a line, or '' if it has none. */
 const formatHint = (error: unknown): string =>
-  isObject(error) && typeof error.hint === 'string' ? `${error.hint}\n` : ''
-
-const isObject = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null
+  error instanceof OperatingError && error.hint !== undefined ? `${error.hint}\n` : ''
 
 /**
  * Returns the arguments of this process with their exact bytes. If they may contain a password,

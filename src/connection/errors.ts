@@ -2,7 +2,9 @@
 // into them. An error text that etcd defines becomes an EtcdError, whatever its status code, except
 // for the two in `codesUnknownToGo`. A call that timed out or was canceled locally becomes a
 // ContextError with Go's wording, which scripts match on. Anything else stays an RpcError.
+
 import { ExitCode } from '../platform/exit-codes.js'
+import { OperatingError } from '../platform/operating-error.js'
 import type { WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
@@ -18,7 +20,7 @@ export type ConnectionErrorCode = 'notConnected' | 'connectionLost' | 'closed'
  * Thrown when the connection could not be established, was lost during a call, or was closed by the
  * program.
  */
-export class ConnectionError extends Error {
+export class ConnectionError extends OperatingError {
   override readonly name = 'ConnectionError'
   readonly code: ConnectionErrorCode
   /** The CLI's exit code: 128 for invalid TLS settings, otherwise 2. */
@@ -40,7 +42,7 @@ export class ConnectionError extends Error {
  * Thrown when the caller's deadline passes or the caller cancels. `cause` holds the underlying
  * failure.
  */
-export class ContextError extends Error {
+export class ContextError extends OperatingError {
   override readonly name = 'ContextError'
   readonly code: 'deadlineExceeded' | 'canceled'
   /** True if the call was a write that etcd may have applied despite this error. */
@@ -72,8 +74,9 @@ export class CompactedError extends EtcdError {
 }
 
 /** Describes a problem with the file given for --cert, --key or --cacert. */
-export class FileError extends Error {
+export class FileError extends OperatingError {
   override readonly name = 'FileError'
+  readonly code = 'invalidTlsFile'
   readonly observation: Observation
 
   constructor(observation: Observation, cause?: unknown) {
@@ -83,8 +86,9 @@ export class FileError extends Error {
 }
 
 /** Thrown when none of the endpoints is a valid address. */
-export class NoAddressError extends Error {
+export class NoAddressError extends OperatingError {
   override readonly name = 'NoAddressError'
+  readonly code = 'noAddress'
 }
 
 /** The method path and the encoded request of a call that failed. */

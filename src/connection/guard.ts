@@ -3,6 +3,7 @@
 // change nothing. Protected keys cannot be deleted, whether by an overlapping range, in a branch of
 // a transaction, or by revoking their lease.
 import { ExitCode } from '../platform/exit-codes.js'
+import { OperatingError } from '../platform/operating-error.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import type { CallEffect, Calls } from './calls.js'
 import { type KeyRange, openEnd } from './key-range.js'
@@ -30,17 +31,17 @@ interface ProtectedKeys {
 }
 
 /** Thrown when a request is blocked by the rules of the context, before it is sent. */
-export class GuardError extends Error {
+export class GuardError extends OperatingError {
   override readonly name = 'GuardError'
+  readonly code = 'forbiddenByContext'
   readonly exitCode = ExitCode.conditionNotMet
   /** Describes how to lift the restriction. */
-  readonly hint: string
+  declare readonly hint: string
   /** The protected prefixes that block the request. It is empty for a read-only context. */
   readonly prefixes: readonly string[]
 
   constructor(message: string, { hint, prefixes }: Pick<GuardError, 'hint' | 'prefixes'>) {
-    super(message)
-    this.hint = hint
+    super(message, { hint })
     this.prefixes = prefixes
   }
 }

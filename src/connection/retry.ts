@@ -5,6 +5,7 @@
 //
 // The number of attempts and the delay between them are those of etcd's Go client.
 
+import { backoffMs, withJitter } from '../platform/backoff.js'
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
 import { quorumSize } from '../protocol/etcd/quorum-size.js'
@@ -73,7 +74,7 @@ export async function withRetry<T>(
   // immediately.
   const attemptsPerDelay = quorumSize(endpointCount)
   const traits = { isRepeatable, needsLeader, isLongLived, endpointCount }
-  let leaderBackoffMs = retryDelayMs
+  let leaderlessCount = 0
   let previousError: unknown
   for (let attempt = 1; ; ) {
     try {
@@ -83,8 +84,7 @@ export async function withRetry<T>(
       let waitMs = 0
       if (isLeaderless(error) && (needsLeader || error.unprocessed)) {
         deps.switchAddress(error)
-        waitMs = leaderBackoffMs
-        leaderBackoffMs = Math.min(leaderBackoffMs * 2, maxLeaderBackoffMs)
+        waitMs = backoffMs({ minMs: retryDelayMs, maxMs: maxLeaderBackoffMs }, ++leaderlessCount)
       } else {
         if (!options.isTokenRenewable?.(error)) {
           // Any other error is not the outcome of an attempt, but for example a passed deadline.
@@ -123,12 +123,6 @@ function deadlineError(error: unknown, previousError: unknown): unknown {
   }
   const cause = isLeaderless(error) ? new EtcdError('noLeader', { cause: error }) : error
   return new ContextError('deadlineExceeded', { cause })
-}
-
-/** Returns `ms` changed by a random amount of up to 10% in either direction. */
-export function withJitter(ms: number, random: Random): number {
-  const steps = 1000
-  return ms * (0.9 + (0.2 * random.below(steps + 1)) / steps)
 }
 
 /** Waits for `ms`, but not past the deadline. Throws a ContextError if the signal is aborted. */

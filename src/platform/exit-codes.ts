@@ -18,9 +18,3 @@ export const ExitCode = {
   conditionNotMet: 7,
   invalidArguments: 128,
 } as const
-
-/** An error carries its code as `exitCode`. One without that field is a general failure. */
-export const exitCodeOfError = (error: unknown): number =>
-  error instanceof Object && 'exitCode' in error && typeof error.exitCode === 'number'
-    ? error.exitCode
-    : ExitCode.failure

@@ -1,6 +1,8 @@
 // This module formats system call errors with the same wording as etcd's tools.
+
 import { constants } from 'node:os'
 import { errorMessage } from './error-message.js'
+import { hasErrorCode } from './operating-error.js'
 
 /**
  * The texts that Go programs print for system call errors, by error code. The exception is ESPIPE,
@@ -97,8 +99,7 @@ export const rethrowWithPath =
   }
 
 /** Returns whether `error` means that the disk is full or the user's quota is exhausted. */
-export const isDiskFullError = (error: unknown): boolean =>
-  error instanceof Error && 'code' in error && error.code === 'ENOSPC'
+export const isDiskFullError = (error: unknown): boolean => hasErrorCode(error, 'ENOSPC')
 
 /**
  * Returns the original error if `await using` wrapped it in a SuppressedError because closing a

@@ -5,7 +5,7 @@ import { errorMessage } from '../platform/error-message.js'
 import type { Files } from '../platform/files.js'
 import { normalizePem } from '../protocol/grpc/tls/pem.js'
 import { JwtTokens } from '../storage/auth/jwt.js'
-import { SimpleTokens, TokenError, type TokenProvider } from '../storage/auth/token.js'
+import { SimpleTokens, type TokenProvider } from '../storage/auth/token.js'
 import { ConfigError, type ServerConfig } from './config.js'
 import type { Platform } from './platform.js'
 
@@ -30,8 +30,7 @@ export async function createTokenProvider(
       clock,
     )
   } catch (error) {
-    const isOperatingError = error instanceof TokenError || (error as NodeJS.ErrnoException).code
-    if (!isOperatingError) throw error
+    if (!(error instanceof Error && 'code' in error)) throw error
     throw new ConfigError(`--auth-token: ${errorMessage(error)}`, { cause: error })
   }
 }

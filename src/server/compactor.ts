@@ -4,6 +4,7 @@
 // revisions.
 
 import type { Clock, Timer } from '../platform/clock.js'
+import { hourMs } from '../platform/durations.js'
 import type { Log, LogFields } from '../platform/log.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
@@ -76,7 +77,6 @@ export class CompactionRemover {
   }
 }
 
-const hourMs = 60 * 60 * 1000
 /** How often the leader compacts in revision mode. */
 const revisionIntervalMs = 5 * 60 * 1000
 /** How many times the current revision is sampled per compaction interval in periodic mode. */

@@ -3,6 +3,7 @@
 // etcd's text where etcd has one.
 
 import { errorMessage } from '../platform/error-message.js'
+import { OperatingError } from '../platform/operating-error.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { type MemberUrl, MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
 import { InitialClusterError, initialMembers } from '../storage/initial-cluster.js'
@@ -13,11 +14,9 @@ import { defaultConfig, type ServerConfig, settings } from './settings.js'
 export type { ServerConfig }
 
 /** An invalid configuration. The message is a single line for the user who started the server. */
-export class ConfigError extends Error {
-  constructor(message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'ConfigError'
-  }
+export class ConfigError extends OperatingError {
+  override readonly name = 'ConfigError'
+  readonly code = 'invalidConfig'
 }
 
 /** The backend quota that applies if `--quota-backend-bytes` is 0: 2 GiB, as in etcd. */

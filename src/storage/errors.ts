@@ -4,12 +4,15 @@
 // suitable for users.
 
 import { errorMessage } from '../platform/error-message.js'
+import { OperatingError } from '../platform/operating-error.js'
 
 /**
  * Reports a damaged file, with a message such as `wal 0000-0000.wal is damaged at byte 4096 (found
  * checksum 1a2b, expected 3c4d)`. The `fileKind` argument is the start of the message, here `wal`.
  */
-export class CorruptionError extends Error {
+export class CorruptionError extends OperatingError {
+  override readonly name = 'CorruptionError'
+  readonly code = 'damagedFile'
   readonly fileKind: string
   /** The path of the damaged file. */
   readonly file: string
@@ -20,13 +23,12 @@ export class CorruptionError extends Error {
 
   constructor(
     fileKind: string,
-    details: Omit<CorruptionError, keyof Error | 'fileKind'>,
+    details: Omit<CorruptionError, keyof OperatingError | 'fileKind'>,
     cause?: unknown,
   ) {
     const { file, offset, expected, found } = details
     const problem = `${fileKind} ${file} is damaged at byte ${offset}`
     super(`${problem} (found ${found}, expected ${expected})`, { cause })
-    this.name = 'CorruptionError'
     this.fileKind = fileKind
     this.file = file
     this.offset = offset
@@ -39,8 +41,9 @@ export class CorruptionError extends Error {
  * The data directory cannot be used: it belongs to another program, is in use, is not writable or
  * is incomplete.
  */
-export class DataDirError extends Error {
+export class DataDirError extends OperatingError {
   override readonly name = 'DataDirError'
+  readonly code = 'unusableDataDir'
 }
 
 /** Another process holds the lock of the directory. */
@@ -55,13 +58,12 @@ export class DirInUseError extends DataDirError {
 }
 
 /** The WAL stopped accepting writes after an I/O error. It must be reopened. */
-export class WalBrokenError extends Error {
-  override readonly name = 'WalBrokenError'
+export class WalBrokenError extends OperatingError {
+  readonly code = 'walBroken'
 }
 
 /** A write failed because the disk is full. No part of it was kept, so it can be retried later. */
-export class NoSpaceError extends Error {
-  override readonly name = 'NoSpaceError'
+export class NoSpaceError extends OperatingError {
   readonly code = 'ENOSPC'
 }
 

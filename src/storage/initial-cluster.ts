@@ -6,8 +6,10 @@
 //
 // In this example, member `a` is listed twice and gets both URLs. URLs are kept as text because
 // member IDs are hashed from that text.
+
 import assert from 'node:assert'
 import { createHash } from 'node:crypto'
+import { OperatingError } from '../platform/operating-error.js'
 import { ConfChange, ConfChangeType, type Entry, EntryType } from '../protocol/etcd/gen/raft.js'
 import { MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
 import { encodeMember, type MemberRecord } from './schema.js'
@@ -16,8 +18,9 @@ import { encodeMember, type MemberRecord } from './schema.js'
  * Reports bootstrap flags that are contradictory or lack valid peer URLs, with etcd's error
  * message.
  */
-export class InitialClusterError extends Error {
+export class InitialClusterError extends OperatingError {
   override readonly name = 'InitialClusterError'
+  readonly code = 'invalidInitialCluster'
 }
 
 export interface BootstrapConfig {

@@ -1,6 +1,8 @@
 // Tests which failed calls are retried, how often, and after what delay.
+
 import { expect, test } from 'vitest'
-import { pause, withJitter, withRetry } from '../../src/connection/retry.js'
+import { pause, withRetry } from '../../src/connection/retry.js'
+import { withJitter } from '../../src/platform/backoff.js'
 import type { Random } from '../../src/platform/random.js'
 import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 import { createManualClock } from '../support/manual-clock.js'

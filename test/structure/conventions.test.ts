@@ -54,8 +54,8 @@ const bans: readonly Ban[] = [
   },
   {
     pattern: /\b(const|function) formatCount\b/,
-    advice: 'import it from src/cli/ui/model/format.ts',
-    appliesTo: (file) => isSource(file) && file.name !== 'src/cli/ui/model/format.ts',
+    advice: 'import it from src/platform/plural.ts',
+    appliesTo: (file) => isSource(file) && file.name !== 'src/platform/plural.ts',
   },
   {
     pattern: /\bas Error\)\.message|instanceof Error \? \w+\.message : String\(/,
@@ -68,6 +68,11 @@ const bans: readonly Ban[] = [
     appliesTo: (file) =>
       isSource(file) &&
       !/^src\/cli\/(output\/|framework\/command(\.ts|-run\/)|ui\/terminal\/)/.test(file.name),
+  },
+  {
+    pattern: /\bclass \w+ extends Error\b/,
+    advice: 'extend OperatingError',
+    appliesTo: (file) => isSource(file) && file.name !== 'src/platform/operating-error.ts',
   },
   { pattern: /\bexport default\b/, advice: 'use a named export' },
   { pattern: /(:|\bas|<|\|)\s*any\b/, advice: 'name the type' },

@@ -1,7 +1,6 @@
 // `browse [key|prefix]` opens the terminal UI for viewing, editing and restoring keys and their
 // history. Every change is previewed first and can be undone.
 
-import { ExitCode } from '../../platform/exit-codes.js'
 import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
 import { fromFlagHelp, parseSourceFlag } from '../framework/sources/sources.js'
 import { UndoSummary } from '../ui/model/editing/undo-summary.js'
@@ -34,7 +33,7 @@ export const browseCommand = defineCommand({
   async run(ctx, options) {
     if (!ctx.isInteractive) {
       const message = 'browse needs a terminal; in scripts use ls, get and find'
-      throw new CommandError(message, { exitCode: ExitCode.failure })
+      throw new CommandError(message)
     }
     ctx.catchInterrupts()
     // The terminal UI occupies the screen, so messages for standard error, such as the command that

@@ -1,5 +1,5 @@
 // `check perf` and `check datascale` run load tests against a cluster and evaluate the results.
-import { ExitCode } from '../../platform/exit-codes.js'
+
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
 import { defineGroup, subcommand, UsageError } from '../framework/command.js'
 import { type DatascaleOptions, runDatascale } from './check/datascale.js'
@@ -47,8 +47,7 @@ const declareCheckFlags = (prefix: string) => (command: ArgsDeclaration) =>
 /** Returns the load that --load selects. An unknown name is an error with exit code 4. */
 function selectLoad<L>(loads: Readonly<Record<LoadName, L>>, text: string): L {
   const name = loadNames.get(text)
-  if (name === undefined)
-    throw new UsageError(`unknown load option ${text}`, ExitCode.unsupportedValue)
+  if (name === undefined) throw new UsageError(`unknown load option ${text}`, 'unsupportedValue')
   return loads[name]
 }
 

@@ -1,7 +1,6 @@
 // `compaction <revision>` discards the history of all keys before a revision.
 
 import type { Connection } from '../../connection/connect.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseDecimalInt64, parseInt64, ValueError } from '../framework/arguments/flag-values.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
@@ -73,7 +72,7 @@ export function parseCompactionOptions(
     return { revision: parseDecimalInt64(text), physical }
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
-    throw new UsageError(error.message, ExitCode.failure)
+    throw new UsageError(error.message, 'failure')
   }
 }
 

@@ -3,7 +3,6 @@
 
 import path from 'node:path'
 import { parseS3Location } from '../../data/s3/location.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import type { ArgsDeclaration } from '../framework/arguments/parse.js'
 import {
   type CommandContext,
@@ -227,7 +226,7 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
   const contexts = await loadContexts(ctx)
   const contextName = name ?? ctx.settings.context?.name
   if (contextName === undefined)
-    throw new UsageError('no context is in use; specify a context name', ExitCode.failure)
+    throw new UsageError('no context is in use; specify a context name', 'failure')
   const context = contexts.getContext(contextName, true)
   const rows = [
     { setting: 'name', value: contextName },
@@ -356,8 +355,7 @@ export const contextCommand = defineGroup({
     formats: 'any',
     async run(ctx, { name }) {
       const { names, currentName, file } = await loadContexts(ctx)
-      if (!names.includes(name))
-        throw new UsageError(`no context ${name} in ${file}`, ExitCode.failure)
+      if (!names.includes(name)) throw new UsageError(`no context ${name} in ${file}`, 'failure')
       await updateContextsFile(locateContextsFile(ctx.env), { kind: 'remove', name })
       await ctx.write(`context ${name} removed\n`)
       if (currentName === name && ctx.stderr.isTTY)

@@ -13,7 +13,6 @@ import { isOverlapping, planMove } from '../../data/keyspace/plans/plan-move.js'
 import { reachSameCluster } from '../../data/keyspace/sources/cluster-identity.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../data/keyspace/sources/source-spec.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import {
   argToBytes,
@@ -160,7 +159,7 @@ async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void
     const counts = await cluster.countKeys(directoryRanges(source))
     if (counts.every((count) => count === 0)) {
       const message = `there are no keys to move at or under ${displayText(source.prefix)}`
-      throw new CommandError(message, { exitCode: ExitCode.conditionNotMet })
+      throw new CommandError(message, { code: 'conditionNotMet' })
     }
     await checkOwnKey(ctx, options)
     const move = { from: source, to: destination }

@@ -11,7 +11,7 @@ import {
   listEndpoints,
   withEndpoint,
 } from '../framework/cluster/endpoints.js'
-import { CommandError, defineCommand, UsageError } from '../framework/command.js'
+import { CommandExit, defineCommand, UsageError } from '../framework/command.js'
 import { parseMinFree, shouldDefragmentEndpoint } from './defrag/min-free.js'
 import { declareDataDirFlag, runOfflineDefrag } from './defrag/offline.js'
 
@@ -78,6 +78,6 @@ export const defragCommand = defineCommand({
         ctx.writeStderr(`Failed to defragment etcd member[${endpoint}]. ${took}. (${reason})\n`)
       }
     }
-    if (failureCount > 0) throw new CommandError('', { exitCode: ExitCode.failure })
+    if (failureCount > 0) throw new CommandExit(ExitCode.failure)
   },
 })

@@ -2,7 +2,6 @@
 // two keys, so a range without --range is deleted only after a warning and a two-second delay.
 
 import type { KeyRange } from '../../connection/key-range.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
 import {
   type CommandContext,
@@ -52,7 +51,7 @@ export const delCommand = defineCommand({
     if (ctx.isInteractive && ctx.program === 'tsctl' && !isConfirmed) {
       const { confirmDeletion } = await import('./del/many-keys.js')
       if (!(await confirmDeletion(ctx, range)))
-        throw new CommandError('nothing deleted', { exitCode: ExitCode.conditionNotMet })
+        throw new CommandError('nothing deleted', { code: 'conditionNotMet' })
     }
     await warnAndDelay(ctx, options)
     const budget = ctx.startCommandTimeout()

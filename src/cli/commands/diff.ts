@@ -14,7 +14,7 @@ import { withReplacedPrefix } from '../../data/keyspace/plans/plan.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
-import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
+import { argToBytes, CommandExit, defineCommand, UsageError } from '../framework/command.js'
 import {
   type DecodeOptions,
   encryptionConfigFlag,
@@ -149,8 +149,7 @@ export const diffCommand = defineCommand({
           )
       }),
     )
-    if (count > 0 && failsOnDifference)
-      throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
+    if (count > 0 && failsOnDifference) throw new CommandExit(ExitCode.conditionNotMet)
   },
 })
 

@@ -3,7 +3,6 @@
 
 import { isUtf8 } from 'node:buffer'
 import { startChild } from '../../platform/child-process.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import {
   argToBytes,
   type CommandContext,
@@ -42,10 +41,7 @@ export const editCommand = defineCommand({
     const { kvs } = await destination.connection.kv.range({ key }, ctx.startCommandTimeout()())
     const [kv] = kvs
     if (kv === undefined) {
-      throw new CommandError(
-        `there is no key ${displayText(key)}; create it with \`tsctl put\``,
-        generalFailure,
-      )
+      throw new CommandError(`there is no key ${displayText(key)}; create it with \`tsctl put\``)
     }
     requireEditable(kv)
     const startMs = ctx.clock.now()
@@ -112,8 +108,6 @@ const waitHint =
   'the editor exited immediately; if it opens its own window, it needs a flag to wait, as in ' +
   'EDITOR="code --wait"'
 
-const generalFailure = { exitCode: ExitCode.failure } as const
-
 /**
  * Throws for binary values, which an editor would corrupt, and for Kubernetes objects, which the
  * API server must validate and convert.
@@ -124,12 +118,11 @@ function requireEditable({ key, value }: { key: Buffer; value: Buffer }): void {
     const message = `${displayText(key)} is a Kubernetes object`
     throw new CommandError(
       `${message}, which must be edited through the API server: ${kubectlCommand}`,
-      generalFailure,
     )
   }
   if (isUtf8(value) && !value.includes(0)) return
   const hint = '`tsctl put KEY < FILE` replaces it'
-  throw new CommandError(`the value of ${displayText(key)} is not text; ${hint}`, generalFailure)
+  throw new CommandError(`the value of ${displayText(key)} is not text; ${hint}`)
 }
 
 /**
@@ -148,7 +141,7 @@ async function editUntilValid(ctx: CommandContext, draft: Draft, syntax: ValueSy
       ctx.writeStderr(`${message}\n`)
       if (await ctx.confirm('Edit it again?')) continue
     }
-    throw new CommandError(`nothing written: ${message}`, generalFailure)
+    throw new CommandError(`nothing written: ${message}`)
   }
 }
 
@@ -168,9 +161,6 @@ function resolveEditorCommand({
   const message = 'there is no terminal for an editor'
   throw new CommandError(
     `${message}; set EDITOR to an editor that needs no terminal, or use \`tsctl put\``,
-    {
-      exitCode: ExitCode.failure,
-    },
   )
 }
 
@@ -193,5 +183,5 @@ async function runEditor(
   const failure = describeChildFailure(await child.exited.finally(stopCatching))
   if (failure === undefined) return
   const message = `nothing written: the editor \`${editor}\` failed`
-  throw new CommandError(`${message} (${failure})`, { exitCode: ExitCode.failure })
+  throw new CommandError(`${message} (${failure})`)
 }

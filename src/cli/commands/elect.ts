@@ -14,7 +14,6 @@ import {
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import {
   argToBytes,
   type CommandContext,
@@ -101,8 +100,7 @@ async function runCampaign(
   await candidacy.resign(ctx.startCommandTimeout()())
 }
 
-const sessionExpiredError = (): CommandError =>
-  new CommandError('elect: session expired', { exitCode: ExitCode.failure })
+const sessionExpiredError = (): CommandError => new CommandError('elect: session expired')
 
 async function runListen(ctx: CommandContext, connection: Connection, name: Buffer): Promise<void> {
   const interrupts = catchInterrupts(ctx)
@@ -112,7 +110,7 @@ async function runListen(ctx: CommandContext, connection: Connection, name: Buff
     }
   } catch (cause) {
     if (interrupts.signal.aborted) return
-    throw new CommandError('elect: observer lost', { exitCode: ExitCode.failure, cause })
+    throw new CommandError('elect: observer lost', { cause })
   } finally {
     interrupts.stop()
   }

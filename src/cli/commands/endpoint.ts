@@ -17,6 +17,7 @@ import {
 import {
   type CommandContext,
   CommandError,
+  CommandExit,
   type CommandLine,
   defineGroup,
   type Environment,
@@ -181,7 +182,7 @@ export const endpointCommand = defineGroup(
         await ctx.print({ kind: 'endpointHealth', rows })
         if (rows.every((row) => row.health)) return
         const cause = new AggregateError(failures)
-        throw new CommandError('unhealthy cluster', { exitCode: ExitCode.failure, cause })
+        throw new CommandError('unhealthy cluster', { cause })
       },
     }),
     status: subcommand('Prints version, size, leader and log position of each endpoint', {
@@ -200,10 +201,7 @@ export const endpointCommand = defineGroup(
         const hasLegacyColumns = options.isLegacy && isPositional
         await ctx.print({ kind: 'endpointStatus', rows, hasLegacyColumns })
         if (failures.length === 0) return
-        throw new CommandError('', {
-          exitCode: ExitCode.failure,
-          cause: new AggregateError(failures),
-        })
+        throw new CommandExit(ExitCode.failure, { cause: new AggregateError(failures) })
       },
     }),
     hashkv: subcommand('Prints the hash of the key-value history of each endpoint', {

@@ -3,7 +3,6 @@
 
 import { type EnvVariable, readEnvVariables } from '../../data/keyspace/export/env-variables.js'
 import { coveredDirectory } from '../../data/keyspace/key-directory.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
 import { throwIfFailed } from '../framework/process/child-process.js'
@@ -46,7 +45,7 @@ export const envCommand = defineCommand({
       // Fail rather than start the program without its configuration.
       if (found.length === 0) {
         const subject = only === undefined ? 'keys' : `keys for ${only.join(', ')}`
-        throw new CommandError(`no ${subject} ${location}`, { exitCode: ExitCode.failure })
+        throw new CommandError(`no ${subject} ${location}`)
       }
       const missing = only?.filter((name) => !found.some((each) => each.name === name)) ?? []
       if (missing.length > 0)
@@ -81,5 +80,5 @@ function tooLargeError(variables: readonly EnvVariable[]): CommandError {
   const message =
     `the variables are too large for this system; the largest is ${largest.name}, with ` +
     `${sizeOf(largest)} bytes from ${quoteGoString(largest.key)}: use --only to leave it out`
-  return new CommandError(message, { exitCode: ExitCode.failure })
+  return new CommandError(message)
 }

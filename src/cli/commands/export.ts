@@ -13,7 +13,6 @@ import {
 import { fetchTtls, type LeaseTtls } from '../../data/keyspace/export/lease-ttls.js'
 import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-directory.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import { parseLocalPath, ValueError } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/flags/deleted-flags.js'
@@ -85,7 +84,7 @@ export const exportCommand = defineCommand({
   options(flags, args, line) {
     if (line.explicitFlags.has('columns')) {
       const advice = 'use `get --prefix` to choose columns'
-      throw new UsageError(`an export has no --columns; ${advice}`, ExitCode.unsupportedValue)
+      throw new UsageError(`an export has no --columns; ${advice}`, 'unsupportedValue')
     }
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('export takes one key or prefix')
@@ -153,7 +152,7 @@ export const exportCommand = defineCommand({
           const covered = displayText(directory.prefix)
           throw new UsageError(
             `${source.name} has only the keys under ${covered}; give that prefix as the argument`,
-            ExitCode.failure,
+            'failure',
           )
         }
         return exportNested(ctx, source, options.directory)

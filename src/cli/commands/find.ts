@@ -15,7 +15,7 @@ import {
   sortResults,
 } from '../../data/keyspace/search/sort-results.js'
 import type { ReadDetail, Source } from '../../data/keyspace/sources/source.js'
-import { ExitCode } from '../../platform/exit-codes.js'
+import { formatCount } from '../../platform/plural.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { parseWholeNumber, ValueError } from '../framework/arguments/flag-values.js'
 import {
@@ -142,13 +142,13 @@ export const findCommand = defineCommand({
       if (source.directory !== undefined && search.newerThan !== undefined) {
         throw new UsageError(
           `${source.name} is an export: it has no revisions for --newer-than`,
-          ExitCode.failure,
+          'failure',
         )
       }
       if (source.directory !== undefined && order === 'version') {
         throw new UsageError(
           `${source.name} is an export: it has no versions to sort by`,
-          ExitCode.failure,
+          'failure',
         )
       }
       if (options.deleted === undefined) {
@@ -159,7 +159,7 @@ export const findCommand = defineCommand({
       await printDeletedKeys(ctx, source, { ...listing, ...options.deleted, withValues })
     })
     if (unreadableCount > 0) {
-      const values = unreadableCount === 1 ? '1 value is' : `${unreadableCount} values are`
+      const values = formatCount(unreadableCount, 'value is', 'values are')
       ctx.warning(`${values} encrypted or corrupt and could not be searched`)
     }
   },

@@ -5,7 +5,6 @@
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
 import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import { type DeepPartial, type RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
 import { locateField, rangeTag } from '../../protocol/etcd/wire.js'
 import { parseInt64 } from '../framework/arguments/flag-values.js'
@@ -102,7 +101,7 @@ export const getCommand = defineCommand({
     const message = options.exitCode
       ? ''
       : `there is no key ${goQuote(String(options.request.key))}`
-    throw new CommandError(message, { exitCode: ExitCode.conditionNotMet })
+    throw new CommandError(message, { code: 'conditionNotMet' })
   },
 })
 
@@ -201,7 +200,7 @@ export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOp
 function isSerializable(consistency: string): boolean {
   if (consistency === 's') return true
   if (consistency === 'l') return false
-  throw new UsageError(`unknown consistency flag "${consistency}"`, ExitCode.unsupportedValue)
+  throw new UsageError(`unknown consistency flag "${consistency}"`, 'unsupportedValue')
 }
 
 /** The values of --order, mapped to the protobuf enum RangeRequest.SortOrder. */
@@ -226,11 +225,9 @@ function parseSortFields({
   sortBy,
 }: GetFlags): Pick<RangeRequest, 'sort_order' | 'sort_target'> {
   const sortOrder = lookup(sortOrders, order)
-  if (sortOrder === undefined)
-    throw new UsageError(`bad sort order ${order}`, ExitCode.unsupportedValue)
+  if (sortOrder === undefined) throw new UsageError(`bad sort order ${order}`, 'unsupportedValue')
   const target = lookup(sortTargets, sortBy)
-  if (target === undefined)
-    throw new UsageError(`bad sort target ${sortBy}`, ExitCode.unsupportedValue)
+  if (target === undefined) throw new UsageError(`bad sort target ${sortBy}`, 'unsupportedValue')
   // Ascending key order is the default, and requesting it would only make the server sort again.
   return { sort_target: target, sort_order: target === 0 && sortOrder === 1 ? 0 : sortOrder }
 }
@@ -253,10 +250,7 @@ function parseRevisionFilters(flags: GetFlags): DeepPartial<RangeRequest> {
 
 function checkRevisionBounds(name: string, min: bigint, max: bigint): void {
   if (max > 0n && min > max) {
-    throw new UsageError(
-      `getMin${name}(=${min}) > getMax${name}(=${max})`,
-      ExitCode.unsupportedValue,
-    )
+    throw new UsageError(`getMin${name}(=${min}) > getMax${name}(=${max})`, 'unsupportedValue')
   }
 }
 

@@ -3,7 +3,6 @@
 
 import { prefixRange } from '../../connection/key-range.js'
 import { formatChangeTime } from '../../data/keyspace/sources/time-spec.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import {
@@ -270,9 +269,6 @@ class PreviousValues {
     if (this.#sizeBytes <= previousValuesBytesMax) return previous
     throw new CommandError(
       'too much data to compare with --diff: specify a key or a narrower prefix',
-      {
-        exitCode: ExitCode.failure,
-      },
     )
   }
 }

@@ -3,7 +3,6 @@
 
 import type { Connection } from '../../connection/connect.js'
 import { errorMessage } from '../../platform/error-message.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import { parseDecimalInt64, ValueError } from '../framework/arguments/flag-values.js'
 import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
 import {
@@ -73,10 +72,7 @@ async function withErrorPrefix<T>(prefix: string, call: () => Promise<T>): Promi
   try {
     return await call()
   } catch (error) {
-    throw new CommandError(`${prefix} (${errorMessage(error)})`, {
-      exitCode: ExitCode.failure,
-      cause: error,
-    })
+    throw new CommandError(`${prefix} (${errorMessage(error)})`, { cause: error })
   }
 }
 
@@ -115,7 +111,7 @@ async function connectAndCall<T>(
     return await call(connection, ctx.startCommandTimeout()())
   } catch (error) {
     throw new CommandError(errorMessage(error), {
-      exitCode: ExitCode.noConnection,
+      code: 'noConnection',
       cause: error,
     })
   }

@@ -25,6 +25,7 @@ import {
   bytesToArg,
   type CommandContext,
   CommandError,
+  CommandExit,
   defineCommand,
   goQuote,
   UsageError,
@@ -167,8 +168,7 @@ async function acquire(
     // If the cluster does not respond, the lock may be free, so that failure is reported instead.
     await revoked
     const state = waitMs === 0 ? 'is held' : `is still held after ${waitMs / 1000}s`
-    const exitCode = ExitCode.conditionNotMet
-    throw new CommandError(`the lock ${goQuote(name)} ${state}`, { exitCode })
+    throw new CommandError(`the lock ${goQuote(name)} ${state}`, { code: 'conditionNotMet' })
   }
 }
 
@@ -213,8 +213,7 @@ async function holdLock(ctx: CommandContext, lockState: LockState): Promise<void
   const { connection, session, mutex, interrupts } = lockState
   await unlockOnFailure(ctx, lockState, async () => {
     const response = await connection.kv.range({ key: mutex.key })
-    if (response.kvs.length === 0)
-      throw new CommandError('lock lost on init', { exitCode: ExitCode.failure })
+    if (response.kvs.length === 0) throw new CommandError('lock lost on init')
     await ctx.print({ kind: 'get', response })
   })
   await waitForAbort(interrupts.signal, session.lost)
@@ -244,7 +243,7 @@ async function runLocked(
     })
   }
   await unlockPromise.catch(() => undefined)
-  throw new CommandError(failure, { exitCode: exitCodeOf(exitStatus) })
+  throw new CommandExit(exitCodeOf(exitStatus), { message: failure })
 }
 
 /**
@@ -256,5 +255,4 @@ function exitCodeOf(exitStatus: ChildExit): number {
   return exitStatus.kind === 'signal' ? 255 : ExitCode.failure
 }
 
-const sessionExpiredError = (): CommandError =>
-  new CommandError('session expired', { exitCode: ExitCode.failure })
+const sessionExpiredError = (): CommandError => new CommandError('session expired')

@@ -1,6 +1,6 @@
 // `tsctl member` lists the members of the cluster, and adds, removes, replaces, updates and
 // promotes them.
-import { ExitCode } from '../../platform/exit-codes.js'
+
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import type { ArgsDeclaration } from '../framework/arguments/parse.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
@@ -22,7 +22,7 @@ function parsePeerUrls(peerUrls: string): readonly string[] {
     return peerUrls.split(',').map((url) => parseMemberUrl(url).text)
   } catch (error) {
     if (!(error instanceof MemberUrlError)) throw error
-    throw new UsageError(error.message, ExitCode.failure)
+    throw new UsageError(error.message, 'failure')
   }
 }
 
@@ -39,7 +39,7 @@ async function confirmIfInteractive(
   if (!ctx.isInteractive || ctx.program !== 'tsctl' || skipConfirmation) return
   const { confirmMembershipChange } = await import('./member/quorum-impact.js')
   if (!(await confirmMembershipChange(ctx, change)))
-    throw new CommandError('nothing changed', { exitCode: ExitCode.conditionNotMet })
+    throw new CommandError('nothing changed', { code: 'conditionNotMet' })
 }
 
 function parseMemberOptions(
@@ -119,7 +119,7 @@ export const memberCommand = defineGroup({
     options({ consistency }) {
       if (consistency === 'l') return { linearizable: true }
       if (consistency === 's') return { linearizable: false }
-      throw new UsageError(`unknown consistency flag "${consistency}"`, ExitCode.unsupportedValue)
+      throw new UsageError(`unknown consistency flag "${consistency}"`, 'unsupportedValue')
     },
     async run(ctx, options) {
       const budget = ctx.startCommandTimeout()

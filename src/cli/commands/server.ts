@@ -10,6 +10,7 @@ import { systemClock } from '../../platform/clock.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { systemFiles } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import { systemRandom } from '../../platform/random.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { etcdVersion } from '../../protocol/etcd/version.js'
@@ -20,6 +21,7 @@ import { startServer } from '../../server/server.js'
 import {
   type CommandContext,
   CommandError,
+  CommandExit,
   type CommandLine,
   defineCommand,
   type Environment,
@@ -97,7 +99,7 @@ export function resolveServerAction(
   args: readonly string[],
   { env }: Pick<CommandLine, 'env'>,
 ): ServerAction {
-  if (args.length > 0) throw new UsageError(`'${args[0]}' is not a valid flag`, ExitCode.failure)
+  if (args.length > 0) throw new UsageError(`'${args[0]}' is not a valid flag`, 'failure')
   if (flags.version === true) return { kind: 'version' }
   const flagLookup = createFlagLookup(flags, env)
   const configFile = flagLookup('config-file')
@@ -126,7 +128,7 @@ async function readConfigFileOptions(
   configFile: string,
 ): Promise<ServerOptions> {
   const content = await ctx.files.readFile(configFile).catch((error: unknown) => {
-    throw new UsageError(formatSystemError('open', configFile, error), ExitCode.failure)
+    throw new UsageError(formatSystemError('open', configFile, error), 'failure')
   })
   const { decodeTextFile } = await import('../../data/documents/file-text.js')
   const { parseConfigFile } = await import('./server/config-file.js')
@@ -140,11 +142,11 @@ async function readConfigFileOptions(
  * every error is plain text.
  */
 function reportInvalidSettings(ctx: CommandContext, error: Error): Error {
-  const isParseError = error instanceof UsageError && error.exitCode === ExitCode.invalidServerFlag
+  const isParseError = error instanceof UsageError && error.code === 'invalidServerFlag'
   if (isParseError || ctx.stderr.isTTY) return error
   const { log } = createSystemPlatform('info', (line) => ctx.writeStderr(line), 'json')
   log.fatal('failed to verify flags', { error: error.message })
-  return new CommandError('', { exitCode: ExitCode.failure, cause: error })
+  return new CommandExit(ExitCode.failure, { cause: error })
 }
 
 async function serve(ctx: CommandContext, options: ServerOptions): Promise<void> {
@@ -158,10 +160,8 @@ async function serve(ctx: CommandContext, options: ServerOptions): Promise<void>
       error: message,
     })
     // Repeat the message on standard error only if the log goes somewhere else.
-    throw new CommandError(opened.reachesStderr ? '' : message, {
-      exitCode: ExitCode.failure,
-      cause: error,
-    })
+    if (opened.reachesStderr) throw new CommandExit(ExitCode.failure, { cause: error })
+    throw new CommandError(message, { cause: error })
   }
 }
 
@@ -190,7 +190,9 @@ interface NetError extends NodeJS.ErrnoException {
 }
 
 /** A fatal error in a member that had already started serving. */
-class StoppedError extends Error {}
+class StoppedError extends OperatingError {
+  readonly code = 'serverStopped'
+}
 
 async function runServer(ctx: CommandContext, options: ServerOptions, opened: OpenLog) {
   const { config, log, warnings } = options

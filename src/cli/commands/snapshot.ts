@@ -7,7 +7,6 @@ import { snapshotStatus } from '../../data/snapshot/checks/status.js'
 import { verifySnapshot } from '../../data/snapshot/checks/verify.js'
 import { withUnpackedSnapshot } from '../../data/snapshot/file/compressed.js'
 import { findDigestProblem } from '../../data/snapshot/file/digest.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import { parseInt64 } from '../framework/arguments/flag-values.js'
 import { CommandError, defineCommand, defineGroup, UsageError } from '../framework/command.js'
 import { withSpinner } from '../framework/terminal/progress-line.js'
@@ -34,7 +33,7 @@ export const snapshotStatusCommand = defineCommand({
     await ctx.print({ kind: 'snapshotStatus', status })
     // The file's SHA-256 digest can reveal a corrupt value even if all database pages are valid.
     // The status has been printed regardless; now report the mismatch.
-    if (problem !== undefined) throw new CommandError(problem, { exitCode: ExitCode.failure })
+    if (problem !== undefined) throw new CommandError(problem)
   },
 })
 
@@ -48,7 +47,7 @@ const verifyCommand = defineCommand({
     await ctx.print({ kind: 'snapshotVerify', report })
     if (report.findingCount > 0) {
       const problem = `snapshot file verification failed. ${report.findingCount} problems found.`
-      throw new CommandError(problem, { exitCode: ExitCode.failure })
+      throw new CommandError(problem)
     }
   },
 })
@@ -61,7 +60,7 @@ export const hashKvCommand = defineCommand({
   options({ rev }, args) {
     const [file] = args
     if (file === undefined || args.length > 1) {
-      throw new UsageError(`accepts 1 arg(s), received ${args.length}`, ExitCode.failure)
+      throw new UsageError(`accepts 1 arg(s), received ${args.length}`, 'failure')
     }
     return { file, revision: Number(rev) }
   },

@@ -5,7 +5,6 @@ import { assessHealth, isLeader } from '../../connection/diagnosis/cluster-healt
 import type { MemberView } from '../../connection/diagnosis/cluster-view.js'
 import { pause } from '../../connection/retry.js'
 import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import { surveyMembers } from '../framework/cluster/member-survey.js'
@@ -37,10 +36,7 @@ export const statusCommand = defineCommand({
     await printStatus(ctx, reports, timeoutMs)
     await printBackupHealth(ctx, await readBackup(ctx, reports))
     const { problem, isHealthy } = assessHealth(reports)
-    if (!isHealthy)
-      throw new CommandError(printsHealthSummary(ctx) ? '' : problem, {
-        exitCode: ExitCode.failure,
-      })
+    if (!isHealthy) throw new CommandError(printsHealthSummary(ctx) ? '' : problem)
   },
 })
 

@@ -8,12 +8,14 @@
 //
 //   put key1 "created-key1"
 //   put key2 "some extra key"
+
 import { ExitCode } from '../../platform/exit-codes.js'
 import { readLines } from '../framework/arguments/input-lines.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
 import {
   type CommandContext,
   CommandError,
+  CommandExit,
   defineCommand,
   UsageError,
 } from '../framework/command.js'
@@ -122,8 +124,7 @@ async function runFromFlags(
   if (ctx.globals.writeOut === 'simple' && executed.some((it) => it.request_range?.count_only)) {
     onWarning('the result of --count-only is printed only with -w fields or -w json')
   }
-  if (!response.succeeded && failure.length === 0)
-    throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
+  if (!response.succeeded && failure.length === 0) throw new CommandExit(ExitCode.conditionNotMet)
 }
 
 const toOperationContext = ({ writeStderr, clock }: CommandContext) => ({ writeStderr, clock })
@@ -164,7 +165,7 @@ async function readSection<T>(input: LineReader, parseLine: (line: string) => T 
       const hint =
         'nothing was sent: the input needs three sections (comparisons, success requests, ' +
         'failure requests), each ended by an empty line'
-      throw Object.assign(new CommandError('EOF', { exitCode: ExitCode.invalidInput }), { hint })
+      throw Object.assign(new CommandError('EOF', { code: 'invalidInput' }), { hint })
     }
     const line = next.value.replace(surroundingWhitespace, '')
     if (line === '') return items

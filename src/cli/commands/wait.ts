@@ -5,7 +5,6 @@ import type { Connection } from '../../connection/connection.js'
 import { ContextError, needsReread } from '../../connection/errors.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import type { Timer } from '../../platform/clock.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import {
@@ -81,7 +80,7 @@ export const waitCommand = defineCommand({
       const problem =
         `no server responded within ${timeout}, ` +
         `so it is unknown whether ${goQuote(key)} exists`
-      throw new CommandError(problem, { exitCode: ExitCode.noConnection, cause })
+      throw new CommandError(problem, { code: 'noConnection', cause })
     }
     const keyState =
       until === 'deleted'
@@ -90,7 +89,7 @@ export const waitCommand = defineCommand({
           ? 'does not exist'
           : `does not have the value ${goQuote(until.value)}`
     throw new CommandError(`${goQuote(key)} ${keyState} after ${timeoutMs / 1000}s`, {
-      exitCode: ExitCode.conditionNotMet,
+      code: 'conditionNotMet',
     })
   },
 })

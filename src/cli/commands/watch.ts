@@ -4,7 +4,6 @@
 //
 //   watch [flags] <key> [range_end] [-- command args…]
 
-import { ExitCode } from '../../platform/exit-codes.js'
 import { CommandError, defineCommand, UsageError } from '../framework/command.js'
 import { reportOutages } from '../framework/hints/waiting-notice.js'
 import {
@@ -51,7 +50,7 @@ export const watchCommand = defineCommand({
     // A watch with --count or --timeout can finish normally. A simple watch, which has none of the
     // `resumable` options, ends only if it is interrupted or the server cancels it.
     if (ctx.signal.aborted || !(isSimpleWatch || isCanceled)) return
-    throw new CommandError('watch is canceled by the server', { exitCode: ExitCode.interrupted })
+    throw new CommandError('watch is canceled by the server', { code: 'interrupted' })
   },
 })
 

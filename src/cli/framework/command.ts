@@ -8,7 +8,6 @@ import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import type { OtherCluster } from '../../data/keyspace/sources/source-spec.js'
 import type { Bucket } from '../../data/s3/bucket.js'
 import type { Clock } from '../../platform/clock.js'
-import { ExitCode } from '../../platform/exit-codes.js'
 import type { Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
 import type { Paint, StyledText } from '../output/colors.js'
@@ -17,11 +16,13 @@ import type { RangeOptions, Result } from '../output/result.js'
 import type { Batches, SimpleRowWriter } from '../output/row-list.js'
 import { goQuote } from './arguments/argument.js'
 import type { ArgsDeclaration, ArgsDeclarer } from './arguments/parse.js'
+import { UsageError } from './errors.js'
 import type { GlobalOptions, Settings } from './flags/global-flags.js'
 import type { SupportedFormats } from './flags/supported-formats.js'
 import type { ProgramName } from './process/program.js'
 
 export { argToBytes, bytesToArg, goQuote } from './arguments/argument.js'
+export { CommandError, CommandExit, UsageError } from './errors.js'
 
 /** The operating system facilities that are passed through to commands unchanged. */
 export interface HostDeps {
@@ -60,8 +61,6 @@ export interface CommandContext extends HostDeps {
    * `overrides`, opens a separate connection.
    */
   connectTo(cluster: SecondCluster, overrides?: Partial<ConnectOptions>): Promise<Connection>
-  /** Returns the cluster of `connectTo` that caused `error`, or undefined if none did. */
-  clusterOf(error: unknown): SecondCluster | undefined
   /** Returns the settings that a command would have if `cluster` were its own. */
   settingsOf(cluster: SecondCluster): Promise<CommandContext['settings']>
   /** Returns the endpoints of `cluster`, or by default of --endpoints or --discovery-srv. */
@@ -212,35 +211,6 @@ export interface CommandLine {
   readonly env: Environment
   /** The name under which the CLI was invoked. */
   readonly program: ProgramName
-}
-
-/**
- * An error for invalid arguments or flags. It is normally thrown before the command does anything;
- * the exceptions are mistakes that etcdctl also detects only later. The default exit code, 128, is
- * etcdctl's code for invalid arguments.
- */
-export class UsageError extends Error {
-  override readonly name = 'UsageError'
-  readonly exitCode: number
-
-  constructor(message: string, exitCode: number = ExitCode.invalidArguments) {
-    super(message)
-    this.exitCode = exitCode
-  }
-}
-
-/**
- * A run-time failure with a specific exit code. An empty message means that the failure has already
- * been printed.
- */
-export class CommandError extends Error {
-  override readonly name = 'CommandError'
-  readonly exitCode: number
-
-  constructor(message: string, options: { exitCode: number; cause?: unknown }) {
-    super(message, 'cause' in options ? { cause: options.cause } : undefined)
-    this.exitCode = options.exitCode
-  }
 }
 
 /**

@@ -1,7 +1,6 @@
 // This module implements --metrics for an agent: it serves gauges in the Prometheus text format.
 
 import { createServer, type Server } from 'node:http'
-import { ExitCode } from '../../platform/exit-codes.js'
 import { CommandError, UsageError } from './command.js'
 
 export interface Gauge<Status> {
@@ -49,7 +48,7 @@ export async function serveMetrics(
     server.once('error', reject).listen(port, host, resolve)
   }).catch((error) => {
     const message = `--metrics ${host}:${port}: ${error.message}`
-    throw new CommandError(message, { exitCode: ExitCode.failure, cause: error })
+    throw new CommandError(message, { cause: error })
   })
   return server
 }

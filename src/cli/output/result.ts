@@ -9,7 +9,7 @@ import type {
   SnapshotReport,
   SnapshotStatus,
 } from '../../data/snapshot/public-api.js'
-import { ExitCode } from '../../platform/exit-codes.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import type * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import type { Paint, StyledText } from './colors.js'
@@ -263,24 +263,13 @@ export type RowFormat = <Row>(columns: readonly Column<Row>[]) => RowWriter<Row>
  * unknown format before it sends a request, but detects an unprintable result only when it prints.
  * For example, `member add … -w fields` fails after it has added the member.
  */
-export class UnsupportedFormatError extends Error {
-  override readonly name = 'UnsupportedFormatError'
-  readonly exitCode = ExitCode.unsupportedValue
-  /**
-   * An explanation to print above the error. It is separate from the error's message, because that
-   * message must match etcdctl's.
-   */
-  readonly hint: string | undefined
-
-  constructor(message: string, hint?: string) {
-    super(message)
-    this.hint = hint
-  }
+export class UnsupportedFormatError extends OperatingError {
+  readonly code = 'unsupportedValue'
 
   static unknownName(name: string): UnsupportedFormatError {
     const list = [...formatNames].sort().join(', ')
     const hint = `unknown format ${quoteGoString(name)}; use one of: ${list}`
-    return new UnsupportedFormatError('unsupported output format', hint)
+    return new UnsupportedFormatError('unsupported output format', { hint })
   }
 
   static columnsUnsupported(name: string): UnsupportedFormatError {

@@ -9,6 +9,7 @@
 // The layout is exactly that of etcd's Go client, so its locks and elections interoperate with
 // these. Each client watches only the key directly before its own, so that a release wakes one
 // client instead of all.
+import { OperatingError } from '../../platform/operating-error.js'
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { RangeRequest, ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -214,13 +215,15 @@ async function waitForDeletion(
 /**
  * Thrown when the lease, and with it the lock, has been lost. The message is that of the Go client.
  */
-class SessionLost extends Error {
+class SessionLost extends OperatingError {
   override readonly name = 'SessionLost'
+  readonly code = 'sessionLost'
 }
 
 /** Thrown when another client had the lock until `WaitLimit.endMs`. */
-export class LockTimeout extends Error {
+export class LockTimeout extends OperatingError {
   override readonly name = 'LockTimeout'
+  readonly code = 'lockTimeout'
 }
 
 export interface WaitLimit {

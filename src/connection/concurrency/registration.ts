@@ -3,7 +3,7 @@
 // its lease, the key is written again as soon as etcd responds. A key that another client has
 // overwritten is left to that client, and is written again only after it has been deleted.
 
-import { ExitCode } from '../../platform/exit-codes.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
@@ -49,9 +49,9 @@ export interface Registration {
 }
 
 /** Thrown when `failsIfExists` is set and the key exists. Nothing was written. */
-class KeyExistsError extends Error {
+class KeyExistsError extends OperatingError {
   override readonly name = 'KeyExistsError'
-  readonly exitCode = ExitCode.conditionNotMet
+  readonly code = 'keyExists'
 }
 
 type RegistrationConnection = Pick<Connection, 'kv' | 'watch' | 'lease' | 'keepAlive' | 'clock'>

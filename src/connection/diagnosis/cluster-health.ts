@@ -1,6 +1,7 @@
 // This module interprets the status responses of a cluster's members: which members are healthy,
 // which alarms are raised, whether there is a quorum, and how many more failures the cluster
 // tolerates. It does no I/O.
+import { formatCount } from '../../platform/plural.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -110,7 +111,7 @@ const listsRealMembers = (views: readonly MemberView[]): boolean =>
 export function describeTolerance(spareVoters: number): string {
   if (spareVoters < 0) return 'no quorum: the cluster cannot accept writes'
   if (spareVoters === 0) return 'tolerates no failure'
-  return spareVoters === 1 ? 'tolerates 1 failure' : `tolerates ${spareVoters} failures`
+  return `tolerates ${formatCount(spareVoters, 'failure')}`
 }
 
 /** Returns a member's name, or its peer URLs if it has no name yet. */

@@ -5,6 +5,7 @@
 
 import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError } from '../../protocol/grpc/client/channel.js'
@@ -25,8 +26,8 @@ export interface StatusQueryDeps {
 }
 
 /** The member responds, but a login there has timed out. */
-export class LoginTimeoutError extends Error {
-  override readonly name = 'LoginTimeoutError'
+export class LoginTimeoutError extends OperatingError {
+  readonly code = 'loginTimeout'
   /** A login needs a leader, so without one it is not merely slow. */
   readonly hasLeader: boolean
 

@@ -3,6 +3,7 @@
 // probed. The module is loaded only after a failure.
 
 import { ExitCode } from '../../platform/exit-codes.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import {
   DeleteRangeRequest,
   PutRequest,
@@ -44,8 +45,8 @@ import {
 } from './probe.js'
 
 /** A dial error with its diagnosis attached. It keeps the message of the original error. */
-class EndpointError extends Error {
-  override readonly name = 'EndpointError'
+class EndpointError extends OperatingError {
+  readonly code = 'endpointFailed'
   readonly observation: Observation
 
   constructor(observation: Observation, cause: DialError) {

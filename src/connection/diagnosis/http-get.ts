@@ -6,6 +6,7 @@ import https from 'node:https'
 import { isIP } from 'node:net'
 import { checkServerIdentity } from 'node:tls'
 import type { Clock } from '../../platform/clock.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import type { TlsOptions } from '../../protocol/grpc/client/channel.js'
 import { DialError, toDialError } from '../../protocol/grpc/client/dial-error.js'
 import type { TlsSettings } from '../connection.js'
@@ -15,8 +16,8 @@ import { readTlsOptions, withAuthorities } from '../tls.js'
 import type { Symptom } from './diagnosis.js'
 
 /** A request that got no response, with the diagnosed cause as its message. */
-export class HttpGetError extends Error {
-  override readonly name = 'HttpGetError'
+export class HttpGetError extends OperatingError {
+  readonly code = 'httpGetFailed'
   readonly symptom: Symptom
 
   constructor(diagnosis: { symptom: Symptom; cause: string }, cause: Error) {

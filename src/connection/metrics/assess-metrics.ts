@@ -3,6 +3,9 @@
 // etcd's guidance is a 99th percentile below 10 ms for a sync of the log, and below 25 ms for a
 // commit of the database. The limits here are bucket bounds well above that, so that a finding is
 // certain and a busy but healthy cluster has none.
+
+import { formatRoughDuration, hourMs } from '../../platform/durations.js'
+import { formatCount } from '../../platform/plural.js'
 import type { Observation } from '../diagnosis/diagnosis.js'
 import { assessLeaks } from './assess-leaks.js'
 import { assessLoad } from './assess-load.js'
@@ -10,7 +13,6 @@ import { assessSnapshot } from './assess-retention.js'
 import { type Histogram, observationCount, observationsAbove, quantileBounds } from './histogram.js'
 import type { MemberPeriod } from './member-period.js'
 import type { MetricsSample } from './metrics-reader.js'
-import { formatRoughDuration, hourMs } from './rough-duration.js'
 
 interface LatencyLimits {
   readonly medianMs: number
@@ -183,7 +185,7 @@ function assessFailedProposals(periods: readonly MemberPeriod[]): Observation[] 
     .map(({ name, counts }) => ({ member: name, count: counts?.failedProposals ?? 0 }))
     .sort((a, b) => b.count - a.count)
   if (worst === undefined || worst.count === 0) return []
-  const proposals = worst.count === 1 ? '1 proposal' : `${worst.count} proposals`
+  const proposals = formatCount(worst.count, 'proposal')
   return [{ symptom: 'failedProposals', facts: { member: worst.member, proposals } }]
 }
 

@@ -3,11 +3,11 @@
 //
 // etcd sends a snapshot from one read transaction. Until that ends, no page that is freed can be
 // reused, and a defragmentation waits for it while it blocks all requests.
+import { formatRoughDuration } from '../../platform/durations.js'
 import type { Observation } from '../diagnosis/diagnosis.js'
 import { formatFigure } from './assess-load.js'
 import type { MemberPeriod } from './member-period.js'
 import type { MemberReading } from './metrics-reader.js'
-import { formatRoughDuration } from './rough-duration.js'
 
 /** A client that reads a snapshot slowly still accepts a chunk more often than this. */
 const snapshotStallMsMin = 2500

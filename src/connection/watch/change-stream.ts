@@ -1,6 +1,7 @@
 // This module runs several watches of all keys on one gRPC stream, for callers such as the backup
 // agent that must account for every revision. Unlike `Connection.watch`, it does not reconnect: the
 // next connection may reach a cluster with a different history, which only the caller can detect.
+import { OperatingError } from '../../platform/operating-error.js'
 import { WatchRequest, type WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
@@ -35,8 +36,8 @@ export interface ChangeStream {
 }
 
 /** Thrown when an unfragmented response exceeds `answerMaxBytes`. */
-export class LargeAnswerError extends Error {
-  override readonly name = 'LargeAnswerError'
+export class LargeAnswerError extends OperatingError {
+  readonly code = 'responseTooLarge'
 }
 
 /** Opens the stream. The caller must iterate `answers()`, whose end releases it. */

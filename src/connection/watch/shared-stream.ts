@@ -4,6 +4,7 @@
 // of its subscriptions end with the error.
 
 import type { Timer } from '../../platform/clock.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import { type DeepPartial, WatchRequest, type WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { decodeLazyWatchResponse } from '../../protocol/etcd/watch-response.js'
 import { Fifo } from '../../protocol/grpc/fifo.js'
@@ -31,8 +32,8 @@ const minProgressIntervalMs = 1000
 const defaultMaxProgressIntervalMs = 60_000
 
 /** The error with which the subscriptions of a stream end. */
-export class StreamFailure extends Error {
-  override readonly name = 'StreamFailure'
+export class StreamFailure extends OperatingError {
+  readonly code = 'watchStreamFailed'
   /** Whether a new stream may succeed. */
   readonly isRecoverable: boolean
   /** Whether the stream carried several watches, any of which may have caused the failure. */

@@ -9,6 +9,7 @@
 // that catches up on such a server therefore starts one revision early and drops that revision's
 // events. If the next revision has been compacted, the server then reports the compaction.
 
+import { backoffMs, withJitter } from '../../platform/backoff.js'
 import { type ResponseHeader, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'
@@ -17,7 +18,7 @@ import type { KvClient } from '../codecs.js'
 import type { Watch, WatchCreate, WatchOptions } from '../connection.js'
 import { CompactedError, cancellationError } from '../errors.js'
 import { classifyFailure } from '../failure-rules.js'
-import { attemptTimeoutMs, pause, waitAtMost, withJitter } from '../retry.js'
+import { attemptTimeoutMs, pause, waitAtMost } from '../retry.js'
 import { throwIfCompacted } from './compaction-check.js'
 import type { ServerBugs } from './server-bugs.js'
 import { type SharedStream, StreamFailure } from './shared-stream.js'
@@ -33,8 +34,7 @@ export { StreamPool } from './stream-pool.js'
  * The backoff between streams that fail immediately doubles up to this limit, to avoid flooding a
  * dead server.
  */
-const maxBackoffMs = 1000
-const minBackoffMs = 10
+const reconnectBackoff = { minMs: 10, maxMs: 1000 }
 
 /** etcd sends a watch that catches up the events of at most this many revisions at a time. */
 const revisionsPerBatch = 1000
@@ -335,7 +335,7 @@ export class WatchSession implements Watch {
 
   async #backOff(signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#deps.pool.calls
-    const ms = Math.min(minBackoffMs * 2 ** this.#failureCount++, maxBackoffMs)
+    const ms = backoffMs(reconnectBackoff, ++this.#failureCount)
     // Ignore an abort here, because the loop of the iterator checks the signal.
     await pause({ clock }, withJitter(ms, random), { signal }).catch(() => {})
   }

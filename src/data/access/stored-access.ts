@@ -1,6 +1,7 @@
 // This module reads the users and roles of a snapshot, a stopped member or a continuous backup.
 
 import type { Files } from '../../platform/files.js'
+import { hasErrorCode } from '../../platform/operating-error.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { applyRequest } from '../../storage/apply/request.js'
 import type { Database } from '../../storage/bbolt/reader.js'
@@ -59,7 +60,7 @@ const readBackupAccess = (spec: MomentSpec, deps: MomentDeps): Promise<StoredAcc
 async function readSnapshotAccess(file: string, files: Files): Promise<AccessState> {
   // Opening the records rejects a truncated file, and the database of another program.
   const records = await openRecords(file, { files }).catch((cause: Error) => {
-    if (cause.name !== 'CorruptionError') throw cause
+    if (!hasErrorCode(cause, 'damagedFile')) throw cause
     const problem = `${file} is damaged, or is not an etcd snapshot: ${cause.message}`
     throw new SourceError(problem, { cause })
   })

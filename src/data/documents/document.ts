@@ -2,6 +2,8 @@
 // tree into keys. Scalars are never converted to numbers, so `1.10`, `0644` and a 20-digit ID are
 // stored exactly as they appear in the file.
 
+import { OperatingError } from '../../platform/operating-error.js'
+
 /** A node of a parsed JSON or YAML document. */
 export type DocumentNode = ScalarNode | ListNode | MappingNode
 
@@ -39,12 +41,12 @@ export interface MappingNode extends SourcePosition {
  * A parse error and its line number. The caller adds the file name when it reports the error. The
  * message never quotes a value, which may be a secret.
  */
-export class WrittenProblem extends Error {
+export class WrittenProblem extends OperatingError {
+  readonly code = 'invalidDocument'
   readonly line: number
 
   constructor(line: number, problem: string) {
     super(problem)
-    this.name = 'WrittenProblem'
     this.line = line
   }
 }

@@ -3,9 +3,12 @@
 // code pages cannot be distinguished from one another, so such files are rejected rather than
 // misread.
 
+import { OperatingError } from '../../platform/operating-error.js'
+
 /** A file cannot be used. The message names the file, the cause and, if it is known, the line. */
-export class InputError extends Error {
+export class InputError extends OperatingError {
   override readonly name = 'InputError'
+  readonly code = 'unusableInput'
 }
 
 const byteOrderMarks = [

@@ -2,11 +2,12 @@
 //
 // The other modules name a key by its suffix, which is the part after the prefix and therefore the
 // same in both clusters.
+
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
 import { type KeyRange, prefixRange } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
-import { ExitCode } from '../../platform/exit-codes.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import type { Random } from '../../platform/random.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -127,19 +128,18 @@ export function warnOfEmptySource({ source, warn }: Mirror): void {
 }
 
 /** An operation was refused because of the state of the mirror or of its clusters. */
-export class MirrorError extends Error {
-  override readonly name: string = 'MirrorError'
-  readonly exitCode = ExitCode.conditionNotMet
+export class MirrorError extends OperatingError {
+  readonly code: string = 'mirrorRefused'
 }
 
 /** The mirror cannot continue without `mirror reset`. An agent stores the message as the reason. */
 export class ResetRequiredError extends MirrorError {
-  override readonly name = 'ResetRequiredError'
+  override readonly code = 'mirrorResetRequired'
 }
 
 /** The work of an agent was interrupted, and can resume from the stored position. */
-export class InterruptedError extends Error {
-  override readonly name = 'InterruptedError'
+export class InterruptedError extends OperatingError {
+  readonly code = 'mirrorInterrupted'
 }
 
 export const foreignWriteError = (key: Buffer): ResetRequiredError =>

@@ -3,6 +3,7 @@
 //
 // Invariant: in the state `following`, the destination prefix equals the source prefix at
 // `revision`, apart from skipped keys and keys that another client wrote.
+import { OperatingError } from '../../platform/operating-error.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import type { Mirror } from './mirror.js'
 
@@ -100,8 +101,8 @@ const validators: Readonly<Record<keyof Position, Validator>> = {
   writeId: isText,
 }
 
-export class PositionFormatError extends Error {
-  override readonly name = 'PositionFormatError'
+export class PositionFormatError extends OperatingError {
+  readonly code = 'invalidMirrorPosition'
 }
 
 /** @throws PositionFormatError */

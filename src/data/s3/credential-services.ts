@@ -1,5 +1,6 @@
 // This module fetches the credentials that a `CredentialPlan` describes, with the AWS SDK's
 // providers and with botocore's timeouts and attempts.
+
 import { fromHttp } from '@aws-sdk/credential-provider-http'
 import { fromIni } from '@aws-sdk/credential-provider-ini'
 import { fromLoginCredentials } from '@aws-sdk/credential-provider-login'
@@ -9,6 +10,7 @@ import type { AssumeRoleResponse } from '@aws-sdk/nested-clients/sts'
 import { fromInstanceMetadataSource } from '@smithy/credential-provider-imds'
 import { pause } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import { type CredentialPlan, type Credentials, isMetadataDisabled } from './credential-plan.js'
 import { isRetryable, noResponseStatus } from './errors.js'
 import type { Env, Profile, ProfileDeps } from './profile.js'
@@ -27,8 +29,8 @@ export const serviceTimeoutMs = 60_000
 const container = { timeoutMs: 2000, attempts: 3, delayMs: 1000 }
 
 /** A source has failed. The message is its own reason. */
-export class FetchError extends Error {
-  override readonly name = 'FetchError'
+export class FetchError extends OperatingError {
+  readonly code = 'credentialFetchFailed'
   /** Whether its service is unreachable or overloaded. */
   readonly isOutage: boolean
 

@@ -1,5 +1,6 @@
 // This module converts failed S3 responses into errors that explain to the operator what is wrong
 // and how to fix it. Every message includes the server's own reason.
+import { OperatingError } from '../../platform/operating-error.js'
 import { ownValue } from '../../platform/own-value.js'
 
 interface BucketErrorOptions {
@@ -13,7 +14,7 @@ interface BucketErrorOptions {
  * An S3 failure. `code` is a file system code such as ENOENT, EEXIST or ENOSPC where one applies,
  * and otherwise the S3 error code or the HTTP status.
  */
-export class BucketError extends Error {
+export class BucketError extends OperatingError {
   override readonly name = 'BucketError'
   readonly code: string
   /** The HTTP status of the response, if the error comes from one. */

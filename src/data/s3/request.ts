@@ -1,9 +1,12 @@
 // `S3Requester` sends requests to one bucket through the AWS SDK. It retries them itself, because
 // the SDK retries neither the 52x statuses of gateways nor a download that breaks off.
+
 import { Readable } from 'node:stream'
 import { S3Client } from '@aws-sdk/client-s3'
-import { pause, withJitter } from '../../connection/retry.js'
+import { pause } from '../../connection/retry.js'
+import { backoffMs, withJitter } from '../../platform/backoff.js'
 import { withEnvironmentVariables } from '../../platform/environment.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import {
   BucketError,
   isExpiredSession,
@@ -17,8 +20,7 @@ import { type RequestHandler, stallCode } from './stall-timeout.js'
 
 /** With backoffs of 0.1 s, 0.3 s and so on, the server has about 12 s to recover. */
 const attemptsMax = 6
-const initialBackoffMs = 100
-const backoffFactor = 3
+const retryBackoff = { minMs: 100, maxMs: Number.POSITIVE_INFINITY, factor: 3 }
 
 export class S3Requester {
   readonly #bucket: string
@@ -38,7 +40,6 @@ export class S3Requester {
    */
   async send<T>(permission: string, request: (client: S3Client) => Promise<T>): Promise<T> {
     const { endpoint, region, credentials, random, stopSignal } = this.#settings
-    let backoffMs = initialBackoffMs
     for (let attempt = 1; ; attempt++) {
       const { accessKeyId, sessionToken } = await credentials.get()
       try {
@@ -65,8 +66,7 @@ export class S3Requester {
           attempt === attemptsMax || (stopSignal?.aborted && failure.code === stallCode)
         if (!shouldRetry || isLast) throw error
       }
-      await pause(this.#settings, withJitter(backoffMs, random))
-      backoffMs *= backoffFactor
+      await pause(this.#settings, withJitter(backoffMs(retryBackoff, attempt), random))
     }
   }
 }
@@ -95,7 +95,8 @@ function createClient(settings: BucketSettings): S3Client {
 }
 
 /** A failure that is detected outside the SDK. */
-class ResponseError extends Error {
+class ResponseError extends OperatingError {
+  readonly code = 'invalidS3Response'
   readonly response: S3Response
 
   constructor(response: S3Response) {

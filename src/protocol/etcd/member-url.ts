@@ -11,7 +11,9 @@
 //
 // Percent escapes encode bytes, so the helpers of `parseMemberUrl` work on Latin-1 strings, which
 // have one character per byte.
+
 import { isIPv4, isIPv6 } from 'node:net'
+import { OperatingError } from '../../platform/operating-error.js'
 import { quoteGoString } from './quote.js'
 
 export interface MemberUrl {
@@ -25,8 +27,8 @@ export interface MemberUrl {
 }
 
 /** Reports a URL that etcd would reject, with etcd's error message. */
-export class MemberUrlError extends Error {
-  override readonly name = 'MemberUrlError'
+export class MemberUrlError extends OperatingError {
+  readonly code = 'invalidMemberUrl'
 }
 
 /**
@@ -79,7 +81,9 @@ interface ParsedUrl {
 }
 
 /** Reports a malformed part of a URL. `parseUrl` adds the URL to the message. */
-class UrlPartError extends Error {}
+class UrlPartError extends OperatingError {
+  readonly code = 'invalidUrlPart'
+}
 
 function parseUrl(url: string): ParsedUrl {
   const [base, fragment] = cut(url, '#')

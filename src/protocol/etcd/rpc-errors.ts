@@ -7,6 +7,8 @@
 // code is the one that etcd sends on the wire. For three errors, that differs from the code in
 // etcd's own list of errors.
 
+import { OperatingError } from '../../platform/operating-error.js'
+
 const messagePrefix = 'etcdserver: '
 
 /**
@@ -101,7 +103,8 @@ export type EtcdErrorCode = keyof typeof errorTable
 let codesByText: ReadonlyMap<string, EtcdErrorCode> | undefined
 
 /** One of etcd's named errors. `message` is etcd's text unless the options override it. */
-export class EtcdError extends Error {
+export class EtcdError extends OperatingError {
+  override readonly name = 'EtcdError'
   readonly code: EtcdErrorCode
   /** The gRPC status code (1 to 16) that etcd sends with this error. */
   readonly status: number
@@ -110,7 +113,6 @@ export class EtcdError extends Error {
 
   constructor(code: EtcdErrorCode, options?: ErrorOptions & { message?: string }) {
     super(options?.message ?? messagePrefix + errorTable[code][1], options)
-    this.name = 'EtcdError'
     this.code = code
     this.status = errorTable[code][0]
   }

@@ -1,6 +1,8 @@
 // This module defines the gRPC status codes, their Go names (which etcd's tools print), the
 // `RpcError` that carries a status, and the mapping from HTTP status codes.
 
+import { OperatingError } from '../../platform/operating-error.js'
+
 export const Status = {
   ok: 0,
   canceled: 1,
@@ -68,7 +70,7 @@ interface RpcErrorOptions {
 }
 
 /** The error of a call that ended with a status other than OK. */
-export class RpcError extends Error {
+export class RpcError extends OperatingError {
   override readonly name = 'RpcError'
   readonly code: StatusCode
   /** The status message as the peer sent it, without the prefix that `message` adds. */

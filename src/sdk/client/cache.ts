@@ -11,6 +11,7 @@ import type { KeyRange } from '../../connection/key-range.js'
 import { pause } from '../../connection/retry.js'
 import { type Baseline, BaselineBuilder } from '../../connection/watch/watch-history.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
+import { backoffMs } from '../../platform/backoff.js'
 import { systemClock } from '../../platform/clock.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
@@ -54,8 +55,7 @@ export interface CacheSettings<T = string> extends CallSettings {
  * The delay after a failure doubles up to the limit, because each attempt loads all keys and may
  * cost the server a password check.
  */
-const minRetryDelayMs = 250
-const maxRetryDelayMs = 4000
+const retryBackoff = { minMs: 250, maxMs: 4000 }
 
 /** The interval between progress requests while a caller waits in `reaches()`. */
 const progressIntervalMs = 50
@@ -246,17 +246,17 @@ export class Cache<T = string> {
     const { signal } = this.#abortController
     const heartbeat = systemClock.every(heartbeatIntervalMs, () => this.#progress.checkSilence())
     let baseline: Baseline | undefined = firstBaseline
-    let delayMs = minRetryDelayMs
+    let failureCount = 0
     while (!signal.aborted && !link.closeSignal.aborted) {
       try {
         await this.#watchChanges(baseline ?? (await this.#load(signal)), () => {
-          delayMs = minRetryDelayMs
+          failureCount = 0
         })
       } catch (error) {
         if (signal.aborted || link.closeSignal.aborted) break
         onError(link.convertError(error, { label }))
+        const delayMs = backoffMs(retryBackoff, ++failureCount)
         await pause({ clock: systemClock }, delayMs, { signal }).catch(() => {})
-        delayMs = Math.min(2 * delayMs, maxRetryDelayMs)
       }
       baseline = undefined
     }

@@ -13,6 +13,7 @@
 import { ConnectionError, ContextError, withUnknownOutcome } from '../../connection/errors.js'
 import { classifyFailure, isTransientFailure } from '../../connection/failure-rules.js'
 import { SourceError } from '../../data/keyspace/sources/source.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import { EtcdError, type EtcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError } from '../../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
@@ -21,7 +22,7 @@ import { RpcError, Status } from '../../protocol/grpc/status.js'
  * Thrown when a call does not complete within its timeout. `cause` holds the underlying error, if
  * it is known.
  */
-export class TimeoutError extends Error {
+export class TimeoutError extends OperatingError {
   override readonly name = 'TimeoutError'
   readonly code = 'timeout'
   /**

@@ -2,6 +2,7 @@
 // can supply the schema, such as zod, valibot or arktype.
 
 import { errorMessage } from '../../platform/error-message.js'
+import { OperatingError } from '../../platform/operating-error.js'
 
 /**
  * A schema from any library that implements Standard Schema, such as zod or valibot. See
@@ -26,7 +27,7 @@ interface Issue {
 }
 
 /** Thrown when a value does not match its schema. */
-export class ValueError extends Error {
+export class ValueError extends OperatingError {
   override readonly name = 'ValueError'
   readonly code = 'invalidValue'
   /** One message per problem, such as `port: expected number`. */

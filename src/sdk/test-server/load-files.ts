@@ -1,6 +1,7 @@
 // This module fills a test server with the keys, users and roles of files. It reads them once,
 // before the server starts, and writes them as a client does, with the plans of `import` and
 // `auth import`. It is loaded lazily, and is a separate file in the package.
+
 import path from 'node:path'
 import type { Connection } from '../../connection/connection.js'
 import { type AccessFile, parseAccessFile } from '../../data/access/access-file.js'
@@ -22,6 +23,7 @@ import {
 } from '../../data/keyspace/plans/plan.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import type { Files } from '../../platform/files.js'
+import { formatCount } from '../../platform/plural.js'
 import { requireLocalPaths } from '../../platform/url-scheme.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import { connect } from '../client/connect.js'
@@ -91,7 +93,7 @@ const isChange = (item: PlanItem): item is PlannedChange => !isSkipped(item)
 
 /** With `rules`, a lease is the only reason to skip a key. */
 function reportLeased(name: string, count: number, { warn }: Pick<LoaderDeps, 'warn'>): void {
-  const keys = count === 1 ? '1 key has a lease and is' : `${count} keys have a lease and are`
+  const keys = formatCount(count, 'key has a lease and is', 'keys have a lease and are')
   if (count > 0) warn(`Warning: ${name}: ${keys} skipped\n`)
 }
 

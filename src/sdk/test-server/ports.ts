@@ -2,9 +2,11 @@
 // before they listen and must get the same ports back after a restart. The ports are chosen below
 // the ephemeral range, because within that range an outgoing connection could take a port before
 // the member binds it.
+
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import path from 'node:path'
+import { hasErrorCode } from '../../platform/operating-error.js'
 import { openPort } from '../../protocol/grpc/server/listener.js'
 
 const portMin = 20_000
@@ -55,7 +57,7 @@ async function isFree(port: number): Promise<boolean> {
 /** Returns whether `error`, or one of its causes, is EADDRINUSE. */
 export function isPortTaken(error: unknown): boolean {
   if (!(error instanceof Error)) return false
-  return ('code' in error && error.code === 'EADDRINUSE') || isPortTaken(error.cause)
+  return hasErrorCode(error, 'EADDRINUSE') || isPortTaken(error.cause)
 }
 
 const peerPortsFile = (dir: string): string => path.join(dir, 'peer-ports.json')
@@ -71,7 +73,7 @@ export async function loadPeerPorts(dir: string): Promise<number[] | undefined> 
   try {
     text = await readFile(file, 'utf8')
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+    if (hasErrorCode(error, 'ENOENT')) return undefined
     throw error
   }
   const ports: unknown = JSON.parse(text)

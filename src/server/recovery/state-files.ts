@@ -10,10 +10,12 @@
 // Appending never removes compacted records from db. It only stores the compaction revision in db,
 // marked as scheduled. The next server that opens db, whether tsctl or etcd, then executes that
 // compaction.
+
 import assert from 'node:assert'
 import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import { appendDatabase } from '../../storage/bbolt/append.js'
 import { openDatabase } from '../../storage/bbolt/reader.js'
 import { planDatabase, saveDatabase, type WriteOptions } from '../../storage/bbolt/writer.js'
@@ -66,8 +68,8 @@ interface SavedFile extends SavedRevisions {
 }
 
 /** A save would take longer than the available time. */
-export class TooLongError extends Error {
-  override readonly name = 'TooLongError'
+export class TooLongError extends OperatingError {
+  readonly code = 'saveTooSlow'
 }
 
 /**

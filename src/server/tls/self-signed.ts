@@ -1,15 +1,15 @@
 // This module generates the self-signed certificates for --auto-tls and --peer-auto-tls, which
 // provide encryption but no authentication. Node can create keys and signatures but not
 // certificates, so the few X.509 structures needed are encoded here as DER (tag, length, contents).
+
 import { createPublicKey, generateKeyPairSync, sign, X509Certificate } from 'node:crypto'
 import { isIPv4, isIPv6 } from 'node:net'
 import path from 'node:path'
+import { dayMs } from '../../platform/durations.js'
 import type { Files } from '../../platform/files.js'
 import { parseListenAddress, type ServerConfig } from '../config.js'
 import type { Platform } from '../platform.js'
 import type { CertKeyPair } from './port-files.js'
-
-const dayMs = 24 * 60 * 60 * 1000
 
 /**
  * Generates a key and a self-signed certificate for the given host names and IP addresses, valid

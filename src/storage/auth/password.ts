@@ -1,10 +1,12 @@
 // `PasswordHasher` creates and verifies bcrypt hashes without blocking the server. It computes one
 // hash at a time, for about a millisecond per turn of the event loop, so even a thousand concurrent
 // logins delay only each other.
+
 import { timingSafeEqual } from 'node:crypto'
 // `nextTurn` is imported instead of using the global `setImmediate`, so that logins keep working in
 // tests that use fake timers.
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { OperatingError } from '../../platform/operating-error.js'
 import type { Random } from '../../platform/random.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import {
@@ -28,11 +30,8 @@ export const defaultCost = 10
 const queuedHashesMax = 1_000
 
 /** Reports a password that is too long for bcrypt to hash in full. */
-export class PasswordError extends Error {
-  constructor(message: string) {
-    super(message)
-    this.name = 'PasswordError'
-  }
+export class PasswordError extends OperatingError {
+  readonly code = 'passwordTooLong'
 }
 
 /**

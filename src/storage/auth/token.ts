@@ -11,7 +11,9 @@
 //
 // Up to etcd 3.5.2, a simple token ends with the index of the login. Since 3.5.3, it ends with the
 // index before that. Each etcd accepts only its own form. This server accepts both.
+
 import type { Clock } from '../../platform/clock.js'
+import { OperatingError } from '../../platform/operating-error.js'
 import type { Random } from '../../platform/random.js'
 
 /**
@@ -70,11 +72,8 @@ export interface TokenProvider {
 }
 
 /** Reports that a token cannot be created or that the token configuration is invalid. */
-export class TokenError extends Error {
-  constructor(message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'TokenError'
-  }
+export class TokenError extends OperatingError {
+  readonly code = 'tokenNotCreated'
 }
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz'

@@ -1,5 +1,6 @@
 // Tests `get`, `put`, `del` and `compaction`: every argument check, with etcdctl's messages and
 // exit codes, and the requests that they send.
+
 import { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { parseCompactionOptions } from '../../../src/cli/commands/compaction.js'
@@ -7,6 +8,7 @@ import { parseDelOptions } from '../../../src/cli/commands/del.js'
 import { getCommand, parseGetOptions } from '../../../src/cli/commands/get.js'
 import { parsePutOptions } from '../../../src/cli/commands/put.js'
 import { bytesToArg, type DefinedCommand, UsageError } from '../../../src/cli/framework/command.js'
+import { exitCodeOf } from '../../../src/cli/framework/errors.js'
 import {
   DeleteRangeResponse,
   PutResponse,
@@ -29,7 +31,7 @@ function usageErrorOf(act: () => unknown): [string, number] {
   try {
     act()
   } catch (error) {
-    if (error instanceof UsageError) return [error.message, error.exitCode]
+    if (error instanceof UsageError) return [error.message, exitCodeOf(error)]
     throw error
   }
   throw new Error('nothing was refused')

@@ -1,10 +1,12 @@
 // Tests `txn`: the grammar of comparisons and operations (by tables and property tests), the three
 // input sections, and lease comparisons on real servers.
+
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseCompare } from '../../../src/cli/commands/txn/compare.js'
 import { parseOperation } from '../../../src/cli/commands/txn/operation.js'
 import { CommandError, UsageError } from '../../../src/cli/framework/command.js'
+import { exitCodeOf } from '../../../src/cli/framework/errors.js'
 import { TxnResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../../src/protocol/etcd/quote.js'
 import { startEmbedded } from '../../support/embedded.js'
@@ -64,7 +66,7 @@ describe('the comparison parser', () => {
     ],
     ['lease("k") = "xyz"', 'invalid txn compare request: lease("k") = "xyz"'],
   ])('rejects %s', (line, message) => {
-    expect(() => parseCompare(line)).toThrow(new CommandError(message, { exitCode: 3 }))
+    expect(() => parseCompare(line)).toThrow(new CommandError(message, { code: 'invalidInput' }))
   })
 
   test('returns the original bytes of any quoted key and value', () => {
@@ -88,7 +90,7 @@ describe('the comparison parser', () => {
         try {
           expect(parseCompare(text).key).toBeInstanceOf(Buffer)
         } catch (error) {
-          expect(error).toMatchObject({ name: 'CommandError', exitCode: 3 })
+          expect(error).toMatchObject({ code: 'invalidInput' })
         }
       }),
     )
@@ -167,7 +169,8 @@ describe('the operation parser', () => {
   ])('rejects %s with exit code %i', async (line, exitCode, message) => {
     const { reading: parsed } = await startParsing(line)
     const error: unknown = await parsed.catch((one: unknown) => one)
-    expect(error).toMatchObject({ message, exitCode })
+    expect(error).toMatchObject({ message })
+    expect(exitCodeOf(error)).toBe(exitCode)
     expect(error instanceof CommandError || error instanceof UsageError).toBe(true)
   })
 

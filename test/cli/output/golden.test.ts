@@ -39,7 +39,7 @@ async function renderFormat(
     const end = String(format.end?.().stdout ?? '')
     return (name === 'protobuf' ? hexLines(Buffer.from(stdout)) : String(stdout)) + end + errors
   } catch (error) {
-    if (error instanceof Error && error.name === 'UnsupportedFormatError')
+    if (error instanceof Error && 'code' in error && error.code === 'unsupportedValue')
       return `Error: ${error.message}\n`
     throw error
   }
@@ -87,9 +87,8 @@ test('rejects an unknown format name, and matches names exactly', async () => {
   for (const name of ['', 'JSON', 'yml', 'tables', 'Simple']) {
     const formatting = loadFormat(name, { hex: false, tableStyle: 'ascii', color: false })
     await expect(formatting).rejects.toMatchObject({
-      name: 'UnsupportedFormatError',
+      code: 'unsupportedValue',
       message: 'unsupported output format',
-      exitCode: 4,
     })
   }
 })

@@ -2,7 +2,7 @@
 // protocol detection, backoff and status codes.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { backoffMs } from '../../../src/protocol/grpc/client/backoff.js'
+import { dialBackoffMs } from '../../../src/protocol/grpc/client/backoff.js'
 import {
   encodeTimeout,
   parseTimeout,
@@ -87,9 +87,11 @@ test('detects the protocol from the first three bytes', () => {
 test('reconnect backoff grows, has jitter and is capped', () => {
   const middle = { below: () => 500, bytes: (count: number) => Buffer.alloc(count) }
   const low = { ...middle, below: () => 0 }
-  const delaysMs = [1, 2, 3, 9, 10, 1000].map((failures) => Math.round(backoffMs(failures, middle)))
+  const delaysMs = [1, 2, 3, 9, 10, 1000].map((failures) =>
+    Math.round(dialBackoffMs(failures, middle)),
+  )
   expect(delaysMs).toEqual([100, 160, 256, 4295, 5000, 5000])
-  expect(backoffMs(1, low)).toBe(80)
+  expect(dialBackoffMs(1, low)).toBe(80)
 })
 
 test('an RpcError message names its code as grpc-go does', () => {

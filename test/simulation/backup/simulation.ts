@@ -12,6 +12,7 @@ import { type Chain, readChain } from '../../../src/data/backup/chain/chain.js'
 import { planPrune, removePrunedFiles } from '../../../src/data/backup/maintenance/prune.js'
 import { lockStore } from '../../../src/data/backup/store/lock.js'
 import { openStore } from '../../../src/data/backup/store/open-store.js'
+import { hasErrorCode } from '../../../src/platform/operating-error.js'
 import { captureLog } from '../../support/capture-log.js'
 import { seededRandom } from '../../support/fake-files.js'
 import { VirtualTime } from '../virtual-time.js'
@@ -220,7 +221,7 @@ class BackupSimulation {
     const process = this.#startCommand((started) =>
       follow(started).catch((error) => {
         log.error(`ends: ${error.message}`)
-        const isRefused = ['SecondWriterError', 'FolderError'].includes(error.name)
+        const isRefused = hasErrorCode(error, 'secondWriter', 'invalidBackupFolder')
         if (!isRefused && !signal.aborted && !this.#isRemovedFile(error)) throw error
       }),
     )

@@ -11,7 +11,7 @@ import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { ArgsDeclaration } from '../../framework/arguments/parse.js'
 import {
   type CommandContext,
-  CommandError,
+  CommandExit,
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
@@ -83,6 +83,6 @@ export const canICommand = defineCommand({
     await ctx.printRows(columns, [[{ ...options, isAllowed }]], (out) =>
       out.text(isAllowed ? 'yes\n' : 'no\n'),
     )
-    if (!isAllowed) throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
+    if (!isAllowed) throw new CommandExit(ExitCode.conditionNotMet)
   },
 })

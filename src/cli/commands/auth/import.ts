@@ -9,9 +9,10 @@ import { type AccessChange, planAccess } from '../../../data/access/access-plan.
 import { applyAccessChange, readClusterAccess } from '../../../data/access/cluster-access.js'
 import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
+import { formatCount } from '../../../platform/plural.js'
 import { findCaller, readCertificateUser } from '../../framework/cluster/caller.js'
 import { clusterName } from '../../framework/cluster/cluster-context.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError, CommandExit } from '../../framework/command.js'
 import { confirmAction } from '../../framework/plans/execute-plan.js'
 import { openDestination } from '../../framework/sources/destination.js'
 import { printNotices } from '../../framework/sources/sources.js'
@@ -30,7 +31,7 @@ export interface AuthImportOptions {
 export async function importAccess(ctx: CommandContext, options: AuthImportOptions): Promise<void> {
   const onMistake = (message: string, fallback = 'continuing anyway'): void => {
     // A misread name would make --prune delete the intended user or role.
-    if (options.prune) throw new CommandError(message, { exitCode: ExitCode.failure })
+    if (options.prune) throw new CommandError(message)
     ctx.warning(`Warning: ${message} (${fallback})`)
   }
   const file =
@@ -58,8 +59,7 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
   if (options.dryRun) {
     await printChanges(ctx, changes)
     printNotices(ctx, notices)
-    if (options.exitCode && changes.length > 0)
-      throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
+    if (options.exitCode && changes.length > 0) throw new CommandExit(ExitCode.conditionNotMet)
     return
   }
   printNotices(ctx, notices)
@@ -116,7 +116,7 @@ async function verifyPasswords(
   const advice =
     'if the user was created with --no-password, etcd cannot add one: ' +
     'delete the user and import the file again'
-  throw new CommandError(`${problem}; ${advice}`, { exitCode: ExitCode.failure })
+  throw new CommandError(`${problem}; ${advice}`)
 }
 
 /**
@@ -127,7 +127,7 @@ async function confirmLosses(ctx: CommandContext, changes: readonly AccessChange
   const countOf = (kind: AccessChange['kind']): number =>
     changes.filter((change) => change.kind === kind).length
   const deletion = (count: number, noun: string): string[] =>
-    count === 0 ? [] : [`delete ${count} ${noun}${count === 1 ? '' : 's'}`]
+    count === 0 ? [] : [`delete ${formatCount(count, noun)}`]
   const actions = [
     ...deletion(countOf('deleteUser'), 'user'),
     ...deletion(countOf('deleteRole'), 'role'),

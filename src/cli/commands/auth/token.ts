@@ -2,7 +2,6 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { userNameOf } from '../../framework/cluster/connect-options.js'
 import { resolveContextCredentials } from '../../framework/cluster/other-cluster.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
@@ -19,7 +18,7 @@ export async function printToken(ctx: CommandContext): Promise<void> {
   const { token, userName } = await logIn(ctx, settings)
   if (userName === undefined) {
     const message = `the password of user ${userNameOf(options)} is missing or empty`
-    throw new CommandError(message, { exitCode: ExitCode.failure })
+    throw new CommandError(message)
   }
   // An empty variable counts as unset, so the same script works on a cluster without users.
   if (token === undefined) return ctx.warning('authentication is disabled, so there is no token')

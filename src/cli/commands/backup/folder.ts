@@ -7,7 +7,6 @@ import type { Store } from '../../../data/backup/store/store.js'
 import { checkBackupOwner } from '../../../data/keyspace/backups/backup-identity.js'
 import { isBackup } from '../../../data/keyspace/backups/backup-source.js'
 import { parseS3Location } from '../../../data/s3/location.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 import { contextBackupSpec } from '../../framework/sources/context-backup.js'
 
@@ -44,7 +43,7 @@ export async function folderOrDefault(
   const check = await checkBackupOwner({ store, chain }, { path, owner })
   for (const warning of check.warnings) ctx.warning(warning)
   const problem = failsOn && check[failsOn]
-  if (problem !== undefined) throw new CommandError(problem, { exitCode: ExitCode.failure })
+  if (problem !== undefined) throw new CommandError(problem)
   return path
 }
 
@@ -54,7 +53,5 @@ export async function openBackupStore(ctx: CommandContext, folder: string): Prom
   const isInBucket =
     parseS3Location(folder) !== undefined && (await hasBackupFiles(folder, ctx.files))
   if (isInBucket || (await isBackup(folder, ctx.files))) return openStore(folder, ctx)
-  throw new CommandError(`${folder} is not a backup created by \`backup follow\``, {
-    exitCode: ExitCode.failure,
-  })
+  throw new CommandError(`${folder} is not a backup created by \`backup follow\``)
 }

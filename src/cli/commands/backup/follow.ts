@@ -9,6 +9,7 @@ import { lockStore } from '../../../data/backup/store/lock.js'
 import { openStore } from '../../../data/backup/store/open-store.js'
 import { isOutage } from '../../../data/s3/errors.js'
 import { forSingleWriter } from '../../../data/s3/single-writer.js'
+import { dayMs } from '../../../platform/durations.js'
 import type { Log } from '../../../platform/log.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import { type CommandContext, defineCommand, UsageError } from '../../framework/command.js'
@@ -133,7 +134,6 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
   }
 }
 
-const dayMs = 24 * 60 * 60 * 1000
 /**
  * The shortest allowed interval between snapshots. With a shorter one, the agent would do little
  * but take snapshots.

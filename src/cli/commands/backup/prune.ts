@@ -9,7 +9,7 @@ import {
   removePrunedFiles,
 } from '../../../data/backup/maintenance/prune.js'
 import { parseS3Location } from '../../../data/s3/location.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { formatCount } from '../../../platform/plural.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
@@ -62,11 +62,11 @@ export const pruneCommand = defineCommand({
       for (const { name, size } of removed) await ctx.write(`${name} ${humanSize(size)}\n`)
       const size = humanSize(removed.reduce((sum, file) => sum + file.size, 0))
       const outcome = isDryRun ? 'would be removed' : 'removed'
-      const count = `${removed.length} ${removed.length === 1 ? 'file' : 'files'}`
+      const count = formatCount(removed.length, 'file')
       await ctx.write(`${count} ${outcome}, ${size}\n`)
     }
     if (versionsNote !== undefined && removed.length > 0) ctx.warning(versionsNote)
-    if (refusal !== undefined) throw new CommandError(refusal, { exitCode: ExitCode.failure })
+    if (refusal !== undefined) throw new CommandError(refusal)
   },
 })
 

@@ -8,13 +8,12 @@ import { readVerification } from '../../../data/backup/format/verification-recor
 import { type BackupStatus, summarizeChain } from '../../../data/backup/maintenance/status.js'
 import { maxClockSkewMs } from '../../../data/backup/read/timeline.js'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { formatDuration } from '../../../platform/durations.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import { CommandError, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
 import { loadTerminal } from '../../output/terminal.js'
-import { formatDuration } from '../../ui/model/format.js'
 import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
 import { formatRangesTable, printRanges } from './ranges.js'
 
@@ -49,7 +48,7 @@ export const backupStatusCommand = defineCommand({
       const [problem] = chain.problems
       const state =
         problem === undefined ? 'contains no revisions yet' : `cannot be read: ${problem}`
-      throw new CommandError(`${folder} ${state}`, { exitCode: ExitCode.failure })
+      throw new CommandError(`${folder} ${state}`)
     }
     const lagMs = status.reachedSample && now - status.reachedSample.time
     if (listsRanges) await printRanges(ctx, chain)
@@ -63,7 +62,7 @@ export const backupStatusCommand = defineCommand({
         await ctx.write(`\n${formatRangesTable(chain, now, await loadTerminal(ctx.terminalWidth))}`)
     }
     const problem = maxLagMs === undefined ? undefined : findLagProblem(status, { now, maxLagMs })
-    if (problem !== undefined) throw new CommandError(problem, { exitCode: ExitCode.failure })
+    if (problem !== undefined) throw new CommandError(problem)
   },
 })
 

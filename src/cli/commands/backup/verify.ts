@@ -7,7 +7,7 @@ import { writeVerification } from '../../../data/backup/format/verification-reco
 import { compareWithCluster, verifyBackup } from '../../../data/backup/maintenance/verify.js'
 import type { Store } from '../../../data/backup/store/store.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { formatCount } from '../../../platform/plural.js'
 import {
   type CommandContext,
   CommandError,
@@ -16,7 +16,6 @@ import {
 } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/terminal/progress-line.js'
 import type { Column } from '../../output/column.js'
-import { formatCount } from '../../ui/model/format.js'
 import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
 import { formatRangesTable } from './ranges.js'
 
@@ -74,7 +73,7 @@ export const verifyCommand = defineCommand({
       if (printsRow) await ctx.printRows(columns, [[row]], () => undefined)
     }
     if (problems.length === 0) return
-    throw new CommandError(`${problemCount} found in ${folder}`, { exitCode: ExitCode.failure })
+    throw new CommandError(`${problemCount} found in ${folder}`)
   },
 })
 
@@ -114,19 +113,14 @@ async function compareWithLiveCluster(
     pause: () => pause(ctx, pollIntervalMs),
   })
   const { revision } = comparison
-  if (comparison.kind === 'different')
-    throw new CommandError(comparison.problem, { exitCode: ExitCode.failure })
+  if (comparison.kind === 'different') throw new CommandError(comparison.problem)
   if (comparison.kind === 'behind') {
     const lagText = `the backup ends at revision ${comparison.last}, the cluster is at ${revision}`
-    throw new CommandError(`${lagText}: is \`backup follow\` running?`, {
-      exitCode: ExitCode.failure,
-    })
+    throw new CommandError(`${lagText}: is \`backup follow\` running?`)
   }
   if (comparison.kind === 'unrestorable') {
     const problem = `the backup cannot restore the cluster's revision ${revision}`
-    throw new CommandError(`${problem}; \`backup status --ranges\` lists what can be restored`, {
-      exitCode: ExitCode.failure,
-    })
+    throw new CommandError(`${problem}; \`backup status --ranges\` lists what can be restored`)
   }
   await writeText(`the backup matches the cluster: same hash at revision ${revision}\n`)
   // A monitor may be allowed only to read the backup, and the comparison holds without a record.

@@ -6,7 +6,7 @@ import { ConnectionError } from '../../../connection/errors.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { tlsSettingsFromFlags } from '../../framework/cluster/connect-options.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandExit } from '../../framework/command.js'
 import { catchInterrupts } from '../../framework/process/interrupts.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { type LoadReport, runLoad } from './load.js'
@@ -55,7 +55,7 @@ export async function runDatascale(ctx: CommandContext, options: DatascaleOption
         .map((line) => `${line}\n`)
         .join(''),
     )
-    throw new CommandError('', { exitCode: ExitCode.failure })
+    throw new CommandExit(ExitCode.failure)
   }
   const megabytes = ((bytesAfter - bytesBefore) / (1024 * 1024)).toFixed(2)
   await ctx.write(`PASS: Approximate system memory used : ${megabytes} MB.\n`)
@@ -86,7 +86,7 @@ async function measureMemory(ctx: CommandContext, when: 'before' | 'after'): Pro
   await ctx.write(
     `FAIL: Could not read process_resident_memory_bytes ${when} the put operations.\n`,
   )
-  throw new CommandError('', { exitCode: ExitCode.failure })
+  throw new CommandExit(ExitCode.failure)
 }
 
 const memoryMetric = 'process_resident_memory_bytes'

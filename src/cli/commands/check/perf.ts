@@ -3,7 +3,7 @@
 
 import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandExit } from '../../framework/command.js'
 import { catchInterrupts } from '../../framework/process/interrupts.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { type LoadReport, runLoad } from './load.js'
@@ -47,7 +47,7 @@ export async function runPerf(ctx: CommandContext, options: PerfOptions): Promis
   }
   const { lines, isPassed } = evaluatePerfReport(report, options.perSecond)
   await ctx.write(lines.map((line) => `${line}\n`).join(''))
-  if (!isPassed) throw new CommandError('', { exitCode: ExitCode.failure })
+  if (!isPassed) throw new CommandExit(ExitCode.failure)
 }
 
 async function runTimedLoad(

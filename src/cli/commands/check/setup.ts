@@ -3,7 +3,6 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import { prefixRange } from '../../../connection/key-range.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import type { PutResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { withEndpoint } from '../../framework/cluster/endpoints.js'
 import { argToBytes, type CommandContext, goQuote, UsageError } from '../../framework/command.js'
@@ -39,7 +38,7 @@ export async function setUpCheck(
   if (responses.some(({ kvs }) => kvs.length > 0)) {
     throw new UsageError(
       `prefix ${goQuote(prefix)} has keys. Delete with ${hint} first`,
-      ExitCode.invalidInput,
+      'invalidInput',
     )
   }
   return connections

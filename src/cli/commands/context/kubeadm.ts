@@ -13,7 +13,6 @@
 import path from 'node:path'
 import { parse } from 'yaml'
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Files } from '../../../platform/files.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { parseCsvList, parseLocalPath } from '../../framework/arguments/flag-values.js'
@@ -55,12 +54,12 @@ export async function readKubeadmFields(location: string, files: Files): Promise
     files,
   )
   if (manifest !== undefined) return readManifestFields(manifest, files)
-  if (stat === undefined) throw new UsageError(`${location} does not exist`, ExitCode.failure)
+  if (stat === undefined) throw new UsageError(`${location} does not exist`, 'failure')
   const expected = `ca.crt with a client certificate, ${etcdManifest} or ${apiServerManifest}`
   throw new UsageError(
     `no kubeadm files in ${location} (expected ${expected}): ` +
       'is this a kubeadm control plane node?',
-    ExitCode.failure,
+    'failure',
   )
 }
 
@@ -111,10 +110,7 @@ async function readPod(manifest: string, files: Files): Promise<Pod> {
   const etcd = findContainer('etcd')
   const container = etcd ?? findContainer('kube-apiserver')
   if (container === undefined) {
-    throw new UsageError(
-      `${manifest} is not a pod that runs etcd or kube-apiserver`,
-      ExitCode.failure,
-    )
+    throw new UsageError(`${manifest} is not a pod that runs etcd or kube-apiserver`, 'failure')
   }
   const toHostPath = (file: string | undefined): string | undefined => {
     const mount = container.mounts.find(
@@ -179,7 +175,7 @@ async function readConfigFlags(
       return value ? [[name, value] as const] : []
     })
   const urls = stringFields(config, ['listen-client-urls', 'advertise-client-urls'])
-  if (urls.length === 0) throw new UsageError(`${subject} has no client URLs`, ExitCode.failure)
+  if (urls.length === 0) throw new UsageError(`${subject} has no client URLs`, 'failure')
   return new Map([...urls, ...stringFields(security, ['trusted-ca-file', 'cert-file', 'key-file'])])
 }
 
@@ -192,7 +188,7 @@ async function readYaml(
     return parse((await files.readFile(file)).toString())
   } catch (error) {
     const [line] = (systemErrorText(error) ?? errorMessage(error)).split('\n')
-    throw new UsageError(`${subject} cannot be read: ${line}`, ExitCode.failure)
+    throw new UsageError(`${subject} cannot be read: ${line}`, 'failure')
   }
 }
 

@@ -8,10 +8,14 @@ import {
   UnknownUseError,
 } from '../../../data/snapshot/member/stopped-member.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { parseLocalPath } from '../../framework/arguments/flag-values.js'
 import { type ArgsDeclaration, ParseError } from '../../framework/arguments/parse.js'
-import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
+import {
+  type CommandContext,
+  CommandError,
+  CommandExit,
+  defineCommand,
+} from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { humanSize } from '../../output/numbers.js'
 
@@ -76,7 +80,7 @@ export async function withStoppedMember<T>(
   } catch (error) {
     if (!signal.aborted) throw error
     throw new CommandError('interrupted, nothing was changed', {
-      exitCode: ExitCode.interrupted,
+      code: 'interrupted',
       cause: error,
     })
   }
@@ -86,11 +90,11 @@ export async function withStoppedMember<T>(
 async function confirmStopped(ctx: CommandContext, { message }: UnknownUseError): Promise<void> {
   if (!ctx.isInteractive) {
     const advice = 'stop etcd, then repeat the command with TSCTL_ASSUME_STOPPED=1'
-    throw new CommandError(`${message}: ${advice}`, { exitCode: ExitCode.failure })
+    throw new CommandError(`${message}: ${advice}`)
   }
   ctx.warning(`Warning: ${message}; a running etcd would lose all later writes`)
   if (!(await ctx.confirm('Is etcd stopped?'))) {
-    throw new CommandError('nothing was changed', { exitCode: ExitCode.conditionNotMet })
+    throw new CommandError('nothing was changed', { code: 'conditionNotMet' })
   }
 }
 
@@ -112,9 +116,9 @@ export async function runOfflineDefrag(ctx: CommandContext, options: OfflineOpti
       'current-db-size-bytes': after,
     })
   } catch (error) {
-    if (error instanceof CommandError) throw error
+    if (error instanceof CommandError || error instanceof CommandExit) throw error
     const message = `Failed to defragment etcd data[${dataDir}] (${errorMessage(error)})`
-    throw new CommandError(message, { exitCode: ExitCode.failure, cause: error })
+    throw new CommandError(message, { cause: error })
   }
 }
 

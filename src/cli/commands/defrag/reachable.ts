@@ -1,7 +1,6 @@
 // This module selects the members for `defrag --cluster --skip-unreachable`.
 
 import { memberLabel } from '../../../connection/diagnosis/cluster-health.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
@@ -21,7 +20,6 @@ export async function listReachableEndpoints(ctx: CommandContext): Promise<reado
       ctx.warning(escapeControlCharacters(notice))
     }
   }
-  if (endpoints.length === 0)
-    throw new CommandError('no member responds', { exitCode: ExitCode.failure })
+  if (endpoints.length === 0) throw new CommandError('no member responds')
   return endpoints
 }

@@ -10,7 +10,6 @@
 import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { withEndpoint } from '../../framework/cluster/endpoints.js'
@@ -64,7 +63,7 @@ export async function runRollingDefrag(ctx: CommandContext, minFree?: MinFree): 
   }
   if (skipped.length === 0) return
   const message = `etcd cannot defragment a learner, so these were skipped: ${skipped.join(', ')}`
-  throw new CommandError(message, { exitCode: ExitCode.failure })
+  throw new CommandError(message)
 }
 
 const pollMembers = (ctx: CommandContext): Promise<readonly MemberView[]> =>
@@ -201,5 +200,5 @@ function stoppedError(
 ) {
   const remaining = views.filter(({ member }) => pendingIds.has(member.ID)).map(memberName)
   const message = `stopped: ${errorMessage(error)}; not yet defragmented: ${remaining.join(', ')}`
-  return new CommandError(message, { exitCode: ExitCode.failure, cause: error })
+  return new CommandError(message, { cause: error })
 }

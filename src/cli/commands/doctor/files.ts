@@ -12,10 +12,10 @@ import {
   inspectSnapshot,
   type WalInfo,
 } from '../../../data/snapshot/checks/examine.js'
+import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { withSource } from '../../framework/sources/sources.js'
-import { formatCount } from '../../ui/model/format.js'
 import { openBackupStore } from '../backup/folder.js'
 import { type FileFinding, okFileFinding, runFileCheck } from './finding.js'
 import { checkIntegrity } from './integrity.js'

@@ -1,9 +1,10 @@
 // This module checks for `doctor --from` whether a snapshot is intact, and whether etcd would start
 // on a data directory.
+
 import type { SnapshotInspection, WalInfo } from '../../../data/snapshot/checks/examine.js'
+import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../framework/command.js'
 import { humanSize } from '../../output/numbers.js'
-import { formatCount } from '../../ui/model/format.js'
 import { type FileFinding, okFileFinding } from './finding.js'
 import { type CheckedPaths, chooseRemedy } from './recovery-remedy.js'
 

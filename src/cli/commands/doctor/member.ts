@@ -15,7 +15,7 @@ import {
 } from '../../../connection/diagnosis/database-space.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { quotaWarningPercent } from '../../../connection/metrics/assess-metrics.js'
-import { formatRoughDuration } from '../../../connection/metrics/rough-duration.js'
+import { formatRoughDuration } from '../../../platform/durations.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { DatabaseRemedies } from '../../framework/hints/database-remedies.js'
 import { humanSize } from '../../output/numbers.js'

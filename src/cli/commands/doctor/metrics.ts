@@ -30,12 +30,12 @@ import {
   PeriodTracker,
 } from '../../../connection/metrics/member-period.js'
 import { type MemberReading, MetricsReader } from '../../../connection/metrics/metrics-reader.js'
-import { formatRoughDuration } from '../../../connection/metrics/rough-duration.js'
 import { waitAtMost } from '../../../connection/retry.js'
+import { formatRoughDuration } from '../../../platform/durations.js'
+import { formatCount } from '../../../platform/plural.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'
 import { hexId } from '../../output/numbers.js'
-import { formatCount } from '../../ui/model/format.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 import { TestWrites } from './test-writes.js'
 

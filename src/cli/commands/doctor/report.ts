@@ -1,9 +1,8 @@
 // This module prints the findings of `doctor` and its verdict, and decides the exit code.
 
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
-import { formatCount } from '../../ui/model/format.js'
 import type { Finding } from './finding.js'
 import { metricSteps } from './metrics.js'
 
@@ -58,9 +57,7 @@ export async function reportFindings(
       formatNonZero(failures.length, 'failure'),
       formatNonZero(warnings.length, 'warning'),
     ]
-    throw new CommandError(parts.filter((part) => part !== '').join(', '), {
-      exitCode: ExitCode.failure,
-    })
+    throw new CommandError(parts.filter((part) => part !== '').join(', '))
   }
   if (
     strict &&
@@ -69,7 +66,7 @@ export async function reportFindings(
   ) {
     const remedy = "--metrics-endpoints must match the members' --listen-metrics-urls"
     const message = `a disk was not measured, because its member's metrics are missing`
-    throw new CommandError(`${message}; ${remedy}`, { exitCode: ExitCode.failure })
+    throw new CommandError(`${message}; ${remedy}`)
   }
   if (isForReader) await printVerdict(ctx, findings, { isBrief })
 }

@@ -7,10 +7,10 @@ import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { serverMessageOf } from '../../../connection/errors.js'
 import { GuardError } from '../../../connection/guard.js'
 import { isUnsupported } from '../../../connection/unnamed-errors.js'
+import { formatCount } from '../../../platform/plural.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../framework/command.js'
-import { formatCount } from '../../ui/model/format.js'
 import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
 
 export interface ClusterCheckDeps {

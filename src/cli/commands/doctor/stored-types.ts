@@ -5,9 +5,9 @@
 
 import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
+import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
-import { formatCount } from '../../ui/model/format.js'
 import { type FileFinding, okFileFinding } from './finding.js'
 
 /**

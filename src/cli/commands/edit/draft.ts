@@ -3,7 +3,6 @@
 
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
 export interface Draft {
@@ -37,9 +36,7 @@ export async function createDraft(
   }
   const read = async (): Promise<Buffer> => {
     if (!(await files.exists(file))) {
-      throw new CommandError('nothing written: the editor has removed the file', {
-        exitCode: ExitCode.failure,
-      })
+      throw new CommandError('nothing written: the editor has removed the file')
     }
     const content = await files.readFile(file)
     return endsWithNewline(value) ? content : stripTrailingNewline(content)

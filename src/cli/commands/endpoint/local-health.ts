@@ -4,7 +4,6 @@
 
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { tlsSettingsFromFlags } from '../../framework/cluster/connect-options.js'
 import { elapsedNs } from '../../framework/cluster/endpoints.js'
@@ -26,7 +25,7 @@ export async function runLocalHealth(ctx: CommandContext): Promise<void> {
     }
   } else await ctx.print({ kind: 'endpointHealth', rows })
   if (rows.every(({ health }) => health)) return
-  throw new CommandError('unhealthy member', { exitCode: ExitCode.failure })
+  throw new CommandError('unhealthy member')
 }
 
 async function checkLiveness(ctx: CommandContext, endpoint: string): Promise<EndpointHealth> {

@@ -22,7 +22,6 @@ import {
   valueFileName,
 } from '../../../data/keyspace/export/file-names.js'
 import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { formatJson, type Value } from '../../output/value.js'
@@ -44,9 +43,7 @@ export async function exportToFolder(
   const { files } = ctx
   if (header.count > folderKeysMax) {
     const message = `there are ${header.count} keys, but --to-dir supports at most ${folderKeysMax}`
-    throw new CommandError(`${message}: export them to a single file`, {
-      exitCode: ExitCode.failure,
-    })
+    throw new CommandError(`${message}: export them to a single file`)
   }
   await requireReplaceableFolder(ctx, folder)
   const stagingDir = path.join(folder, stagingName)
@@ -114,9 +111,7 @@ async function requireReplaceableFolder({ files }: CommandContext, folder: strin
   const message = stat?.isDirectory
     ? 'is not empty and is not an earlier export'
     : 'is not a folder'
-  throw new CommandError(`${folder} ${message}: choose another folder`, {
-    exitCode: ExitCode.failure,
-  })
+  throw new CommandError(`${folder} ${message}: choose another folder`)
 }
 
 type Files = CommandContext['files']

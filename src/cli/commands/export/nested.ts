@@ -13,7 +13,6 @@ import {
   startsWith,
 } from '../../../data/keyspace/key-directory.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
 import { isErrorMessage } from '../import/error-message.js'
@@ -44,7 +43,7 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   const [first] = entries
   if (first === undefined) {
     const problem = `there are no keys to export under ${displayText(directory.prefix)}`
-    throw new CommandError(problem, { exitCode: ExitCode.failure })
+    throw new CommandError(problem)
   }
   if (isErrorMessage(entries, `${directory.separator}`)) {
     throw cannotExport(
@@ -73,13 +72,10 @@ const tooLargeError = (key: Buffer): CommandError =>
   new CommandError(
     `too much data for --nested: at the key ${displayText(key)}, the file would exceed the 4 MB ` +
       'that `import` reads; export fewer keys, or leave out --nested',
-    { exitCode: ExitCode.failure },
   )
 
 const cannotExport = (key: Buffer, reason: string): CommandError =>
-  new CommandError(`cannot export ${displayText(key)} with --nested: ${reason}`, {
-    exitCode: ExitCode.failure,
-  })
+  new CommandError(`cannot export ${displayText(key)} with --nested: ${reason}`)
 
 /** A character of the file stands for at most this many bytes of a value. */
 const bytesPerCharacterMax = 3

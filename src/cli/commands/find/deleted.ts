@@ -1,4 +1,5 @@
 // `find --deleted` prints the keys that no longer exist, each as it last was, with its deletion.
+
 import type { DeletedKey, Deletion } from '../../../data/keyspace/deleted/deleted-keys.js'
 import {
   type FoundKey,
@@ -6,6 +7,7 @@ import {
   sortRows,
 } from '../../../data/keyspace/search/sort-results.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
+import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../framework/command.js'
 import {
   formatDeletionRevision,
@@ -54,8 +56,7 @@ export async function printDeletedKeys(
     listing.writeKey(out, kv)
   })
   if (leasedCount > 0) {
-    const keys =
-      leasedCount === 1 ? '1 key had a lease and is' : `${leasedCount} keys had a lease and are`
+    const keys = formatCount(leasedCount, 'key had a lease and is', 'keys had a lease and are')
     ctx.warning(`${keys} left out; --include-leased lists such keys`)
   }
   reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount })

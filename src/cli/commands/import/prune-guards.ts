@@ -9,7 +9,6 @@ import { childPrefix, directoryRanges } from '../../../data/keyspace/key-directo
 import { isSkipped, type PlanItem } from '../../../data/keyspace/plans/plan.js'
 import { lookUpKeys } from '../../../data/keyspace/sources/key-lookup.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { UsageError } from '../../framework/command.js'
 import { requireNonEmptySource } from '../../framework/plans/execute-plan.js'
 import { displayText } from '../../output/display-text.js'
@@ -25,7 +24,7 @@ export async function requirePrunableInput(
     if (kind === 'export')
       throw new UsageError('--prune needs a prefix: without one it could delete every key')
     const reason = 'the input names no prefix to prune and may be incomplete'
-    throw new UsageError(`${name}: --prune needs --to-prefix, because ${reason}`, ExitCode.failure)
+    throw new UsageError(`${name}: --prune needs --to-prefix, because ${reason}`, 'failure')
   }
   await requireNonEmptySource({ name, countKeys: async () => [keyCount] }, directory)
   if (kind === 'keyList') {
@@ -37,7 +36,7 @@ export async function requirePrunableInput(
       'so --to-prefix would add that prefix twice'
     throw new UsageError(
       `${name}: ${problem}; remove it from the keys, or import a file written by \`tsctl export\``,
-      ExitCode.failure,
+      'failure',
     )
   }
   if (kind === 'export' || keyCount > errorFieldsMax) return
@@ -49,7 +48,7 @@ export async function requirePrunableInput(
   if (isErrorMessage(settings, `${directory.separator}`))
     throw new UsageError(
       `${name} holds only an error message; the command that wrote it may have failed`,
-      ExitCode.failure,
+      'failure',
     )
 }
 
@@ -79,10 +78,7 @@ export async function requirePrunablePrefix(plan: PrunePlan): Promise<void> {
     if (key === undefined) continue
     const problem = `nothing written: --prune would delete ${displayText(key)}`
     const advice = 'if the prefix is right, import once without --prune, and then again with it'
-    throw new UsageError(
-      `${problem}, but the prefix looks wrong: ${cause}; ${advice}`,
-      ExitCode.failure,
-    )
+    throw new UsageError(`${problem}, but the prefix looks wrong: ${cause}; ${advice}`, 'failure')
   }
 }
 

@@ -1,7 +1,7 @@
 // This module lets commands identify a member by name (`member remove m3`), where etcdctl accepts
 // only IDs. An existing member ID takes precedence over a name that looks like an ID. When the
 // program is invoked as `etcdctl`, only IDs are accepted.
-import { ExitCode } from '../../../platform/exit-codes.js'
+
 import {
   type CommandContext,
   type CommandLine,
@@ -50,7 +50,7 @@ export async function resolveMemberId(
   if (members.some(({ ID }) => ID === memberId)) return memberId
   const [match, ...otherMatches] = members.filter((member) => member.name === name)
   if (otherMatches.length > 0)
-    throw new UsageError(`several members are named ${name}; specify an ID`, ExitCode.failure)
+    throw new UsageError(`several members are named ${name}; specify an ID`, 'failure')
   if (match !== undefined) return match.ID
   if (memberId !== '') return memberId
   throw invalidIdError(describeHexParseError(name, 'unsigned') ?? '')

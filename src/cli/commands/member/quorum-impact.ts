@@ -9,6 +9,7 @@ import {
   isVoter,
 } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import { formatCount } from '../../../platform/plural.js'
 import { quorumSize } from '../../../protocol/etcd/quorum-size.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -83,7 +84,7 @@ function describeQuorum(
   const consequence = losesQuorum
     ? 'the cluster cannot accept writes'
     : describeTolerance(healthy - needed)
-  const healthyText = `${healthy} ${healthy === 1 ? 'is' : 'are'} healthy`
+  const healthyText = `${formatCount(healthy, 'is', 'are')} healthy`
   const quorumText = `with ${count} voting members the quorum is ${needed}`
   const text = `${quorumText}, and ${healthyText}: ${consequence}${untilSuffix}`
   return { text, losesQuorum }

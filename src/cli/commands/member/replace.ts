@@ -5,7 +5,6 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import { pause } from '../../../connection/retry.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
@@ -108,7 +107,7 @@ function printNextSteps(
 }
 
 const nothingChangedError = (reason: string): CommandError =>
-  new CommandError(`nothing was changed: ${reason}`, { exitCode: ExitCode.failure })
+  new CommandError(`nothing was changed: ${reason}`)
 
 /**
  * Throws if the cluster would reject the new member, which would otherwise happen only after the

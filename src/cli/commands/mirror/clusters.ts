@@ -9,7 +9,6 @@ import {
   type MirrorSettings,
   type PositionDeps,
 } from '../../../data/mirror/mirror.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { clusterName } from '../../framework/cluster/cluster-context.js'
 import { requireSingleCluster } from '../../framework/cluster/single-cluster.js'
@@ -65,7 +64,7 @@ export function explainDenial(error: unknown, { source, destination, positionKey
     `${quoteGoString(source.prefix)} in the source, and readwrite permission for the prefix ` +
     `${quoteGoString(destination.prefix)} and the key ${quoteGoString(positionKey)} ` +
     'in the destination'
-  return new CommandError(message, { exitCode: ExitCode.failure })
+  return new CommandError(message)
 }
 
 export function formatMirrorCommand(
@@ -88,5 +87,4 @@ export const noMirrorError = ({ name, positionKey }: MirrorTarget): Error =>
   new CommandError(
     `${name} has no such mirror: the key ${quoteGoString(positionKey)} does not exist; ` +
       '`mirror status` without a prefix lists the mirrors',
-    { exitCode: ExitCode.failure },
   )

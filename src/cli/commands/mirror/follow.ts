@@ -8,7 +8,7 @@ import { type MirrorSettings, ResetRequiredError } from '../../../data/mirror/mi
 import { requireNoOverlap } from '../../../data/mirror/overlap.js'
 import type { Position } from '../../../data/mirror/position.js'
 import type { Log } from '../../../platform/log.js'
-import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
+import { type CommandContext, defineCommand } from '../../framework/command.js'
 import { logOutages } from '../../framework/hints/waiting-notice.js'
 import { declareLogFlags, resolveAgentLog, runWithLog } from '../../framework/log/agent-log.js'
 import {
@@ -93,7 +93,7 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
       'to mirror with these arguments, first run `mirror reset`, ' +
       "which overwrites the destination with the source's keys; " +
       `preview it with:\n  ${reset} --dry-run`
-    throw new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode })
+    throw new ResetRequiredError(`${error.message}\n${advice}`)
   } finally {
     stopCatching()
     metricsServer?.close()

@@ -1,5 +1,6 @@
 // `mirror promote <prefix> [new-prefix]` ends a mirror, so that applications can use the copy.
 
+import { ConnectionError } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { fetchHeader } from '../../../data/mirror/comparison.js'
@@ -8,7 +9,7 @@ import type { Position } from '../../../data/mirror/position.js'
 import { readPosition } from '../../../data/mirror/position-store.js'
 import { forcePromotion, promoteMirror } from '../../../data/mirror/promote.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { exitCodeOfError } from '../../../platform/exit-codes.js'
+import { formatCount } from '../../../platform/plural.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
@@ -16,7 +17,6 @@ import {
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
-import { formatCount } from '../../ui/model/format.js'
 import { declareMirrorArgs, parseMirrorOptions } from './arguments.js'
 import {
   connectToTarget,
@@ -91,9 +91,8 @@ async function reachSource(
     const cause = error instanceof Error ? error.cause : undefined
     if (!isTransientFailure(error) && !isTransientFailure(cause)) throw error
     const problem = `nothing was promoted: the source does not respond (${errorMessage(error)})`
-    throw new CommandError(`${problem}; if it is lost, add --force`, {
-      exitCode: exitCodeOfError(error),
-    })
+    const code = error instanceof ConnectionError ? 'noConnection' : 'failure'
+    throw new CommandError(`${problem}; if it is lost, add --force`, { code })
   }
 }
 

@@ -5,13 +5,13 @@ import { prefixRange } from '../../../connection/key-range.js'
 import { hasErrorCode, positionDirectory } from '../../../data/mirror/mirror.js'
 import { type Position, parsePosition } from '../../../data/mirror/position.js'
 import { readPosition } from '../../../data/mirror/position-store.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { formatDuration } from '../../../platform/durations.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import { CommandError, defineCommand, UsageError } from '../../framework/command.js'
 import { alignColumns } from '../../output/aligned-columns.js'
 import type { Column } from '../../output/column.js'
 import { loadTerminal, type Terminal } from '../../output/terminal.js'
-import { escapeInvisible, formatDuration } from '../../ui/model/format.js'
+import { escapeInvisible } from '../../ui/model/format.js'
 import { declareDestinationFlags, parseDestinationOptions } from './arguments.js'
 import { connectToTarget, type MirrorTarget, noMirrorError } from './clusters.js'
 
@@ -61,8 +61,7 @@ export const mirrorStatusCommand = defineCommand({
   },
 })
 
-const failure = (message: string): Error =>
-  new CommandError(message, { exitCode: ExitCode.failure })
+const failure = (message: string): Error => new CommandError(message)
 
 async function readOne(target: MirrorTarget): Promise<Position> {
   const stored = await readPosition(target)

@@ -3,7 +3,6 @@
 
 import { revokeLease } from '../../../connection/concurrency/session.js'
 import type { Connection } from '../../../connection/connect.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import type {
   Compare,
   DeepPartial,
@@ -58,9 +57,7 @@ export async function putConditionally(
   const [currentKv] = first?.response_range?.kvs ?? []
   const state =
     currentKv === undefined ? 'does not exist' : describeMismatch(condition, currentKv.mod_revision)
-  throw new CommandError(`nothing written: ${goQuote(key)} ${state}`, {
-    exitCode: ExitCode.conditionNotMet,
-  })
+  throw new CommandError(`nothing written: ${goQuote(key)} ${state}`, { code: 'conditionNotMet' })
 }
 
 /** Says which condition an existing key does not meet. */

@@ -10,6 +10,7 @@ import {
 } from '../../../data/keyspace/deleted/plan-undelete.js'
 import { LiveLeases } from '../../../data/keyspace/plans/kept-leases.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
+import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../framework/command.js'
 import {
   formatDeletionTime,
@@ -64,7 +65,7 @@ async function confirmDeletions(
 ): Promise<void> {
   const earlierCount = groups.reduce((rest, group) => rest - group.keyCount, keyCount)
   const lines = groups.map(formatGroup)
-  if (earlierCount > 0) lines.push(`earlier: ${formatKeyCount(earlierCount)}`)
+  if (earlierCount > 0) lines.push(`earlier: ${formatCount(earlierCount, 'key')}`)
   ctx.writeStderr(lines.map((line) => `  ${line}\n`).join(''))
   const { revision } = groups[0]?.deletion ?? {}
   if (revision !== undefined)
@@ -79,7 +80,5 @@ function formatGroup({ deletion, keyCount, firstKeys }: DeletionGroup): string {
   const when = revision === undefined ? `after revision ${revisionBefore}` : `revision ${revision}`
   const timeText = time === undefined ? '' : `, ${formatDeletionTime(deletion)}`
   const keys = [...firstKeys.map(displayText), ...(keyCount > firstKeys.length ? ['…'] : [])]
-  return `${when}${timeText}: ${formatKeyCount(keyCount)} (${keys.join(', ')})`
+  return `${when}${timeText}: ${formatCount(keyCount, 'key')} (${keys.join(', ')})`
 }
-
-const formatKeyCount = (count: number): string => (count === 1 ? '1 key' : `${count} keys`)

@@ -17,7 +17,6 @@
 
 import { parse } from 'yaml'
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { UsageError } from '../../framework/command.js'
 import { allSettings, type FlagLookup, type SettingDescription } from './setting.js'
 
@@ -79,7 +78,7 @@ function unknownSecurityKeyError(path: readonly string[]): UsageError {
   const key = path.join('.')
   return new UsageError(
     `${key} in the configuration file is not a known TLS setting and would not be enforced`,
-    ExitCode.failure,
+    'failure',
   )
 }
 
@@ -89,14 +88,14 @@ function parseYaml(content: string): unknown {
     return parse(content, { version: '1.1', uniqueKeys: true, intAsBigInt: true })
   } catch (error) {
     const [line] = errorMessage(error).split('\n')
-    throw new UsageError(`error converting YAML to JSON: ${line}`, ExitCode.failure)
+    throw new UsageError(`error converting YAML to JSON: ${line}`, 'failure')
   }
 }
 
 function expectMapping(value: unknown, description: string): Record<string, unknown> {
   if (value === null || value === undefined) return {}
   if (typeof value === 'object' && !Array.isArray(value)) return { ...value }
-  throw new UsageError(`invalid ${description}: not a mapping`, ExitCode.failure)
+  throw new UsageError(`invalid ${description}: not a mapping`, 'failure')
 }
 
 function toFlagValue(setting: SettingDescription, value: unknown): string {
@@ -122,5 +121,5 @@ const quoteListItem = (text: string): string =>
  */
 function scalarText(name: string, value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value ?? '')
-  throw new UsageError(`invalid ${name} in the configuration file: not a string`, ExitCode.failure)
+  throw new UsageError(`invalid ${name} in the configuration file: not a string`, 'failure')
 }

@@ -1,7 +1,6 @@
 // This module declares and parses the server flags, using etcd's flag names, ETCD_* variables and
 // error messages. `tsctl server` and `tsctl run` share it.
 
-import { ExitCode } from '../../../platform/exit-codes.js'
 import type { LogLevel } from '../../../platform/log.js'
 import { type ConfigOf, defaultsOf, type Settings } from '../../../server/setting.js'
 import { parseBool, ValueError } from '../../framework/arguments/flag-values.js'
@@ -129,7 +128,7 @@ function parseFlagValue<T>(flag: string, text: string, parse: (text: string) => 
     if (!(error instanceof ValueError)) throw error
     throw new UsageError(
       `invalid value "${text}" for flag --${flag}: ${error.message}`,
-      ExitCode.invalidServerFlag,
+      'invalidServerFlag',
     )
   }
 }
@@ -149,7 +148,7 @@ function requestsUnsupportedBehavior(setting: UnsupportedSetting, flagLookup: Fl
   const allowedSuffix = allowedValues.map((candidate) => `, only ${candidate}`).join('')
   throw new UsageError(
     `--${flag}=${text} is not supported by this server${allowedSuffix}: ${about}`,
-    ExitCode.failure,
+    'failure',
   )
 }
 

@@ -1,5 +1,5 @@
 // This module asks before a backup is restored with other users and roles than its moment had.
-import { ExitCode } from '../../../platform/exit-codes.js'
+
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
 /** The declaration of --yes. */
@@ -20,9 +20,9 @@ export async function confirmOtherUsers(
   if (!ctx.isInteractive) {
     const problem = 'the users and roles may be out of date'
     throw new CommandError(`nothing written: ${problem}; use --yes to accept them`, {
-      exitCode: ExitCode.conditionNotMet,
+      code: 'conditionNotMet',
     })
   }
   if (await ctx.confirm('Continue with these users and roles?')) return
-  throw new CommandError('nothing written', { exitCode: ExitCode.conditionNotMet })
+  throw new CommandError('nothing written', { code: 'conditionNotMet' })
 }

@@ -15,7 +15,7 @@ import { saveMomentAsSnapshot } from '../../../data/keyspace/sources/save-source
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { KeyReader } from '../../../data/snapshot/keys/key-reader.js'
 import { parseInitialMembers, type RestoreOptions } from '../../../data/snapshot/member/restore.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/terminal/progress-line.js'
 import { confirmOtherUsers } from './confirm-users.js'
@@ -72,14 +72,14 @@ async function requireStoppedBackup(ctx: CommandContext, { path }: MomentSpec): 
     `${path} is still being written, ` +
     'so --bump-revision could give each member a different revision'
   const advice = 'stop `backup follow` until all members are restored'
-  throw new CommandError(`nothing restored: ${problem}; ${advice}`, { exitCode: ExitCode.failure })
+  throw new CommandError(`nothing restored: ${problem}; ${advice}`)
 }
 
 async function summarize(saved: ResolvedMoment): Promise<string> {
   const keyCount = await countKeys(saved)
   const time = await readMomentTime(saved)
   const timeText = time === undefined ? '' : `, ${formatLocalTime(time)}`
-  const keysText = `${keyCount} ${keyCount === 1 ? 'key' : 'keys'}`
+  const keysText = formatCount(keyCount, 'key')
   return `restored revision ${saved.moment.revision}${timeText}: ${keysText}`
 }
 

@@ -10,7 +10,6 @@ import {
   restoreDefaults,
   restoreSnapshot,
 } from '../../../data/snapshot/member/restore.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { parseLocalPath, parseUint64 } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
@@ -128,7 +127,7 @@ export const restoreCommand = defineCommand({
         ctx.hint('to start the restored member', formatStartCommand(restore, dataDir))
     } catch (error) {
       if (!signal.aborted) throw error
-      const options = { exitCode: ExitCode.interrupted, cause: error }
+      const options = { code: 'interrupted', cause: error } as const
       throw new CommandError('interrupted, nothing was restored', options)
     }
   },
@@ -161,8 +160,7 @@ async function withSnapshotFile<T>(
     return withObjectKeptOpen(ctx, file, () => work(file, restore))
   }
   const tempFile = `${target}.snapshot`
-  if (await ctx.files.exists(tempFile))
-    throw new CommandError(`${tempFile} already exists`, { exitCode: ExitCode.failure })
+  if (await ctx.files.exists(tempFile)) throw new CommandError(`${tempFile} already exists`)
   const { prepareRestore } = await import('./restore-backup.js')
   try {
     const prepared = await prepareRestore(ctx, backupSpec, { tempFile, restore, yes })
@@ -184,7 +182,7 @@ async function rejectContextName(ctx: CommandContext, file: string): Promise<voi
     ? `specify its backup instead: ${backup}${moment}`
     : 'specify a snapshot file or the location of a backup'
   const problem = `${name} is a context, which \`snapshot restore\` does not read`
-  throw new CommandError(`${problem}; ${advice}`, { exitCode: ExitCode.failure })
+  throw new CommandError(`${problem}; ${advice}`)
 }
 
 /**

@@ -1,11 +1,11 @@
 // This module implements `snapshot save --salvage`. It prints what was recovered and what is lost.
+
 import { isExact, type RevisionRange, type SalvageReport } from '../../../data/salvage/report.js'
 import { salvage } from '../../../data/salvage/salvage.js'
 import type { SalvageSource } from '../../../data/salvage/source-paths.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
-import { formatCount } from '../../ui/model/format.js'
 import { formatRestoreCommand } from './restore-command.js'
 import { parseObjectLocation, uploadViaTempFile } from './upload.js'
 
@@ -24,7 +24,7 @@ export async function runSalvage(
   const report = await saving.catch((cause) => {
     if (!ctx.signal.aborted) throw cause
     throw new CommandError('interrupted, nothing was saved', {
-      exitCode: ExitCode.interrupted,
+      code: 'interrupted',
       cause,
     })
   })
@@ -44,7 +44,7 @@ export async function runSalvage(
     ctx.warning('start etcd with both new directories: the old WAL would corrupt the restored data')
   if (isExact(report.losses)) return
   throw new CommandError(`${file} was saved, but it is not an exact copy of ${source.path}`, {
-    exitCode: ExitCode.conditionNotMet,
+    code: 'conditionNotMet',
   })
 }
 

@@ -159,7 +159,7 @@ function streamErrorMessage(error: Error): string {
 
 /** Creates the error for a failed save, which has exit code 5 as in etcdctl. */
 const saveError = (message: string, cause?: unknown): CommandError =>
-  new CommandError(message, { exitCode: ExitCode.interrupted, cause })
+  new CommandError(message, { code: 'interrupted', cause })
 
 async function connectToOneMember(ctx: CommandContext): Promise<Connection> {
   if (ctx.globals.endpoints.length === 1) return ctx.connect()

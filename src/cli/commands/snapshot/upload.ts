@@ -7,7 +7,6 @@ import path from 'node:path'
 import { ignoreDenial } from '../../../data/s3/errors.js'
 import { parseS3Location, type S3Location } from '../../../data/s3/location.js'
 import type { SnapshotTarget } from '../../../data/snapshot/file/save.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 
 /**
@@ -37,7 +36,7 @@ export async function withUpload<T>(
   const children = (await bucket.list(`${objectName}/`).catch(ignoreDenial)) ?? []
   if (children.length > 0) {
     const problem = `${bucket.name}/${objectName} is a folder that contains ${children[0]?.name}`
-    throw new CommandError(`${problem}: choose another name`, { exitCode: ExitCode.failure })
+    throw new CommandError(`${problem}: choose another name`)
   }
   const upload = bucket.createUpload(objectName)
   try {

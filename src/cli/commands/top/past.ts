@@ -5,7 +5,6 @@ import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { countPastWrites, type PastWritesQuery } from '../../../data/keyspace/writes/past-writes.js'
 import type { WriteGrouping } from '../../../data/keyspace/writes/write-counter.js'
 import { parseS3Location } from '../../../data/s3/location.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { contextBackupSpec } from '../../framework/sources/context-backup.js'
 import { resolveStoredLocation } from '../../framework/sources/location.js'
@@ -36,7 +35,7 @@ export async function reportOnBackup(ctx: CommandContext, options: PastOptions):
     const problem = (await ctx.files.exists(path)) ? 'is not a continuous backup' : 'does not exist'
     throw new UsageError(
       `${path} ${problem}; top needs a folder written by "backup follow"`,
-      ExitCode.failure,
+      'failure',
     )
   }
   const { tally, fromTime, toTime, notices } = await countPastWrites(ctx, backup, {

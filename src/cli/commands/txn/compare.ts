@@ -5,7 +5,7 @@
 // The targets are ver, version, c, create, m, mod, val, value and lease. The operators are =, !=, >
 // and <. The key and the value are Go string literals, even if the value is a number. A lease ID is
 // hexadecimal, as everywhere on the command line. Any text after the value is ignored.
-import { ExitCode } from '../../../platform/exit-codes.js'
+
 import type { Compare, DeepPartial } from '../../../protocol/etcd/gen/rpc.js'
 import { parseDecimalInt64, ValueError } from '../../framework/arguments/flag-values.js'
 import { SyntaxProblem, unquoteGoString } from '../../framework/arguments/input-lines.js'
@@ -51,7 +51,7 @@ export function parseCompareFlag(line: string): DeepPartial<Compare> {
 }
 
 const malformedError = (detail: string): CommandError =>
-  new CommandError(`malformed comparison: ${detail}`, { exitCode: ExitCode.invalidInput })
+  new CommandError(`malformed comparison: ${detail}`, { code: 'invalidInput' })
 
 /** The operators, mapped to the protobuf enum Compare.CompareResult. */
 const resultsByOperator: ReadonlyMap<string, Compare['result']> = new Map([
@@ -108,7 +108,7 @@ function parseTargetValue(
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
     const problem = `invalid txn compare request: ${line}`
-    throw new CommandError(problem, { exitCode: ExitCode.invalidInput, cause: error })
+    throw new CommandError(problem, { code: 'invalidInput', cause: error })
   }
 }
 

@@ -1,6 +1,6 @@
 // This module parses one operation of `tsctl txn`. An operation is a line with the same syntax,
 // validation and exit codes as the `put`, `get` or `del` command, but without global flags.
-import { ExitCode } from '../../../platform/exit-codes.js'
+
 import type { DeepPartial, RequestOp } from '../../../protocol/etcd/gen/rpc.js'
 import { SyntaxProblem, stripTokens, tokenize } from '../../framework/arguments/input-lines.js'
 import {
@@ -74,7 +74,7 @@ function tokenizeLine(line: string): string[] {
 }
 
 const invalidInputError = (message: string): CommandError =>
-  new CommandError(message, { exitCode: ExitCode.invalidInput })
+  new CommandError(message, { code: 'invalidInput' })
 
 /** The flags of a command that its operation accepts. All others are rejected as unknown. */
 interface OperationFlags {

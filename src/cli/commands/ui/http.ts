@@ -17,7 +17,7 @@ import { setMaxListeners } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { OperatingError } from '../../../platform/operating-error.js'
 import { ownValue } from '../../../platform/own-value.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { ScreenError } from '../../ui/model/screen-error.js'
@@ -65,8 +65,8 @@ const headers = {
 }
 
 /** A rejected request, with its HTTP status code. */
-class Refusal extends Error {
-  override readonly name = 'Refusal'
+class Refusal extends OperatingError {
+  readonly code = 'uiRequestRefused'
   readonly status: number
 
   constructor(status: number, message: string) {
@@ -217,7 +217,7 @@ function listen(server: Server, port: number): Promise<void> {
       const problem = isPortInUse
         ? `port ${port} is already in use; choose another --port`
         : error.message
-      reject(new CommandError(problem, { exitCode: ExitCode.failure, cause: error }))
+      reject(new CommandError(problem, { cause: error }))
     })
     server.listen(port, '127.0.0.1', resolve)
   })

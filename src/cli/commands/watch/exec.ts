@@ -2,11 +2,12 @@
 // command receives the event in environment variables and inherits standard output and standard
 // error. As in etcdctl, it gets no standard input, except with `-w jsonl`, where it receives the
 // event's JSON line.
+
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { quoteGoString, quoteGoStringList } from '../../../protocol/etcd/quote.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandExit } from '../../framework/command.js'
 import { describeChildFailure, signalExitError } from '../../framework/process/child-process.js'
 import { supervise } from '../../framework/process/supervisor.js'
 
@@ -14,7 +15,7 @@ import { supervise } from '../../framework/process/supervisor.js'
 const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGQUIT', 'SIGBREAK']
 
 /**
- * Runs `command` for each event. If it fails, prints the reason and throws a `CommandError` without
+ * Runs `command` for each event. If it fails, prints the reason and throws a `CommandExit` without
  * a message.
  */
 export async function runForEvents(
@@ -35,7 +36,7 @@ export async function runForEvents(
     const failure = describeChildFailure(exit)
     if (failure === undefined) continue
     ctx.writeStderr(`command ${quoteGoStringList(command)} error (${failure})\n`)
-    throw new CommandError('', { exitCode: ExitCode.failure })
+    throw new CommandExit(ExitCode.failure)
   }
 }
 

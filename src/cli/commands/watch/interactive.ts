@@ -5,7 +5,6 @@
 
 import type { Watch } from '../../../connection/connect.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { readLines, SyntaxProblem, tokenize } from '../../framework/arguments/input-lines.js'
 import {
   collectFlags,
@@ -103,9 +102,7 @@ export async function runInteractiveWatch(
       } else await Promise.race([startWatch(request.watch), failed])
     }
     if (ctx.signal.aborted) return
-    throw new CommandError('error reading watch request line: EOF', {
-      exitCode: ExitCode.invalidInput,
-    })
+    throw new CommandError('error reading watch request line: EOF', { code: 'invalidInput' })
   } finally {
     sessionEnd.abort()
     await Promise.all(watchTasks)
@@ -167,7 +164,7 @@ function tokenizeLine(line: string): string[] {
     return tokenize(line)
   } catch (error) {
     if (!(error instanceof SyntaxProblem)) throw error
-    throw new CommandError(error.message, { exitCode: ExitCode.invalidInput, cause: error })
+    throw new CommandError(error.message, { code: 'invalidInput', cause: error })
   }
 }
 

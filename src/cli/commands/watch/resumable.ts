@@ -16,7 +16,6 @@ import {
   parseCheckpoint,
 } from '../../../connection/watch/watch-checkpoint.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchCreateRequest_FilterType, WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
@@ -90,14 +89,14 @@ export async function* startResumableWatch(
     throw new CommandError(
       `only ${eventCount - remainingCount} of ${eventCount} ${eventNoun} arrived`,
       {
-        exitCode: ExitCode.conditionNotMet,
+        code: 'conditionNotMet',
       },
     )
   }
   // Without a response, the absence of events does not show that nothing has changed.
   if (timeoutController.signal.aborted && !hasResponse) {
     throw new CommandError('timed out before any server accepted the watch', {
-      exitCode: ExitCode.noConnection,
+      code: 'noConnection',
       cause: connection.lastConnectError,
     })
   }
@@ -156,7 +155,7 @@ async function* watchSteps(
     if (!initial) {
       const advice = 'use --initial to print the existing keys and watch from there'
       const problem = `${resumeFailure.reason}; ${advice}`
-      throw new CommandError(problem, { exitCode: ExitCode.failure })
+      throw new CommandError(problem)
     }
     ctx.warning(
       `${resumeFailure.reason}; keys that were deleted in the meantime may not be reported`,
@@ -391,9 +390,7 @@ async function readCheckpoint(ctx: CommandContext, file: string): Promise<Checkp
   if (!(await ctx.files.exists(file))) return undefined
   const checkpoint = parseCheckpoint((await ctx.files.readFile(file)).toString().trim())
   if (checkpoint !== undefined) return checkpoint
-  throw new CommandError(`${file} has no revision; was it written by \`watch --state\`?`, {
-    exitCode: ExitCode.failure,
-  })
+  throw new CommandError(`${file} has no revision; was it written by \`watch --state\`?`)
 }
 
 /**

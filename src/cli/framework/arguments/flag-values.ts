@@ -2,6 +2,7 @@
 // `--rev 0x10`, `--dial-timeout 1m30s`, `--endpoints '"a,b",c'`. Each exported function can be
 // passed to commander as an option's parser. It throws a `ValueError`, with Go's error text where
 // Go has the same check.
+import { OperatingError } from '../../../platform/operating-error.js'
 import { urlSchemeOf } from '../../../platform/url-scheme.js'
 import {
   goUnits,
@@ -14,8 +15,8 @@ import { goQuote } from './argument.js'
 /**
  * An invalid flag value. The command-line parser prefixes the message with the flag and the value.
  */
-export class ValueError extends Error {
-  override readonly name = 'ValueError'
+export class ValueError extends OperatingError {
+  readonly code = 'invalidFlagValue'
 }
 
 const booleanLiterals: Readonly<Record<string, boolean>> = {

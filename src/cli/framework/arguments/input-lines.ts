@@ -9,12 +9,12 @@
 // `argToBytes` returns their bytes.
 
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { OperatingError } from '../../../platform/operating-error.js'
 import { argToBytes, bytesToArg, CommandError } from '../command.js'
 
 /** The error for a line that cannot be tokenized. Its message is that of Go's strconv.Unquote. */
-export class SyntaxProblem extends Error {
-  override readonly name = 'SyntaxProblem'
+export class SyntaxProblem extends OperatingError {
+  readonly code = 'invalidLineSyntax'
 }
 
 // Matches one token: double-quoted, single-quoted or unquoted. White space means the characters of
@@ -116,7 +116,7 @@ export async function* readLines(input: AsyncIterable<Uint8Array>): AsyncGenerat
         buffered = buffered.subarray(byteOrderMark.length)
       if (/^(\xff\xfe|\xfe\xff)/.test(buffered.toString('latin1', 0, 2))) {
         throw new CommandError('standard input is UTF-16; save it as UTF-8', {
-          exitCode: ExitCode.invalidInput,
+          code: 'invalidInput',
         })
       }
     }
@@ -133,7 +133,7 @@ async function* withReadErrors(input: AsyncIterable<Uint8Array>): AsyncGenerator
     yield* input
   } catch (error) {
     throw new CommandError(errorMessage(error), {
-      exitCode: ExitCode.invalidInput,
+      code: 'invalidInput',
       cause: error,
     })
   }

@@ -5,7 +5,8 @@
 // `parseServerArgs` accepts that form too.
 
 import { Command, type Option } from 'commander'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { OperatingError } from '../../../platform/operating-error.js'
+import type { FailureCode } from '../errors.js'
 import { goQuote } from './argument.js'
 import { parseBool, ValueError } from './flag-values.js'
 
@@ -35,22 +36,18 @@ export interface ParsedArgs {
 }
 
 /** A command line that cannot be parsed. `formatCommandLineError` formats it for the user. */
-export class ParseError extends Error {
-  override readonly name = 'ParseError'
-  readonly exitCode: number
+export class ParseError extends OperatingError {
+  readonly code: FailureCode
   /** The name or letter of the unknown flag, without dashes, if that is the error. */
   readonly unknownFlag: string | undefined
 
   constructor(
     message: string,
-    {
-      exitCode = ExitCode.failure,
-      ...rest
-    }: { exitCode?: number; unknownFlag?: string | undefined; cause?: unknown } = {},
+    options: ErrorOptions & { code?: FailureCode; unknownFlag?: string | undefined } = {},
   ) {
-    super(message, { cause: rest.cause })
-    this.exitCode = exitCode
-    this.unknownFlag = rest.unknownFlag
+    super(message, options)
+    this.code = options.code ?? 'failure'
+    this.unknownFlag = options.unknownFlag
   }
 }
 
@@ -63,7 +60,7 @@ export function parseServerArgs(args: readonly string[], flags: readonly Flag[])
     return parseCommandLine(args, flags, { isServer: true })
   } catch (error) {
     if (!(error instanceof ParseError)) throw error
-    throw new ParseError(error.message, { ...error, exitCode: ExitCode.invalidServerFlag })
+    throw new ParseError(error.message, { ...error, code: 'invalidServerFlag' })
   }
 }
 

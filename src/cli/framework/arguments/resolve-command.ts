@@ -1,7 +1,7 @@
 // This module determines which command a command line refers to. The command names are the first
 // positional arguments. Flags may appear between them, so the search must know which flags take a
 // value. The name of a command that etcdctl also has may be abbreviated to an unambiguous prefix.
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { OperatingError } from '../../../platform/operating-error.js'
 import type { CommandNode, DefinedCommand, DefinedGroup } from '../command.js'
 import { globalFlags } from '../flags/global-flags.js'
 import { declareProgramFlags, type ProgramName } from '../process/program.js'
@@ -42,9 +42,8 @@ export interface Program {
 }
 
 /** An argument is not the name of a command, or of a subcommand of the group. */
-export class UnknownCommandError extends Error {
-  override readonly name = 'UnknownCommandError'
-  readonly exitCode = ExitCode.failure
+export class UnknownCommandError extends OperatingError {
+  readonly code = 'unknownCommand'
   readonly commandName: string
   /** The group that was searched, or undefined for a top-level command. */
   readonly group: Pick<ResolvedCommand, 'path' | 'node'> | undefined

@@ -1,14 +1,14 @@
 // This module validates arguments that are sent as protobuf strings. Keys may be any bytes, but
 // user names, role names and passwords must be valid UTF-8. An invalid argument is rejected here,
 // because encoding it would silently send a different name.
-import { ExitCode } from '../../../platform/exit-codes.js'
+
 import { UsageError } from '../command.js'
 
 /** Returns `arg`, or throws etcdctl's marshaling error if it is not valid UTF-8. */
 export function requireUtf8(arg: string): string {
   if (!/[\ud800-\udfff]/u.test(arg)) return arg
   const message = 'grpc: error while marshaling: string field contains invalid UTF-8'
-  throw new UsageError(`rpc error: code = Internal desc = ${message}`, ExitCode.failure)
+  throw new UsageError(`rpc error: code = Internal desc = ${message}`, 'failure')
 }
 
 /**

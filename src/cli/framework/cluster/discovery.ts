@@ -8,7 +8,6 @@
 // With --discovery-srv-name N, the services are _etcd-client-ssl-N and _etcd-client-N.
 
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { CommandError } from '../command.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
 
@@ -49,7 +48,7 @@ export async function discoverEndpoints(
   if (secure.status === 'rejected' && insecure.status === 'rejected') {
     const reasons = `${errorMessage(secure.reason)} and ${errorMessage(insecure.reason)}`
     const message = `dns lookup errors: ${reasons}`
-    throw new CommandError(message, { exitCode: ExitCode.failure, cause: insecure.reason })
+    throw new CommandError(message, { cause: insecure.reason })
   }
   const endpoints = secure.status === 'fulfilled' ? [...secure.value] : []
   for (const endpoint of insecure.status === 'fulfilled' ? insecure.value : []) {

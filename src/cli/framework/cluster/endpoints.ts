@@ -3,8 +3,8 @@
 import type { Connection, ConnectOptions } from '../../../connection/connect.js'
 import { ConnectionError } from '../../../connection/errors.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../command.js'
+import { ownExitCodeOf } from '../errors.js'
 
 /** Returns the endpoints from --endpoints or, with --cluster, every client URL of every member. */
 export async function listEndpoints(
@@ -15,7 +15,7 @@ export async function listEndpoints(
   const connection = await ctx.connect().catch((error) => {
     if (!(error instanceof ConnectionError)) throw error
     // etcdctl exits with 1 here, although it exits with 2 for other connection failures.
-    throw new CommandError(error.message, { exitCode: ExitCode.failure, cause: error })
+    throw new CommandError(error.message, { cause: error })
   })
   try {
     const request = { linearizable: true }
@@ -24,7 +24,7 @@ export async function listEndpoints(
   } catch (error) {
     const reason = errorMessage(error)
     const message = `failed to fetch endpoints from etcd cluster member list: ${reason}`
-    throw new CommandError(message, { exitCode: ExitCode.failure, cause: error })
+    throw new CommandError(message, { cause: error })
   }
 }
 
@@ -48,8 +48,7 @@ export async function withEndpoint<T>(
  * is the case for errors with their own exit code: a connection that cannot be set up (bad TLS
  * files, a wrong password) would fail for every endpoint.
  */
-export const isFatalError = (error: unknown): boolean =>
-  error instanceof Error && 'exitCode' in error
+export const isFatalError = (error: unknown): boolean => ownExitCodeOf(error) !== undefined
 
 /** Returns the nanoseconds since `startMs`, a value of `ctx.clock.now()`. */
 export const elapsedNs = (ctx: CommandContext, startMs: number): bigint =>

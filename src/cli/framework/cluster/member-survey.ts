@@ -8,7 +8,6 @@ import {
   queryMembers,
 } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../command.js'
@@ -32,8 +31,7 @@ export async function surveyMembers(
   const endpointProbes = queryEndpoints(await ctx.endpoints(), probeDeps)
   const views = await queryMembers(await listMembers(ctx, options), endpointProbes, probeDeps)
   const clusterMismatch = detectMixedClusters(await Promise.all(endpointProbes.values()))
-  if (clusterMismatch !== undefined)
-    throw new CommandError(diagnose(clusterMismatch).cause, { exitCode: ExitCode.failure })
+  if (clusterMismatch !== undefined) throw new CommandError(diagnose(clusterMismatch).cause)
   return views
 }
 

@@ -7,7 +7,6 @@
 import { spawn } from 'node:child_process'
 import type { ConnectOptions } from '../../../connection/connect.js'
 import type { GuardRules } from '../../../connection/guard.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import {
   type CommandContext,
   CommandError,
@@ -163,9 +162,7 @@ async function runPasswordCommand(
   { context, env }: { context: string; env: Environment },
 ): Promise<string> {
   const failure = (reason: string): CommandError =>
-    new CommandError(`the passwordCommand of the context ${context} ${reason}`, {
-      exitCode: ExitCode.failure,
-    })
+    new CommandError(`the passwordCommand of the context ${context} ${reason}`)
   if (env[passwordCommandVariable] !== undefined)
     throw failure('runs tsctl with a context, which would run the passwordCommand again, endlessly')
   const child = spawn(command, {

@@ -2,7 +2,6 @@
 // If --endpoints names two clusters by mistake, the requests could be split between them. A single
 // put, del or txn is one RPC and does not need this check.
 
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { type CommandContext, CommandError } from '../command.js'
 
 /**
@@ -29,5 +28,5 @@ export async function requireSingleCluster(ctx: CommandContext): Promise<void> {
   const { cause } = (await import('../../../connection/diagnosis/diagnosis.js')).diagnose(
     clusterMismatch,
   )
-  throw new CommandError(`nothing was changed: ${cause}`, { exitCode: ExitCode.failure })
+  throw new CommandError(`nothing was changed: ${cause}`)
 }

@@ -2,6 +2,7 @@
 // end. Callers share one connection for each cluster, unless they override an option.
 
 import type { Connection, ConnectOptions } from '../../../connection/connect.js'
+import { OperatingError } from '../../../platform/operating-error.js'
 import type { CommandContext, SecondCluster } from '../command.js'
 import { withFastPathResult } from '../fast-path-result.js'
 import type { ClusterOptions } from './cluster-options.js'
@@ -13,7 +14,7 @@ interface RunConnectionsDeps {
   readonly resolveOptions: ClusterOptions['resolve']
 }
 
-interface RunConnections extends Pick<CommandContext, 'connect' | 'connectTo' | 'clusterOf'> {
+interface RunConnections extends Pick<CommandContext, 'connect' | 'connectTo'> {
   closeAll(): Promise<void>
 }
 
@@ -24,7 +25,6 @@ export function createRunConnections(
   const { env, clock, random, lookup } = io
   const openConnections = new Set<Promise<Connection>>()
   const otherConnections = new Map<string, Promise<Connection>>()
-  const clustersByError = new WeakMap<Error, SecondCluster>()
   /**
    * The auth token shared by connections to the current cluster. It is not valid for other
    * clusters.
@@ -45,7 +45,7 @@ export function createRunConnections(
     fastPathResult = undefined
     const dial = io.connect ?? (await import('../../../connection/connect.js')).connect
     const onError = (error: unknown): void => {
-      if (cluster !== undefined && error instanceof Error) clustersByError.set(error, cluster)
+      if (cluster !== undefined && error instanceof OperatingError) error.cluster = cluster
     }
     const pendingConnection = dial(options, {
       clock,
@@ -75,11 +75,6 @@ export function createRunConnections(
       throw error
     }
   }
-  function clusterOf(error: unknown): SecondCluster | undefined {
-    if (!(error instanceof Error)) return undefined
-    const cause = error instanceof AggregateError ? error.errors[0] : error.cause
-    return clustersByError.get(error) ?? clusterOf(cause)
-  }
 
   const sharedConnection = once(() => openConnection(undefined))
 
@@ -93,7 +88,6 @@ export function createRunConnections(
       otherConnections.set(cacheKey, connection)
       return connection
     },
-    clusterOf,
     async closeAll() {
       for (const connection of await Promise.allSettled(openConnections)) {
         if (connection.status === 'fulfilled') await connection.value.close()

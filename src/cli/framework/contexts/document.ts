@@ -13,7 +13,6 @@ import {
   type YAMLMap,
 } from 'yaml'
 import { describeYamlError, unknownAliasMessage } from '../../../data/documents/yaml-errors.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { UsageError } from '../command.js'
 
 export interface ContextsDocument {
@@ -29,7 +28,7 @@ export interface ContextsDocument {
 
 /** Creates an error that points to a line of the contexts file. */
 export const createConfigError = (file: string, line: number, message: string): UsageError =>
-  new UsageError(`${file}:${line}: ${message}`, ExitCode.failure)
+  new UsageError(`${file}:${line}: ${message}`, 'failure')
 
 /**
  * Parses the contexts file.
@@ -74,7 +73,7 @@ function resolveContent(
     return yaml.toJS()
   } catch {
     // The aliases expand excessively, or merge something that is not a mapping.
-    throw new UsageError(`${file}: cannot resolve its YAML aliases (*name)`, ExitCode.failure)
+    throw new UsageError(`${file}: cannot resolve its YAML aliases (*name)`, 'failure')
   }
 }
 

@@ -6,7 +6,6 @@
 import { mkdir, open, realpath, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { type Document, isMap, isNode, isScalar, type YAMLMap } from 'yaml'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { UsageError } from '../command.js'
 import {
@@ -119,19 +118,13 @@ export async function updateContextsFile(
   edit: ContextEdit,
 ): Promise<void> {
   if (file === undefined) {
-    throw new UsageError(
-      'cannot save contexts: neither HOME nor XDG_CONFIG_HOME is set',
-      ExitCode.failure,
-    )
+    throw new UsageError('cannot save contexts: neither HOME nor XDG_CONFIG_HOME is set', 'failure')
   }
   const text = applyContextEdit(await readContextsText(file), edit, file)
   try {
     await writeAtomically(file, text)
   } catch (error) {
-    throw new UsageError(
-      `${file} cannot be written: ${systemErrorText(error) ?? error}`,
-      ExitCode.failure,
-    )
+    throw new UsageError(`${file} cannot be written: ${systemErrorText(error) ?? error}`, 'failure')
   }
 }
 

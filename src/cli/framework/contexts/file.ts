@@ -20,7 +20,6 @@ import path from 'node:path'
 import { decodeTextFile, InputError } from '../../../data/documents/file-text.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { urlSchemeOf } from '../../../platform/url-scheme.js'
 import { parseBool, ValueError } from '../arguments/flag-values.js'
@@ -68,7 +67,7 @@ export async function loadContext(
   location: ContextsLocation,
   name: string | undefined,
 ): Promise<ClusterContext | undefined> {
-  if (name === '') throw new UsageError('--context needs the name of a context', ExitCode.failure)
+  if (name === '') throw new UsageError('--context needs the name of a context', 'failure')
   const text = await readContextsText(location.file)
   // Skip the YAML parser, which is slow to load, if the file cannot have a current context.
   if (name === undefined && !text?.includes('current')) return undefined
@@ -90,11 +89,8 @@ export async function readContextsText(file: string | undefined): Promise<string
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
-    if (error instanceof InputError) throw new UsageError(error.message, ExitCode.failure)
-    throw new UsageError(
-      `${file} cannot be read: ${systemErrorText(error) ?? error}`,
-      ExitCode.failure,
-    )
+    if (error instanceof InputError) throw new UsageError(error.message, 'failure')
+    throw new UsageError(`${file} cannot be read: ${systemErrorText(error) ?? error}`, 'failure')
   }
 }
 
@@ -144,7 +140,7 @@ async function parseContexts(
         }
         throw new UsageError(
           `no context ${name} in ${file}; available contexts: ${formatNames(names)}`,
-          ExitCode.failure,
+          'failure',
         )
       }
       const fields = mappingAt(contextsByName[name], ['contexts', name])
@@ -163,7 +159,7 @@ const emptyContexts = ({ file, reason }: { file: string; reason: string }): Cont
   currentName: undefined,
   names: [],
   getContext(name) {
-    throw new UsageError(`no context ${name}: ${reason}`, ExitCode.failure)
+    throw new UsageError(`no context ${name}: ${reason}`, 'failure')
   },
 })
 
@@ -262,7 +258,7 @@ class ContextParser {
 
   #fieldError(field: string, message: string): UsageError {
     const line = this.#document.lineOf(['contexts', this.#name, field])
-    return new UsageError(`${this.#document.file}:${line}: ${message}`, ExitCode.failure)
+    return new UsageError(`${this.#document.file}:${line}: ${message}`, 'failure')
   }
 }
 

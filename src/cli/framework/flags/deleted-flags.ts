@@ -1,5 +1,6 @@
 // This module implements --deleted and --since for the commands that have them: it finds the
 // deleted keys and tells the user what was searched.
+
 import type {
   DeletedKeys,
   DeletedKeysQuery,
@@ -10,6 +11,7 @@ import type { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { notAMomentMessage, parseMoment } from '../../../data/keyspace/sources/source-spec.js'
 import { formatChangeTime, formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
+import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/display-text.js'
 import { bytesToArg } from '../arguments/argument.js'
 import { ValueError } from '../arguments/flag-values.js'
@@ -116,7 +118,7 @@ export function reportSearch(
 ): void {
   // A list that covers the whole history needs no comment.
   if (!ctx.stderr.isTTY || (keyCount > 0 && afterRevision <= 1)) return
-  const keys = `${keyCount === 0 ? 'no' : keyCount} deleted ${keyCount === 1 ? 'key' : 'keys'}`
+  const keys = keyCount === 0 ? 'no deleted keys' : formatCount(keyCount, 'deleted key')
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   const time =
     fromTime === undefined || keyCount === 0

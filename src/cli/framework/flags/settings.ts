@@ -17,7 +17,7 @@
 // Unlike in etcdctl, a variable that cannot be parsed is an error, so that a timeout set by a
 // script is never silently dropped. Unknown ETCDCTL_ variables are common (ETCDCTL_API is in every
 // tutorial), so only --debug mentions them.
-import { ExitCode } from '../../../platform/exit-codes.js'
+
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { ValueError } from '../arguments/flag-values.js'
 import type { Flag, ParsedArgs } from '../arguments/parse.js'
@@ -184,7 +184,7 @@ export function parseEnvVariable(flag: Pick<Flag, 'name' | 'parse'>, env: Enviro
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
     const message = `invalid value ${goQuote(text)} of environment variable ${variable}`
-    throw new UsageError(`${message}: ${error.message}`, ExitCode.failure)
+    throw new UsageError(`${message}: ${error.message}`, 'failure')
   }
 }
 

@@ -31,5 +31,6 @@ export function requireFormat(
   if (!formatNames.some((known) => known === name)) throw UnsupportedFormatError.unknownName(name)
   const { message } = UnsupportedFormatError.unsupportedResult(name)
   const subject = dependsOnFlags ? 'with these arguments, the command' : 'this command'
-  throw new UnsupportedFormatError(message, `${subject} supports -w ${names.toSorted().join(', ')}`)
+  const hint = `${subject} supports -w ${names.toSorted().join(', ')}`
+  throw new UnsupportedFormatError(message, { hint })
 }

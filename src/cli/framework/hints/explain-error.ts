@@ -19,11 +19,13 @@ import { diagnoseNoSpaceAlarm, spacesOf } from '../../../connection/diagnosis/da
 import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
 import { formatExplanation, type Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
+import { clusterOf } from '../../../platform/operating-error.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { findCaller, readCertificateUser } from '../cluster/caller.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
 import { tlsSettingsFromFlags, userNameOf } from '../cluster/connect-options.js'
 import type { CommandContext } from '../command.js'
+import { CommandExit } from '../command.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
 import { explainForSecondCluster } from './second-cluster.js'
 import {
@@ -57,9 +59,10 @@ const explanationLinesMax = 3
  * message has already been reported, and is explained only if it is a timeout.
  */
 export async function explainError(error: unknown, ctx: CommandContext): Promise<string> {
-  if (error instanceof Error && error.message === '' && !hasCode(error, deadlineCodes)) return ''
+  if (error instanceof CommandExit && error.message === '' && !hasCode(error, deadlineCodes))
+    return ''
   if (error instanceof CorruptionError) return explainDamage(error, ctx)
-  const cluster = ctx.clusterOf(error)
+  const cluster = clusterOf(error)
   const target = cluster === undefined ? ctx : await contextForCluster(ctx, cluster)
   const symptoms = await findSymptoms(error, target)
   const format = (list: readonly Observation[]): string => formatLines(list, target)
@@ -70,8 +73,7 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
 
 /** The error itself has only bbolt's details, unless it comes with a hint. */
 function explainDamage(error: CorruptionError, { program }: CommandContext): string {
-  const hasHint = 'hint' in error && error.hint !== undefined
-  if (error.fileKind !== 'database' || hasHint || program !== 'tsctl') return ''
+  if (error.fileKind !== 'database' || error.hint !== undefined || program !== 'tsctl') return ''
   return (
     'the database file is damaged; for ways to recover, ' +
     'run `doctor --from` on the snapshot or data directory\n'

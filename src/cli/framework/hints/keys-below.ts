@@ -1,8 +1,10 @@
 // This module tells a user who named a single key that there are keys below it, because a prefix is
 // easily mistaken for a key.
+
 import { prefixRange } from '../../../connection/key-range.js'
 import { childPrefix } from '../../../data/keyspace/key-directory.js'
 import type { KeyDirectory, Source } from '../../../data/keyspace/sources/source.js'
+import { formatCount } from '../../../platform/plural.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../output/display-text.js'
 
@@ -18,5 +20,5 @@ export async function describeKeysBelow(
     throw error
   })
   if (count === 0) return undefined
-  return `${count === 1 ? '1 key is' : `${count} keys are`} below ${displayText(prefix)}`
+  return `${formatCount(count, 'key is', 'keys are')} below ${displayText(prefix)}`
 }

@@ -4,12 +4,12 @@
 // its three parts.
 
 import { errorMessage } from '../../../platform/error-message.js'
-import { exitCodeOfError } from '../../../platform/exit-codes.js'
 import type { Log, LogFormat, LogLevel } from '../../../platform/log.js'
 import { formatFileError } from '../../../platform/system-error.js'
 import { parseCsvList } from '../arguments/flag-values.js'
 import type { ArgsDeclaration } from '../arguments/parse.js'
-import { type CommandContext, CommandError, UsageError } from '../command.js'
+import { type CommandContext, CommandExit, UsageError } from '../command.js'
+import { exitCodeOf } from '../errors.js'
 import { type LogConfig, parseLogFormat, parseLogLevel, resolveLogConfig } from './log-settings.js'
 
 export interface LogFlags {
@@ -76,7 +76,7 @@ export async function runWithLog(
     log.fatal(`${name} failed`, { error: message, hint: await findHint(error, ctx) })
     if (config.format === 'console' || !opened.reachesStderr) throw error
     // A plain message would be an invalid line for the reader of the JSON log.
-    throw new CommandError('', { exitCode: exitCodeOfError(error) })
+    throw new CommandExit(exitCodeOf(error))
   }
 }
 

@@ -2,7 +2,7 @@
 // outputs. Log rotation takes the same settings as etcd's rotation library (lumberjack), and the
 // error messages are etcd's.
 
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { dayMs } from '../../../platform/durations.js'
 import type { LogFormat, LogLevel } from '../../../platform/log.js'
 import type { LogRotation } from '../../../platform/log-file.js'
 import { ValueError } from '../arguments/flag-values.js'
@@ -45,12 +45,12 @@ export function resolveLogConfig(
   { isExplicit = false } = {},
 ): LogConfig {
   if (outputs.length > 1 && outputs.includes('default')) {
-    throw new UsageError('multi logoutput for "default" is not supported yet', ExitCode.failure)
+    throw new UsageError('multi logoutput for "default" is not supported yet', 'failure')
   }
   const files = outputs.filter((output) => output !== 'stdout' && !stderrNames.includes(output))
   if (isRotated && files.length !== 1) {
     const condition = 'when --log-rotate-config-json is defined'
-    throw new UsageError(`--log-outputs requires a single file path ${condition}`, ExitCode.failure)
+    throw new UsageError(`--log-outputs requires a single file path ${condition}`, 'failure')
   }
   // As in etcd, naming /dev/null disables all logging.
   const isSilent = files.includes('/dev/null')
@@ -66,7 +66,6 @@ export function resolveLogConfig(
 }
 
 const megabyte = 1024 * 1024
-const dayMs = 24 * 60 * 60 * 1000
 
 /**
  * Parses the JSON of --log-rotation-config-json.
@@ -101,14 +100,14 @@ function parseJsonObject(text: string): object {
     value = JSON.parse(text === '' ? '{}' : text)
   } catch (error) {
     const { message } = error as Error
-    throw new UsageError(`improperly formatted log rotation config: ${message}`, ExitCode.failure)
+    throw new UsageError(`improperly formatted log rotation config: ${message}`, 'failure')
   }
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value
   throw invalidRotationError('not an object')
 }
 
 const invalidRotationError = (problem: string): UsageError =>
-  new UsageError(`invalid log rotation config: ${problem}`, ExitCode.failure)
+  new UsageError(`invalid log rotation config: ${problem}`, 'failure')
 
 const levels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const
 

@@ -1,6 +1,6 @@
 // This module opens the log of a long-running command, such as the server or an agent. Each line is
 // written to all configured outputs, which are standard streams and files.
-import { ExitCode } from '../../../platform/exit-codes.js'
+
 import { createLineLog, type ProcessLog } from '../../../platform/log.js'
 import { LogFile, type LogFileOptions, pendingLogBytesMax } from '../../../platform/log-file.js'
 import { formatSystemError } from '../../../platform/system-error.js'
@@ -50,7 +50,7 @@ function openFile(file: string, options: LogFileOptions): LogFile {
     return new LogFile(file, options)
   } catch (cause) {
     const reason = formatSystemError('open', file, cause)
-    throw new CommandError(`open sink "${file}": ${reason}`, { exitCode: ExitCode.failure, cause })
+    throw new CommandError(`open sink "${file}": ${reason}`, { cause })
   }
 }
 

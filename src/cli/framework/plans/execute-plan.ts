@@ -27,13 +27,14 @@ import type { Source } from '../../../data/keyspace/sources/source.js'
 import { requireIntendedSource } from '../../../data/keyspace/sources/source.js'
 import { belongsToKubernetes } from '../../../data/kubernetes/recognize.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
+import { formatCount } from '../../../platform/plural.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { changeColumns, createChangeWriter } from '../../output/change-rows.js'
 import { displayText } from '../../output/display-text.js'
 import type { ValueChange } from '../../output/value-diff.js'
 import { ValueError } from '../arguments/flag-values.js'
 import type { ArgsDeclaration } from '../arguments/parse.js'
-import { type CommandContext, CommandError, UsageError } from '../command.js'
+import { type CommandContext, CommandError, CommandExit, UsageError } from '../command.js'
 import type { SupportedFormats } from '../flags/supported-formats.js'
 import { markOutcomeReported } from '../hints/unknown-outcome.js'
 import type { Destination } from '../sources/destination.js'
@@ -169,8 +170,7 @@ export async function executePlan(
   reportLostLeases(ctx, summary.losingLease)
   if (summary.kubernetesKeys) ctx.warning(formatKubernetesWarning(summary.kubernetesKeys))
   const { written, deleted } = summary
-  if (flags.exitCode && written + deleted > 0)
-    throw new CommandError('', { exitCode: ExitCode.conditionNotMet })
+  if (flags.exitCode && written + deleted > 0) throw new CommandExit(ExitCode.conditionNotMet)
   if (flags.dryRun) {
     // A read-only context is the usual way to preview a change, so it needs no warning.
     const isReadOnly = plan.destination.connection.guard?.refusal() !== undefined
@@ -308,9 +308,7 @@ async function summarizePlan(
       if (key.length + value.length <= limit) continue
       const size = `${key.length + value.length} bytes, but the request limit is ${limit}`
       const hint = 'raise --max-request-bytes on the client and the server'
-      throw new CommandError(`nothing written: ${displayText(key)} has ${size} (${hint})`, {
-        exitCode: ExitCode.failure,
-      })
+      throw new CommandError(`nothing written: ${displayText(key)} has ${size} (${hint})`)
     }
   }
   const ttls = plan.fetchLeaseTtl && (await fetchTtls(new Map(), leases.keys(), plan.fetchLeaseTtl))
@@ -320,7 +318,6 @@ async function summarizePlan(
     throw new CommandError(
       `${message}; use --leases skip to leave out leased keys, ` +
         'or --leases drop to write them without a lease',
-      { exitCode: ExitCode.failure },
     )
   }
   return summary
@@ -346,7 +343,7 @@ async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<
   )
   if (deniedKey === undefined) return
   const message = `nothing written: this user has no write permission for ${displayText(deniedKey)}`
-  throw new CommandError(message, { exitCode: ExitCode.failure })
+  throw new CommandError(message)
 }
 
 /**
@@ -374,9 +371,7 @@ export async function requireNonEmptySource(
   if (counts.some((count) => count > 0)) return
   const location = directory.prefix.length === 0 ? '' : ` below ${quoteGoString(directory.prefix)}`
   const problem = `${source.name} has no keys${location}, so --prune could only delete keys`
-  throw new CommandError(`nothing written: ${problem}; if that is intended, use \`tsctl del\``, {
-    exitCode: ExitCode.failure,
-  })
+  throw new CommandError(`nothing written: ${problem}; if that is intended, use \`tsctl del\``)
 }
 
 const deniedMessage: PluralForms = [
@@ -404,7 +399,7 @@ async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSumma
     return confirmAction(ctx, { action: 'bypass the Kubernetes API server', targetName })
   }
   const overwriting = `overwrite ${formatValueCount(overwritten)}`
-  const deleting = `delete ${deleted} ${deleted === 1 ? 'key' : 'keys'}`
+  const deleting = `delete ${formatCount(deleted, 'key')}`
   if (overwritten === 0) {
     if (ctx.isInteractive)
       ctx.writeStderr(formatKeyList(listedDeletions, { count: deleted, mark: '' }))
@@ -419,8 +414,7 @@ async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSumma
   await confirmAction(ctx, { action, targetName })
 }
 
-const formatValueCount = (count: number): string =>
-  count === 1 ? '1 existing value' : `${count} existing values`
+const formatValueCount = (count: number): string => formatCount(count, 'existing value')
 
 /** Formats the first of `count` keys, one on each line. */
 function formatKeyList(keys: readonly Buffer[], { count, mark }: { count: number; mark: string }) {
@@ -436,11 +430,11 @@ export async function confirmAction(
   if (!ctx.isInteractive) {
     const advice = 'use --yes to confirm or --dry-run to preview'
     throw new CommandError(`nothing written: this would ${action}; ${advice}`, {
-      exitCode: ExitCode.conditionNotMet,
+      code: 'conditionNotMet',
     })
   }
   if (await ctx.confirm(`This will ${action} in ${targetName}. Continue?`)) return
-  throw new CommandError('nothing written', { exitCode: ExitCode.conditionNotMet })
+  throw new CommandError('nothing written', { code: 'conditionNotMet' })
 }
 
 async function applyPlan(
@@ -471,9 +465,7 @@ async function applyPlan(
     ctx.onInterrupt(() => {
       stopCatching?.()
       interruption.abort(
-        new CommandError('interrupted: some keys were not written', {
-          exitCode: ExitCode.interrupted,
-        }),
+        new CommandError('interrupted: some keys were not written', { code: 'interrupted' }),
       )
     })
   const pendingResult = applyChanges(connection, effectiveChanges(plan), {
@@ -518,16 +510,16 @@ async function applyPlan(
     keys.slice(0, listedKeysMax).map(displayText).join(', ')
   if (deniedKeys.length > 0) {
     const message = formatKeyCount(deniedKeys.length, deniedMessage)
-    throw new CommandError(`${message}: ${formatKeys(deniedKeys)}`, { exitCode: ExitCode.failure })
+    throw new CommandError(`${message}: ${formatKeys(deniedKeys)}`)
   }
   if (conflictingKeys.length > 0) {
     const message = formatKeyCount(conflictingKeys.length, conflictMessage)
     throw new CommandError(`${message}: ${formatKeys(conflictingKeys)}`, {
-      exitCode: ExitCode.conditionNotMet,
+      code: 'conditionNotMet',
     })
   }
   if (plan.move !== undefined && endedLeaseKeys.count > 0) throw notMovedError()
 }
 
 const notMovedError = (): Error =>
-  new CommandError('some keys were not moved', { exitCode: ExitCode.conditionNotMet })
+  new CommandError('some keys were not moved', { code: 'conditionNotMet' })

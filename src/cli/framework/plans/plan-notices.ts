@@ -5,6 +5,7 @@ import type { Connection } from '../../../connection/connect.js'
 import type { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { SkipReason } from '../../../data/keyspace/plans/plan.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
+import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/display-text.js'
 import type { CommandContext } from '../command.js'
 
@@ -12,7 +13,7 @@ import type { CommandContext } from '../command.js'
 export type PluralForms = readonly [one: string, many: string]
 
 export const formatKeyCount = (count: number, [singular, plural]: PluralForms): string =>
-  count === 1 ? `1 key ${singular}` : `${count} keys ${plural}`
+  formatCount(count, `key ${singular}`, `keys ${plural}`)
 
 interface SkipNotice {
   /** A hint is for keys that the user's own flags have left out. */

@@ -1,6 +1,7 @@
 // This module records what a bulk change overwrote and prints the `rollback` command that undoes
 // it. The old values are saved on this machine, because the cluster discards them at its next
 // compaction.
+
 import type { CommitInfo } from '../../../data/keyspace/plans/lost-commit.js'
 import { involvesLease } from '../../../data/keyspace/plans/plan.js'
 import type { Move } from '../../../data/keyspace/plans/plan-move.js'
@@ -10,6 +11,7 @@ import {
   UndoWriter,
 } from '../../../data/keyspace/plans/undo-log.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/display-text.js'
 import { hexId } from '../../output/numbers.js'
 import { bytesToArg } from '../arguments/argument.js'
@@ -143,7 +145,7 @@ export const involvesLeases = (keys: readonly Pick<ChangedKey, 'before' | 'lease
 const listedKeysMax = 10
 
 function formatUnconfirmedWarning(keys: readonly Buffer[]): string {
-  const count = keys.length === 1 ? '1 key' : `${keys.length} keys`
+  const count = formatCount(keys.length, 'key')
   const names = keys.slice(0, listedKeysMax).map(displayText).join(', ')
   const more = keys.length > listedKeysMax ? ', …' : ''
   return (

@@ -1,24 +1,27 @@
 // This module reports that a child process failed, in one of two ways. `describeChildFailure`
 // returns Go's error text, for the commands that etcdctl also has. `throwIfFailed` exits with the
 // code that a shell would use, for tsctl's own commands.
+
 import { constants } from 'node:os'
 import type { ChildExit } from '../../../platform/child-process.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import { CommandError } from '../command.js'
+import { CommandExit } from '../command.js'
 
-/** Throws a `CommandError` with the exit code that a shell would report, unless that is 0. */
+/** Throws a `CommandExit` with the exit code that a shell would report, unless that is 0. */
 export function throwIfFailed(exit: ChildExit): void {
   if (exit.kind === 'signal') throw signalExitError(exit.signal)
   if (exit.kind === 'unstarted') {
     const exitCode = exit.error.code === 'ENOENT' ? 127 : 126
-    throw new CommandError(`cannot run ${exit.file}: ${describeChildFailure(exit)}`, { exitCode })
+    throw new CommandExit(exitCode, {
+      message: `cannot run ${exit.file}: ${describeChildFailure(exit)}`,
+    })
   }
-  if (exit.code !== 0) throw new CommandError('', { exitCode: exit.code })
+  if (exit.code !== 0) throw new CommandExit(exit.code)
 }
 
 /** Returns a silent error with the exit code that a shell reports after `signal`. */
-export const signalExitError = (signal: NodeJS.Signals): CommandError =>
-  new CommandError('', { exitCode: 128 + constants.signals[signal] })
+export const signalExitError = (signal: NodeJS.Signals): CommandExit =>
+  new CommandExit(128 + constants.signals[signal])
 
 /** Describes a failure as Go's os/exec does, or returns undefined if the child succeeded. */
 export function describeChildFailure(exit: ChildExit): string | undefined {

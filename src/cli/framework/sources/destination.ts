@@ -4,7 +4,6 @@
 
 import type { Connection, ConnectOptions } from '../../../connection/connect.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { clusterName } from '../cluster/cluster-context.js'
 import { requireSingleCluster } from '../cluster/single-cluster.js'
 import { type CommandContext, UsageError } from '../command.js'
@@ -34,7 +33,7 @@ export async function openDestination(
   if (moment !== undefined) throw new UsageError(`${rule}: the past (@${moment}) cannot be written`)
   if (location.kind === 'path') {
     if (/[/\\]/.test(location.path)) throw new UsageError(`${rule}, but ${location.path} is a path`)
-    throw new UsageError(`${rule}, but there is no context ${location.path}`, ExitCode.failure)
+    throw new UsageError(`${rule}, but there is no context ${location.path}`, 'failure')
   }
   await requireSingleCluster(location.ctx)
   const connection = await location.ctx.connect(overrides)

@@ -5,7 +5,6 @@
 import { decodeTextFile } from '../../../data/documents/file-text.js'
 import { type EncryptionKeys, parseEncryptionKeys } from '../../../data/kubernetes/encryption.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import type { Files } from '../../../platform/files.js'
 import { UsageError } from '../command.js'
 
@@ -19,6 +18,6 @@ export async function readEncryptionKeys(files: Files, file: string): Promise<En
     return parseEncryptionKeys(parse(decodeTextFile(await files.readFile(file), file)))
   } catch (error) {
     if (!(error instanceof RangeError) && (error as Error).name !== 'YAMLParseError') throw error
-    throw new UsageError(`${file}: ${errorMessage(error).split('\n')[0]}`, ExitCode.failure)
+    throw new UsageError(`${file}: ${errorMessage(error).split('\n')[0]}`, 'failure')
   }
 }

@@ -3,12 +3,12 @@
 // head -1`), every write throws `OutputClosed`, which ends the command silently.
 
 import type { OutputStream } from '../../../platform/descriptor-output.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { OperatingError } from '../../../platform/operating-error.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { argToBytes, CommandError } from '../command.js'
 
-export class OutputClosed extends Error {
-  override readonly name = 'OutputClosed'
+export class OutputClosed extends OperatingError {
+  readonly code = 'outputClosed'
 }
 
 /** Standard output cannot be written, for example because its disk is full. */
@@ -57,7 +57,7 @@ export function createOutputWriter(stream: OutputStream): OutputWriter {
     if (failure === undefined) return
     if (failure.code === 'EPIPE') throw new OutputClosed('standard output is closed')
     const message = `write to standard output: ${systemErrorText(failure) ?? failure.message}`
-    throw new OutputError(message, { exitCode: ExitCode.ioFailure, cause: failure })
+    throw new OutputError(message, { code: 'ioFailure', cause: failure })
   }
 
   /**

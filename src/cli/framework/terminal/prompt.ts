@@ -2,9 +2,10 @@
 // caller's `write` decides where the prompt goes. A terminal does not echo the password. SIGINT,
 // SIGTERM and Ctrl-C restore the terminal and end the command, with exit code 255 at a password
 // prompt (as in etcdctl) and 5 at a confirmation.
+
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { bytesToArg } from '../arguments/argument.js'
-import { CommandError } from '../command.js'
+import { CommandExit } from '../command.js'
 
 export interface PromptDeps {
   readonly stdin: NodeJS.ReadableStream & {
@@ -58,9 +59,7 @@ export async function promptYesNo(
     return /^y(es)?$/i.test((await readLine(stdin, interrupted.signal)).trim())
   } catch (error) {
     await write('\n')
-    throw interrupted.signal.aborted
-      ? new CommandError('', { exitCode: ExitCode.interrupted })
-      : error
+    throw interrupted.signal.aborted ? new CommandExit(ExitCode.interrupted) : error
   } finally {
     stopCatching()
   }
@@ -83,8 +82,7 @@ function readLine(stdin: PromptDeps['stdin'], interrupted: AbortSignal): Promise
     const finishLine = (): void => settle(() => resolve(bytesToArg(Buffer.from(line))))
     const onEnd = finishLine
     const onError = (error: Error): void => settle(() => reject(error))
-    const onInterrupt = (): void =>
-      settle(() => reject(new CommandError('', { exitCode: interruptedExitCode })))
+    const onInterrupt = (): void => settle(() => reject(new CommandExit(interruptedExitCode)))
     const onReadable = (): void => {
       for (let chunk = stdin.read(1); chunk !== null; chunk = stdin.read(1)) {
         const byte = Buffer.from(chunk)[0] ?? 0

@@ -1,6 +1,8 @@
 // This module formats sizes, numbers, times and keys for display in both UIs. It is pure and uses
 // no Node APIs, because the web UI also runs it in the browser.
 
+import { formatNumber } from '../../../platform/plural.js'
+
 const units = ['B', 'kB', 'MB', 'GB', 'TB']
 
 export function formatSize(bytes: number): string {
@@ -12,17 +14,6 @@ export function formatSize(bytes: number): string {
   }
   return `${unit > 0 && value < 10 ? value.toFixed(1) : Math.round(value)} ${units[unit]}`
 }
-
-/**
- * Formats an integer as `1,234,567`. It avoids `toLocaleString()`, whose first call takes 60 ms in
- * Node.
- */
-export const formatNumber = (value: number): string =>
-  String(value).replace(/\B(?=(\d{3})+$)/g, ',')
-
-/** Formats a count with its noun, as in `1 key` or `1,200 keys`. */
-export const formatCount = (count: number, singular: string, plural = `${singular}s`): string =>
-  `${formatNumber(count)} ${count === 1 ? singular : plural}`
 
 /** Formats a rate without hiding a small one as 0. */
 export function formatRate(rate: number): string {
@@ -54,13 +45,6 @@ export function formatAge(time: number, now: number): string {
   if (minutes < 24 * 60) return `${Math.round(minutes / 60)} h ago`
   const date = new Date(time)
   return `${date.getDate()} ${date.toLocaleString('en', { month: 'short' })}`
-}
-
-export function formatDuration(seconds: number): string {
-  if (seconds < 120) return `${seconds} s`
-  const minutes = Math.floor(seconds / 60)
-  if (minutes < 120) return `${minutes} min ${twoDigits(seconds % 60)} s`
-  return `${Math.floor(minutes / 60)} h ${twoDigits(minutes % 60)} min`
 }
 
 /**

@@ -1,9 +1,10 @@
 // A `ScreenError` reports why a request from a UI cannot be served, for example because another
 // client has changed a key or a revision has been compacted. Its message is shown to the user.
+import { OperatingError } from '../../../platform/operating-error.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 
-export class ScreenError extends Error {
-  override readonly name = 'ScreenError'
+export class ScreenError extends OperatingError {
+  readonly code = 'screenFailed'
 
   /**
    * Whether a retry may succeed. That is the case if the error has an underlying cause, and that

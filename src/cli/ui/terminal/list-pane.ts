@@ -1,8 +1,8 @@
 // This module renders the left pane of the terminal UI: the entries of a directory or the results
 // of a search. A subdirectory is shown with its key count, and a key with a preview of its value.
 
+import { formatCount } from '../../../platform/plural.js'
 import { fitColumns } from '../../output/fitting.js'
-import { formatCount } from '../model/format.js'
 import type { DirectoryEntry, Preview } from '../model/protocol.js'
 import { entryGroupAt } from './queries.js'
 import { fitKeys, fitToWidth, type StyledLine, truncateToWidth, widestText } from './spans.js'

@@ -1,9 +1,11 @@
 // This module renders the views of the terminal UI other than the keys view: space usage, cluster
 // health, access control, and the list of sources.
 
+import { formatDuration } from '../../../platform/durations.js'
+import { formatCount, formatNumber } from '../../../platform/plural.js'
 import type { TextStyle } from '../../output/colors.js'
 import { fitColumns } from '../../output/fitting.js'
-import { formatCount, formatDuration, formatNumber, formatSize } from '../model/format.js'
+import { formatSize } from '../model/format.js'
 import type {
   AccessOverview,
   ClusterHealth,

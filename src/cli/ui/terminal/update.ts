@@ -1,7 +1,7 @@
 // This module is the reducer of the terminal UI: it maps a state and an event to the next state and
 // an optional effect. It is pure, so a test is just a list of events.
 
-import { formatCount } from '../model/format.js'
+import { formatCount } from '../../../platform/plural.js'
 import type { LiveUpdate, Plan, SearchBatch, SessionInfo, WriteResult } from '../model/protocol.js'
 import { applyRevision, handleKeyPress, type MomentPrompt, type Transition } from './actions.js'
 import { computeLayout, headerLines } from './layout.js'

@@ -1,8 +1,9 @@
 // This module renders the right pane of the terminal UI. For a key it shows the value, or a diff
 // between two revisions, above the history. For a directory it shows the entries.
+import { formatCount, formatNumber } from '../../../platform/plural.js'
 import { shortenKey } from '../../output/fitting.js'
 import { wrapText } from '../../output/text-width.js'
-import { formatCount, formatNumber, formatSize, formatTime } from '../model/format.js'
+import { formatSize, formatTime } from '../model/format.js'
 import type {
   KeyChange,
   KeyHistory,

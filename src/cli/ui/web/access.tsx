@@ -1,7 +1,9 @@
 // This module renders the access view of the web UI: the permissions of each user, and the leases
 // with their keys.
+
 import type { JSX } from 'preact'
-import { escapeInvisible, formatDuration, splitKey } from '../model/format.js'
+import { formatDuration } from '../../../platform/durations.js'
+import { escapeInvisible, splitKey } from '../model/format.js'
 import { compareKeys } from '../model/keys/listing.js'
 import type { AccessOverview as AccessResult, Grant, LeaseSummary } from '../model/protocol.js'
 import { ErrorMessage, Icon, ScrollArea } from './components.js'

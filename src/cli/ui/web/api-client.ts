@@ -1,6 +1,7 @@
 // This module is the web UI's HTTP client for the `tsctl ui` process that serves it. The access
 // token arrives in the fragment of the URL that the command prints. It is removed from the URL
 // immediately, so that a copied URL does not contain it.
+import { OperatingError } from '../../../platform/operating-error.js'
 import type { Methods, StreamMethods } from '../model/protocol.js'
 
 const tokenStorageKey = 'tsctl-token'
@@ -23,8 +24,8 @@ export function setRequestSource(name: string | undefined): void {
 }
 
 /** A failed request to the `tsctl ui` process. */
-export class AskError extends Error {
-  override readonly name = 'AskError'
+export class AskError extends OperatingError {
+  readonly code = 'uiRequestFailed'
   /**
    * The HTTP status. It is 0 if `tsctl ui` is unreachable, and 502 if the cluster is unreachable.
    */

@@ -1,8 +1,10 @@
 // This module renders the cluster view of the web UI: the status of the members, charts of their
 // metrics, the busiest prefixes, and the findings of `tsctl doctor`.
+
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { escapeInvisible, formatCount, formatSize } from '../model/format.js'
+import { formatCount } from '../../../platform/plural.js'
+import { escapeInvisible, formatSize } from '../model/format.js'
 import type {
   ActivitySample,
   ClusterActivity,

@@ -1,8 +1,10 @@
 // This module contains the small components that the views of the web UI share, such as icons, copy
 // buttons, breadcrumbs and popovers.
+
 import type { ComponentChildren, JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { escapeInvisible, formatCount } from '../model/format.js'
+import { formatCount } from '../../../platform/plural.js'
+import { escapeInvisible } from '../model/format.js'
 import { useApp } from './hooks.js'
 
 /** SVG paths, drawn as strokes in a 14 by 14 view box. */

@@ -1,8 +1,10 @@
 // This module renders the web UI's list of the deleted keys below a directory, from which the user
 // selects keys and restores them.
+
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { escapeInvisible, formatNumber } from '../model/format.js'
+import { formatNumber } from '../../../platform/plural.js'
+import { escapeInvisible } from '../model/format.js'
 import {
   describeDeletedList,
   formatDeletionMoment,

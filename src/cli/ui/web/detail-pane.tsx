@@ -1,10 +1,12 @@
 // This module renders the web UI's detail pane. It shows the selected key's decoded and stored
 // value, its history, and comparisons between two revisions. While the user makes a change, it
 // shows the editor or the plan (the preview of the change) instead.
+
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { formatCount } from '../../../platform/plural.js'
 import { shellQuote } from '../../framework/hints/shell-quote.js'
-import { escapeInvisible, formatCount, formatSize, formatTime, splitKey } from '../model/format.js'
+import { escapeInvisible, formatSize, formatTime, splitKey } from '../model/format.js'
 import { toDiffLines } from '../model/history/diff-lines.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'

@@ -1,9 +1,11 @@
 // This module renders the tree of directories (key prefixes) on the left of the web UI. A
 // directory's children are loaded when it is expanded. Its key count, or its number of changes
 // since a past revision, is loaded afterwards and does not delay the tree.
+
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { escapeInvisible, formatNumber } from '../model/format.js'
+import { formatNumber } from '../../../platform/plural.js'
+import { escapeInvisible } from '../model/format.js'
 import type { ChangeCounts } from '../model/protocol.js'
 import { Icon } from './components.js'
 import { useApp, useQuery } from './hooks.js'

@@ -1,9 +1,11 @@
 // This module renders the header of the web UI: the menus that select the source (a cluster, file
 // or backup) and the moment (a revision or time), the tabs of the four views, and whether the UI
 // can write.
+
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { escapeInvisible, formatCount, formatTime } from '../model/format.js'
+import { formatCount } from '../../../platform/plural.js'
+import { escapeInvisible, formatTime } from '../model/format.js'
 import { formatRevisionTime, listMomentShortcuts } from '../model/history/timeline-scale.js'
 import { callMethod } from './api-client.js'
 import { BackupLosses, BackupWarning } from './backup-status.js'

@@ -1,8 +1,10 @@
 // This module renders the web UI's list pane, which shows the keys of a directory or the results of
 // a search. It contains the bars above and below the rows, and the empty states.
+
 import type { JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { escapeInvisible, formatNumber, formatTime, splitKey } from '../model/format.js'
+import { formatNumber } from '../../../platform/plural.js'
+import { escapeInvisible, formatTime, splitKey } from '../model/format.js'
 import { revisionTime } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
 import { isFullyLoaded, type Listing, loadedRows, rowCount } from '../model/keys/listing.js'

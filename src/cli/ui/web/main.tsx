@@ -1,11 +1,12 @@
 // This module is the entry point of the web UI (`tsctl ui`). It owns the shared state and renders
 // the header, the cluster's health, one of the four views, the timeline, and a footer with the
 // equivalent tsctl command.
+import { formatCount } from '../../../platform/plural.js'
 import './bootstrap.js'
 import { type JSX, render } from 'preact'
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { equivalentCommand } from '../model/equivalent-command.js'
-import { escapeInvisible, formatCount } from '../model/format.js'
+import { escapeInvisible } from '../model/format.js'
 import { addObservation } from '../model/history/revision-times.js'
 import { loadedRows } from '../model/keys/listing.js'
 import type {

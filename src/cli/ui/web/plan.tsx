@@ -2,9 +2,11 @@
 // called a plan, and is shown with a button that executes it. Edits, deletions, restores and undos
 // all work the same way: they are checked against the context's write restrictions, previewed and
 // then written, and they can be undone.
+
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { escapeInvisible, formatCount, splitKey } from '../model/format.js'
+import { formatCount } from '../../../platform/plural.js'
+import { escapeInvisible, splitKey } from '../model/format.js'
 import { toDiffLines } from '../model/history/diff-lines.js'
 import type { ChangeKind, Plan } from '../model/protocol.js'
 import { callMethod } from './api-client.js'

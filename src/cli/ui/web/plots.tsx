@@ -1,7 +1,9 @@
 // This module renders a group of line charts that share a time axis and a pointer.
+
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { escapeInvisible, formatNumber, formatTime } from '../model/format.js'
+import { formatNumber } from '../../../platform/plural.js'
+import { escapeInvisible, formatTime } from '../model/format.js'
 
 export interface Plot {
   readonly title: string

@@ -1,9 +1,11 @@
 // This module renders the space view of the web UI: a breakdown of a member's database file, and
 // below it the entries of a directory by size, as a treemap and as a list.
+
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { formatNumber } from '../../../platform/plural.js'
 import { shortenKeyAmong } from '../../output/fitting.js'
-import { escapeInvisible, formatNumber, formatSize, splitKey } from '../model/format.js'
+import { escapeInvisible, formatSize, splitKey } from '../model/format.js'
 import type {
   DatabaseCopy,
   DatabaseFile,

@@ -7,6 +7,7 @@
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { pause } from '../../../connection/retry.js'
 import { LargeAnswerError } from '../../../connection/watch/change-stream.js'
+import { backoffMs } from '../../../platform/backoff.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { throwIfFatal } from './agent-errors.js'
 import { BackupSession, RestartSession, type SessionDeps } from './backup-session.js'
@@ -28,8 +29,7 @@ export interface BackupAgentDeps
  * The initial delay between sessions. The delay doubles, up to `maxRetryMs`, for as long as
  * sessions make no progress.
  */
-const minRetryMs = 100
-const maxRetryMs = 5000
+const retryBackoff = { minMs: 100, maxMs: 5000 }
 
 /**
  * Runs the backup agent. Resolves when the signal is aborted, and throws errors that a retry cannot
@@ -57,7 +57,7 @@ async function runSessions(deps: BackupAgentDeps, journal: Journal): Promise<voi
   const { signal, clock, log } = deps
   const verifier = new HistoryVerifier()
   const leases = new LeaseRecorder({ ...deps, journal })
-  let retryMs = minRetryMs
+  let failureCount = 0
   let isFragmented = false
   while (!signal.aborted) {
     const startPosition = journal.position
@@ -67,11 +67,10 @@ async function runSessions(deps: BackupAgentDeps, journal: Journal): Promise<voi
       if (signal.aborted) return
       await throwIfFatal(error, deps)
       isFragmented = error instanceof LargeAnswerError
-      if (journal.position?.lastRevision !== startPosition?.lastRevision) retryMs = minRetryMs
+      if (journal.position?.lastRevision !== startPosition?.lastRevision) failureCount = 0
       const isPlanned = isFragmented || error instanceof RestartSession
       if (!isPlanned) log.warn('backup interrupted; retrying', { error: errorMessage(error) })
-      await pause({ clock }, retryMs, { signal }).catch(() => {})
-      retryMs = Math.min(2 * retryMs, maxRetryMs)
+      await pause({ clock }, backoffMs(retryBackoff, ++failureCount), { signal }).catch(() => {})
     }
   }
 }

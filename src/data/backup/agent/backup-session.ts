@@ -1,11 +1,13 @@
 // `BackupSession` is the work of the backup agent on one watch stream. It resumes the backup, and
 // then appends the changes to the `Journal`, polls the cluster's revision, records the TTLs of
 // leases and takes snapshots when they are due. It ends with the first error of any of these tasks.
+
 import assert from 'node:assert'
 import { CompactedError } from '../../../connection/errors.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { pause } from '../../../connection/retry.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { OperatingError } from '../../../platform/operating-error.js'
 import { isDiskFullError } from '../../../platform/system-error.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { BucketError } from '../../s3/errors.js'
@@ -31,7 +33,9 @@ export interface SessionDeps extends ResumeDeps {
 }
 
 /** Ends a session so that a new one starts, without logging an error. */
-export class RestartSession extends Error {}
+export class RestartSession extends OperatingError {
+  readonly code = 'restartSession'
+}
 
 const pollIntervalMs = 1000
 /**

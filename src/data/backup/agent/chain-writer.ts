@@ -2,6 +2,7 @@
 // current segment (a file of changes), and creates new segments and snapshot files. Crash safety
 // depends on the order of operations. A segment is synced before its valid size is recorded in the
 // header of the next segment. Likewise, a snapshot is synced before a segment header refers to it.
+import { OperatingError } from '../../../platform/operating-error.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { type Chain, lastSegment } from '../chain/chain.js'
 import { encodeFrame, frameKind } from '../format/frames.js'
@@ -30,8 +31,8 @@ const maxFrameBytes = 1024 * 1024
  * Thrown when a sync fails, which means that everything written since the last successful sync may
  * be lost.
  */
-export class LostWritesError extends Error {
-  override readonly name = 'LostWritesError'
+export class LostWritesError extends OperatingError {
+  readonly code = 'lostWrites'
 }
 
 export class ChainWriter {

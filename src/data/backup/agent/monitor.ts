@@ -8,6 +8,7 @@
 
 import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
+import { hourMs, minuteMs, secondMs } from '../../../platform/durations.js'
 import type { Log } from '../../../platform/log.js'
 import { type Chain, readChain, toChain, verifyFiles } from '../chain/chain.js'
 import type { Inventory } from '../chain/inventory.js'
@@ -36,10 +37,6 @@ type MonitoredJournal = Pick<
   Journal,
   'position' | 'progress' | 'checkIsOnlyWriter' | 'discardSnapshot'
 >
-
-const secondMs = 1000
-const minuteMs = 60 * secondMs
-const hourMs = 60 * minuteMs
 
 /** How often the monitor checks the backup. Requests to a bucket cost money, so they are rarer. */
 interface CheckIntervals {

@@ -7,6 +7,7 @@
 //
 // Files thus need not be renamed or truncated, which a bucket cannot do. The cost is that a reader
 // opens every file.
+import { OperatingError } from '../../../platform/operating-error.js'
 import { CorruptionError } from '../../../storage/errors.js'
 
 /** The first frame of a segment, which links the segment to the earlier files of the backup. */
@@ -266,8 +267,8 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
 }
 
 /** Thrown when a file was written in a newer format than this version of tsctl can read. */
-export class NewerFormatError extends Error {
-  override readonly name = 'NewerFormatError'
+export class NewerFormatError extends OperatingError {
+  readonly code = 'newerFormat'
 }
 
 /**

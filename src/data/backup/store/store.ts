@@ -4,8 +4,10 @@
 //
 // A file's name does not show whether it is finished. That is recorded in the header of a later
 // segment (a file of changes); see `readChain`.
+
 import path from 'node:path'
 import type { FileHandle, Files } from '../../../platform/files.js'
+import { hasErrorCode, OperatingError } from '../../../platform/operating-error.js'
 import { isRefusal } from '../../s3/errors.js'
 import { type BucketFile, groupObjectsByFile } from './bucket-layout.js'
 import type { StoredFile } from './file-names.js'
@@ -47,8 +49,8 @@ export interface Store {
 }
 
 /** Thrown when another process has created a file that this backup agent was about to create. */
-export class SecondWriterError extends Error {
-  override readonly name = 'SecondWriterError'
+export class SecondWriterError extends OperatingError {
+  readonly code = 'secondWriter'
 
   constructor(store: string) {
     super(`another \`backup follow\` has just created files in ${store}; only one may run`)
@@ -59,13 +61,12 @@ export class SecondWriterError extends Error {
  * Thrown when a backup location must not be written to, because it is in use, was removed or
  * contains unrelated files.
  */
-export class FolderError extends Error {
-  override readonly name = 'FolderError'
+export class FolderError extends OperatingError {
+  readonly code = 'invalidBackupFolder'
 }
 
 /** Returns whether the disk could not read a file, which counts as damage to that file. */
-export const isUnreadableError = (error: unknown): boolean =>
-  error instanceof Error && 'code' in error && error.code === 'EIO'
+export const isUnreadableError = (error: unknown): boolean => hasErrorCode(error, 'EIO')
 
 /**
  * Removes a file, and ignores a bucket's refusal to delete it. Use it only for files that are

@@ -12,6 +12,7 @@
 // A set of NFA nodes is a DFA state; its transitions are computed on first use and cached. Single
 // characters are still matched by the JavaScript engine, so character sets, classes and case
 // folding behave as usual. Lookaround (`(?=…)`) and backreferences (`\1`) are not supported.
+import { OperatingError } from '../../../platform/operating-error.js'
 import { type Assertion, type AstNode, type CharMatcher, parseRegex } from './regex-syntax.js'
 
 /**
@@ -73,7 +74,9 @@ export function compileLinearPattern(
   }
 }
 
-class UnsupportedPatternError extends Error {}
+class UnsupportedPatternError extends OperatingError {
+  readonly code = 'unsupportedPattern'
+}
 
 class LazyDfa {
   readonly #start: NfaNode

@@ -4,6 +4,7 @@
 
 import path from 'node:path'
 import type { Files } from '../../../platform/files.js'
+import { formatCount } from '../../../platform/plural.js'
 import { checkSnapshot } from '../../backup/format/snapshot-checks.js'
 import { compactRevisionAt, openMomentRecords } from '../../backup/read/moment.js'
 import { defaultTtlSeconds, saveRecords } from '../../backup/read/save-records.js'
@@ -129,7 +130,7 @@ export function saveMomentAsSnapshot(
 
 function describeDefaultTtls(count: number): string[] {
   if (count === 0) return []
-  const subject = count === 1 ? '1 lease gets' : `${count} leases get`
+  const subject = formatCount(count, 'lease gets', 'leases get')
   const reason = 'the backup agent could not record the original TTL before the lease ended'
   return [`${subject} a TTL of ${defaultTtlSeconds} seconds: ${reason}`]
 }

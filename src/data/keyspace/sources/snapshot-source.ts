@@ -4,6 +4,7 @@
 
 import { type KeyRange, openEnd } from '../../../connection/key-range.js'
 import type { Files } from '../../../platform/files.js'
+import { hasErrorCode } from '../../../platform/operating-error.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { awaitBoth } from '../../snapshot/await-both.js'
 import { findDigestProblem } from '../../snapshot/file/digest.js'
@@ -44,7 +45,7 @@ export async function openSnapshotSource(
   const isDirectory = (await files.stat(path))?.isDirectory === true
   const open = isDirectory ? openMemberRecords : openRecords
   const records = await open(path, { files }).catch((error) => {
-    if (!(error instanceof Error) || error.name !== 'CorruptionError') throw error
+    if (!(error instanceof Error && hasErrorCode(error, 'damagedFile'))) throw error
     const message = isDirectory
       ? `${path} is not an etcd data directory, or it is damaged: ${error.message}; ` +
         '`doctor --from` prints the remedy'

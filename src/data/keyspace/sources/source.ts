@@ -13,6 +13,7 @@
 
 import type { Connection } from '../../../connection/connection.js'
 import type { KeyRange } from '../../../connection/key-range.js'
+import { OperatingError } from '../../../platform/operating-error.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import type { KeyUsage } from '../../snapshot/keys/key-reader.js'
 import type { ChangeFilter } from '../../snapshot/keys/record.js'
@@ -245,8 +246,9 @@ export interface RecordedHistory {
 }
 
 /** The source does not exist, is invalid, or does not have the requested revision. */
-export class SourceError extends Error {
+export class SourceError extends OperatingError {
   override readonly name = 'SourceError'
+  readonly code = 'invalidSource'
 }
 
 /** Returns the error message for a revision that was compacted. */

@@ -8,6 +8,7 @@
 //
 // A time without a zone is in this machine's time zone. When daylight saving time ends, one hour
 // occurs twice; a time in that hour is rejected as ambiguous instead of guessed.
+import { dayMs } from '../../../platform/durations.js'
 import { parseUnsignedDurationMs } from '../../../protocol/etcd/duration.js'
 import { SourceError } from './source.js'
 
@@ -84,8 +85,6 @@ function utcTimestamp(text: string, numbers: readonly number[]): number {
   if (isValidTime && isValidDay && month >= 1 && month <= 12) return time
   throw new SourceError(`${text} is not a valid time`)
 }
-
-const dayMs = 86_400_000
 
 function localTimestamp(text: string, numbers: readonly number[]): number {
   const wallTime = utcTimestamp(text, numbers)

@@ -6,6 +6,7 @@ import { ContextError } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
 import { pause } from '../../../connection/retry.js'
+import { backoffMs } from '../../../platform/backoff.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { fetchHeader, isCopyEmpty } from '../comparison.js'
@@ -25,8 +26,7 @@ import { runSession, type SessionDeps } from './session.js'
 const takeoverMs = 30_000
 const standbyPollMs = 1000
 /** The delay between sessions doubles for as long as they make no progress. */
-const minRetryMs = 100
-const maxRetryMs = 5000
+const retryBackoff = { minMs: 100, maxMs: 5000 }
 /** Even a denied permission can be transient, because etcd 3.4 reports an old token in that way. */
 const maxRejections = 5
 /** The longest timeout that the agent chooses itself. It allows for a link of 30 kB/s. */
@@ -57,7 +57,7 @@ export async function runMirrorAgent(deps: SessionDeps): Promise<void> {
 class MirrorAgent {
   #deps: SessionDeps
   #hasSeenPosition = false
-  #retryMs = minRetryMs
+  #failureCount = 0
   #rejectionCount = 0
   #reachedMs: number | undefined
   /** The last write of another agent, and when it was first seen. */
@@ -138,7 +138,7 @@ class MirrorAgent {
       this.#deps.onPosition(position)
       if (position.reachedMs === this.#reachedMs) return
       this.#reachedMs = position.reachedMs
-      this.#retryMs = minRetryMs
+      this.#failureCount = 0
       this.#rejectionCount = 0
     }
     await runSession({ ...this.#deps, onPosition }, stored).catch(async (error) => {
@@ -159,8 +159,7 @@ class MirrorAgent {
     if (!isRetryable(error) && ++this.#rejectionCount >= maxRejections) throw error
     log.warn('mirror interrupted; retrying', { error: errorMessage(error) })
     if (error instanceof ContextError && error.code === 'deadlineExceeded') this.#extendTimeout()
-    await pause(mirror, this.#retryMs, mirror.call)
-    this.#retryMs = Math.min(2 * this.#retryMs, maxRetryMs)
+    await pause(mirror, backoffMs(retryBackoff, ++this.#failureCount), mirror.call)
   }
 }
 

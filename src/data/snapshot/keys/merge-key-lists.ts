@@ -1,5 +1,6 @@
 // This module merges several sorted key lists into one. The lists are ordered from older to newer
 // records, so if a key is in more than one, the last list wins.
+import { OperatingError } from '../../../platform/operating-error.js'
 import type { Interval } from './interval.js'
 import { KeyBlock } from './key-block.js'
 
@@ -7,8 +8,8 @@ import { KeyBlock } from './key-block.js'
 export type KeyList = (interval: Interval) => AsyncIterable<KeyBlock>
 
 /** A key list cannot be read. The records that it indexes may still be intact. */
-export class BrokenListError extends Error {
-  override readonly name = 'BrokenListError'
+export class BrokenListError extends OperatingError {
+  readonly code = 'brokenKeyList'
 }
 
 interface ListCursor {

@@ -13,7 +13,11 @@
 import path from 'node:path'
 import type { FileHandle, Files } from '../../../platform/files.js'
 import { type Log, silentLog } from '../../../platform/log.js'
-import { formatSystemError, originalError } from '../../../platform/system-error.js'
+import {
+  formatSystemError,
+  originalError,
+  systemErrorText,
+} from '../../../platform/system-error.js'
 import { ConfState } from '../../../protocol/etcd/gen/raft.js'
 import {
   type BootstrapConfig,
@@ -132,9 +136,7 @@ export async function restoreSnapshot(
     // For a damaged file, report the digest mismatch as etcd's tools do, even if a damaged page was
     // noticed first.
     await verified
-    const isSystemError =
-      error instanceof Error && 'code' in error && typeof error.code === 'string'
-    if (!isSystemError || error instanceof SnapshotError) throw error
+    if (systemErrorText(error) === undefined) throw error
     const reason = formatSystemError('write', paths.dataDir, error)
     throw new SnapshotError(`could not restore ${file} (${reason})`, { cause: error })
   }

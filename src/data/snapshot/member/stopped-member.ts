@@ -3,9 +3,11 @@
 //
 //     DATA/member/tsctl.lock     keeps other processes out in the meantime
 //     DATA/member/snap/db        the file that is rewritten
+
 import path from 'node:path'
 import type { Clock } from '../../../platform/clock.js'
 import type { Files } from '../../../platform/files.js'
+import { OperatingError } from '../../../platform/operating-error.js'
 import { formatSystemError } from '../../../platform/system-error.js'
 import { type Database, openDatabase } from '../../../storage/bbolt/reader.js'
 import { type BucketStream, createDatabase, type Item } from '../../../storage/bbolt/writer.js'
@@ -28,8 +30,8 @@ export interface StoppedMemberDeps {
 }
 
 /** Thrown before anything is changed if the system cannot tell whether the member is running. */
-export class UnknownUseError extends Error {
-  override readonly name = 'UnknownUseError'
+export class UnknownUseError extends OperatingError {
+  readonly code = 'unknownDirectoryUse'
 }
 
 /** The interval between attempts to lock a directory that is in use. */

@@ -2,6 +2,7 @@
 // and a `reason` for users. It exists because Node's socket and TLS errors make the most common
 // mistakes (nothing is listening, or only one side uses TLS) hard to distinguish. The original
 // error is kept as `cause`.
+import { OperatingError } from '../../../platform/operating-error.js'
 import { type Address, formatAddress } from '../address.js'
 import { Http2ConnectionError } from '../h2/frames.js'
 import { parseTlsAlert, type TlsAlert } from '../tls/tls-alert.js'
@@ -35,8 +36,9 @@ export type DialFault =
   | 'tlsFailed'
   | 'other'
 
-export class DialError extends Error {
+export class DialError extends OperatingError {
   override readonly name = 'DialError'
+  readonly code = 'dialFailed'
   readonly address: Address
   readonly usesTls: boolean
   readonly fault: DialFault

@@ -9,7 +9,7 @@ import type { Timer } from '../../../platform/clock.js'
 import type { Random } from '../../../platform/random.js'
 import type { Address } from '../address.js'
 import { closingError, RpcError, Status } from '../status.js'
-import { backoffMs } from './backoff.js'
+import { dialBackoffMs } from './backoff.js'
 import { ClientSession, type ClientSessionOptions, type SessionObserver } from './client-session.js'
 import { DialError, type DialFault, toDialError } from './dial-error.js'
 import { type AvoidOptions, Pool } from './pool.js'
@@ -437,7 +437,7 @@ export class Dialer {
   #backOff(): void {
     const { clock, random } = this.#options
     this.#failedRounds++
-    this.#nextRoundAt = clock.now() + backoffMs(this.#failedRounds, random)
+    this.#nextRoundAt = clock.now() + dialBackoffMs(this.#failedRounds, random)
   }
 
   #endRound(): void {

@@ -6,6 +6,8 @@
 //
 // The length is that of the payload. The reserved bit R is ignored.
 
+import { OperatingError } from '../../../platform/operating-error.js'
+
 export const frameHeaderBytes = 9
 
 /**
@@ -61,7 +63,7 @@ export const defaultWindowBytes = 65_535
  * A connection error (RFC 9113 §5.4.1): a protocol violation by the peer that closes the whole
  * connection.
  */
-export class Http2ConnectionError extends Error {
+export class Http2ConnectionError extends OperatingError {
   readonly code: ErrorCode
 
   constructor(code: ErrorCode, message: string) {

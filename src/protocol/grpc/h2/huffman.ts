@@ -8,6 +8,8 @@
 // nodes of the code tree. No code is shorter than five bits, so a transition emits at most one
 // symbol.
 
+import { OperatingError } from '../../../platform/operating-error.js'
+
 /** The code length in bits of each byte from 0 to 255, sixteen per line. */
 const codeLengths: readonly number[] = [
   [13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28],
@@ -191,4 +193,6 @@ export function decodeHuffman(bytes: Buffer, start: number, end: number): string
  * out of sync, so the decoder is unusable and the connection must be closed with COMPRESSION_ERROR
  * (RFC 9113 §4.3).
  */
-export class HpackError extends Error {}
+export class HpackError extends OperatingError {
+  readonly code = 'invalidHpack'
+}

@@ -8,6 +8,7 @@ import net, { connect, type Server } from 'node:net'
 import tls from 'node:tls'
 import type { Clock } from '../../../platform/clock.js'
 import type { Log } from '../../../platform/log.js'
+import { hasErrorCode } from '../../../platform/operating-error.js'
 import type { Address, ServerTls } from '../address.js'
 import { connectionPreface } from '../h2/frame-splitter.js'
 import { cacheRemoteAddress, rejectionLogFields, TlsAcceptor } from '../tls/tls-acceptor.js'
@@ -257,7 +258,7 @@ export async function openPort(server: Server, listenAddress: Address): Promise<
   try {
     return await listen(server, listenAddress)
   } catch (error) {
-    const isInUse = (error as NodeJS.ErrnoException).code === 'EADDRINUSE'
+    const isInUse = hasErrorCode(error, 'EADDRINUSE')
     if (!isInUse || !('path' in listenAddress) || !(await isStaleSocket(listenAddress.path)))
       throw error
     await unlink(listenAddress.path)

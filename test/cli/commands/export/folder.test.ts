@@ -1,11 +1,13 @@
 // Tests `export --to-dir` and the import of that folder: the round trip, the edits that users may
 // make to the folder, and folders that must be rejected.
+
 import { execFileSync } from 'node:child_process'
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { CommandError } from '../../../../src/cli/framework/errors.js'
 import { type Files, systemFiles } from '../../../../src/platform/files.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
@@ -221,7 +223,7 @@ describe('an export into a folder', () => {
       ...systemFiles,
       async open(file, mode) {
         const handle = await systemFiles.open(file, mode)
-        const full = Object.assign(new Error('disk full'), { exitCode: 6, hint: 'make room' })
+        const full = new CommandError('disk full', { code: 'ioFailure', hint: 'make room' })
         const close = async (): Promise<void> => {
           await handle.close()
           throw new Error('not closed')

@@ -1,11 +1,13 @@
 // These tests pass every flag of `get`, `put` and `del` to the operation of that name in `txn`. A
 // flag must change the request or be refused, unless it is listed as an exception.
+
 import { describe, expect, test } from 'vitest'
 import { delCommand } from '../../../../src/cli/commands/del.js'
 import { getCommand } from '../../../../src/cli/commands/get.js'
 import { putCommand } from '../../../../src/cli/commands/put.js'
 import { parseOperation } from '../../../../src/cli/commands/txn/operation.js'
 import { collectFlags } from '../../../../src/cli/framework/arguments/parse.js'
+import { exitCodeOf } from '../../../../src/cli/framework/errors.js'
 import type { Clock } from '../../../../src/platform/clock.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 
@@ -18,7 +20,7 @@ async function parse(line: string) {
     warnings += text
   }
   const result = await parseOperation({ clock, writeStderr: warn, onWarning: warn }, line).catch(
-    ({ exitCode }) => ({ exitCode }),
+    (error) => ({ exitCode: exitCodeOf(error) }),
   )
   return { result, warnings }
 }

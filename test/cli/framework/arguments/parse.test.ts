@@ -129,7 +129,7 @@ describe('errors', () => {
       'invalid argument "red" for "--color" flag: must be one of auto, always, never',
     ],
   ] as const)('rejects %j', (args, message) => {
-    const expectedError = { name: 'ParseError', message, exitCode: 1 }
+    const expectedError = { message, code: 'failure' }
     expect(() => parseCommandLine(args, flags)).toThrow(expect.objectContaining(expectedError))
   })
 

@@ -4,7 +4,6 @@
 import type { KeyDirectory, Source } from '../../../../data/keyspace/sources/source.js'
 import type { EncryptionKeys } from '../../../../data/kubernetes/encryption.js'
 import { wellKnownRoots } from '../../../../data/kubernetes/recognize.js'
-import { ExitCode } from '../../../../platform/exit-codes.js'
 import { CommandError } from '../../../framework/command.js'
 import type { Since } from '../../../framework/flags/deleted-flags.js'
 import type { Location } from '../../../framework/sources/location.js'
@@ -52,5 +51,4 @@ export function possibleRoots(prefix: Buffer): readonly string[] {
 export const definitionKey = (root: string, name: string): Buffer =>
   Buffer.from(`${root}/apiextensions.k8s.io/customresourcedefinitions/${name}`)
 
-export const exportError = (message: string): CommandError =>
-  new CommandError(message, { exitCode: ExitCode.failure })
+export const exportError = (message: string): CommandError => new CommandError(message)

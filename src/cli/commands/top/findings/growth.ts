@@ -12,9 +12,9 @@ import {
   outgrowsCompactions,
 } from '../../../../connection/metrics/assess-retention.js'
 import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
-import { formatRoughDuration } from '../../../../connection/metrics/rough-duration.js'
 import { segmentEnd } from '../../../../data/keyspace/key-directory.js'
 import type { WriteCounts } from '../../../../data/keyspace/writes/write-tally.js'
+import { formatRoughDuration } from '../../../../platform/durations.js'
 import { bytesToArg } from '../../../framework/command.js'
 import { readOnlyPrecondition } from '../../../framework/hints/maintenance-commands.js'
 import {

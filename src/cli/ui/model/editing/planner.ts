@@ -11,6 +11,7 @@ import { directoryRanges, type KeyDirectory } from '../../../../data/keyspace/ke
 import { applyChanges, findDeniedKey } from '../../../../data/keyspace/plans/apply.js'
 import { isSkipped, type PlannedChange, planSync } from '../../../../data/keyspace/plans/plan.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
+import { formatCount } from '../../../../platform/plural.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
 import {
   formatRevisionRanges,
@@ -20,7 +21,6 @@ import {
 } from '../../../framework/plans/undo.js'
 import { kubectlEditHint, type ValueDecoder } from '../../../output/decode.js'
 import { commandArgs } from '../equivalent-command.js'
-import { formatCount } from '../format.js'
 import { type ChangeSummarizer, createChangeSummarizer } from '../history/change-summary.js'
 import { diffValues } from '../keys/value.js'
 import type { ChangeIntent, Plan, PlanItem, WriteResult } from '../protocol.js'
@@ -405,7 +405,7 @@ function storeBounded<T>(entries: Map<number, T>, id: number, entry: T): void {
 /** Returns a note about `count` keys, in the singular or plural, or no note if `count` is 0. */
 function keyCountNote(count: number, [singular, plural]: readonly [string, string]): string[] {
   if (count === 0) return []
-  return [count === 1 ? `1 key ${singular}` : `${count} keys ${plural}`]
+  return [formatCount(count, `key ${singular}`, `keys ${plural}`)]
 }
 
 /** Like `del`, a deletion in a UI removes the keys that the user chose, whatever their leases. */

@@ -1,6 +1,7 @@
 // This module holds the rules and texts that the "Deleted" views of both UIs share. It is pure and
 // uses no Node APIs, because the web UI also runs it in the browser.
-import { formatAge, formatCount, formatNumber } from '../format.js'
+import { formatCount, formatNumber } from '../../../../platform/plural.js'
+import { formatAge } from '../format.js'
 import type { DeletedList, DeletedRow, LiveUpdate } from '../protocol.js'
 import { isApproximate } from './revision-times.js'
 

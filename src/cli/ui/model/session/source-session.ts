@@ -8,6 +8,7 @@ import { prefixRange } from '../../../../connection/key-range.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../../../data/keyspace/sources/source-spec.js'
 import type { Clock } from '../../../../platform/clock.js'
+import { causeChain, hasErrorCode } from '../../../../platform/operating-error.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'
@@ -318,10 +319,7 @@ function withReopenRetry<A extends Partial<MethodHandlers>>(cache: SourceCache, 
     try {
       return await invoke()
     } catch (error) {
-      const codes = [error, (error as Error).cause].map(
-        (failure) => (failure as { code?: unknown })?.code,
-      )
-      if (!codes.includes('compacted') && !codes.includes('ENOENT')) throw error
+      if (!causeChain(error).some((each) => hasErrorCode(each, 'compacted', 'ENOENT'))) throw error
       await cache.clear()
       return invoke()
     }

@@ -1,6 +1,7 @@
 // This module formats what an operator must know before applying an export of Kubernetes objects:
 // what may not come back, what will run again, and what each claim needs to get its volume back.
 // What holds for every export is in docs/guides/kubernetes.md instead.
+
 import { groupKindOf } from '../../../../../data/kubernetes/kinds.js'
 import { isCustomKind } from '../../../../../data/kubernetes/manifest/built-in-kinds.js'
 import { isPrerelease } from '../../../../../data/kubernetes/manifest/conversions.js'
@@ -12,6 +13,7 @@ import {
   retainVolumeArgs,
   type VolumeState,
 } from '../../../../../data/kubernetes/manifest/volumes.js'
+import { formatCount } from '../../../../../platform/plural.js'
 import type { Notice } from '../../../../output/notice.js'
 import type { Candidate } from '../read/candidates.js'
 import type { Comparisons } from '../read/present-state.js'
@@ -24,7 +26,7 @@ export const formatObjectName = ({ namespace, name }: Candidate): string =>
   namespace === '' ? name : `${namespace}/${name}`
 
 export const countObjects = (count: number): string =>
-  count === 1 ? '1 object is' : `${count} objects are`
+  formatCount(count, 'object is', 'objects are')
 
 /** Returns a warning with indented `lines`, such as commands, below its sentence. */
 export const warning = (sentence: string, ...lines: string[]): Notice => ({
