@@ -1,5 +1,7 @@
 // `alarm list` and `alarm disarm` show and clear the alarms that members have raised.
+
 import type { AlarmMember, AlarmRequest } from '../../protocol/etcd/gen/rpc.js'
+import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import { defineGroup, subcommand, UsageError } from '../framework/command.js'
 
 const getAction: AlarmRequest['action'] = 0
@@ -28,6 +30,7 @@ export const alarmCommand = defineGroup({
     options: createNoArgsParser('disarm'),
     /** Disarms every active alarm and prints those that were disarmed. */
     async run(ctx) {
+      await requireSingleCluster(ctx)
       const budget = ctx.startCommandTimeout()
       const { maintenance } = await ctx.connect()
       const { alarms } = await maintenance.alarm({ action: getAction }, budget())

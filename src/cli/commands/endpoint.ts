@@ -5,7 +5,12 @@ import type { Connection } from '../../connection/connect.js'
 import { ConnectionError } from '../../connection/errors.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/exit-codes.js'
-import type { AlarmMember, HashKVResponse, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import type {
+  AlarmMember,
+  HashKVResponse,
+  ResponseHeader,
+  StatusResponse,
+} from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseBool, parseInt64 } from '../framework/arguments/flag-values.js'
 import {
@@ -14,6 +19,7 @@ import {
   listEndpoints,
   withEndpoint,
 } from '../framework/cluster/endpoints.js'
+import { describeMixedClusters } from '../framework/cluster/single-cluster.js'
 import {
   type CommandContext,
   CommandError,
@@ -26,6 +32,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { parseEnvVariable } from '../framework/flags/settings.js'
+import { showsHints } from '../framework/hints/shows-hints.js'
 import type { EndpointHealth, EndpointResponse } from '../output/result.js'
 
 export interface EndpointOptions {
@@ -128,7 +135,7 @@ interface EndpointQuery<T> {
  * Sends a request to each endpoint in turn. A failure is reported immediately and does not stop the
  * loop, unless `isFatalError` classifies it as fatal.
  */
-async function queryEachEndpoint<T>(
+async function queryEachEndpoint<T extends { header?: ResponseHeader | undefined }>(
   ctx: CommandContext,
   options: EndpointOptions,
   { subject, send }: EndpointQuery<T>,
@@ -148,6 +155,13 @@ async function queryEachEndpoint<T>(
       )
       failures.push(error)
     }
+  }
+  // Scripts get etcdctl's standard error, and its last line.
+  if (rows.length > 1 && showsHints(ctx)) {
+    const problem = await describeMixedClusters(
+      rows.map(({ endpoint, response }) => ({ endpoint, clusterId: response.header?.cluster_id })),
+    )
+    if (problem !== undefined) ctx.warning(problem)
   }
   return { rows, failures }
 }

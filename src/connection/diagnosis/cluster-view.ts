@@ -11,6 +11,7 @@ import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError } from '../../protocol/grpc/client/channel.js'
 import type { Connection, ConnectOptions } from '../connection.js'
 import { ConnectionError, ContextError, serverMessageOf } from '../errors.js'
+import type { EndpointCluster } from '../single-cluster-channel.js'
 import { diagnose, type Observation } from './diagnosis.js'
 
 /** Opens a separate connection with the given options overridden. */
@@ -191,10 +192,17 @@ const isPortClosed = (error: unknown): boolean =>
     : error instanceof Error && isPortClosed(error.cause)
 
 /** Reports which endpoints belong to which cluster if they belong to more than one. */
-export function detectMixedClusters(views: readonly EndpointView[]): Observation | undefined {
+export const detectMixedClusters = (views: readonly EndpointView[]): Observation | undefined =>
+  compareClusterIds(
+    views.map(({ endpoint, result }) => ({
+      endpoint,
+      clusterId: result?.status.header?.cluster_id,
+    })),
+  )
+
+export function compareClusterIds(ids: readonly EndpointCluster[]): Observation | undefined {
   const clusters = new Map<string, string[]>()
-  for (const { endpoint, result } of views) {
-    const id = result?.status.header?.cluster_id
+  for (const { endpoint, clusterId: id } of ids) {
     if (id !== undefined) clusters.set(id, [...(clusters.get(id) ?? []), endpoint])
   }
   if (clusters.size < 2) return undefined

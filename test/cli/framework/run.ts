@@ -36,7 +36,9 @@ export interface RunOptions {
    * Creates a stub connection from the options, so that it can differ by endpoint. 'real' opens a
    * real connection.
    */
-  connection?: 'real' | ((options: ConnectOptions, deps: ConnectDeps) => ConnectionStub)
+  connection?:
+    | 'real'
+    | ((options: ConnectOptions, deps: ConnectDeps) => ConnectionStub | Promise<ConnectionStub>)
   stdout?: Io['stdout']
   files?: Files
   resolveSrv?: Io['resolveSrv']
@@ -87,7 +89,7 @@ export async function run(argv: readonly string[], runOptions: RunOptions = {}):
       }
       // The stub has only the members that the command uses; any other member is undefined and
       // fails.
-      return { close, ...runOptions.connection(options, deps) } as Connection
+      return { close, ...(await runOptions.connection(options, deps)) } as Connection
     },
   }
   const code = await main(argv, io)

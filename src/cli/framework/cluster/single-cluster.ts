@@ -1,7 +1,9 @@
 // This module checks that all endpoints belong to one cluster before a multi-request change starts.
 // If --endpoints names two clusters by mistake, the requests could be split between them. A single
-// put, del or txn is one RPC and does not need this check.
+// put, del or txn is one RPC and does not need this check. Reads need no probe either, because
+// `single-cluster-channel.ts` checks their responses.
 
+import type { EndpointCluster } from '../../../connection/single-cluster-channel.js'
 import { type CommandContext, CommandError } from '../command.js'
 
 /**
@@ -17,16 +19,20 @@ const probeTimeoutMs = 1000
 export async function requireSingleCluster(ctx: CommandContext): Promise<void> {
   const endpoints = await ctx.endpoints()
   if (endpoints.length < 2) return
-  const { queryEndpoint, detectMixedClusters } = await import(
-    '../../../connection/diagnosis/cluster-view.js'
-  )
+  const { queryEndpoint } = await import('../../../connection/diagnosis/cluster-view.js')
   const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: probeTimeoutMs }
-  const clusterMismatch = detectMixedClusters(
-    await Promise.all(endpoints.map((endpoint) => queryEndpoint(endpoint, probeDeps))),
-  )
-  if (clusterMismatch === undefined) return
-  const { cause } = (await import('../../../connection/diagnosis/diagnosis.js')).diagnose(
-    clusterMismatch,
-  )
-  throw new CommandError(`nothing was changed: ${cause}`)
+  const probe = async (endpoint: string): Promise<EndpointCluster> => {
+    const { result } = await queryEndpoint(endpoint, probeDeps)
+    return { endpoint, clusterId: result?.status.header?.cluster_id }
+  }
+  const problem = await describeMixedClusters(await Promise.all(endpoints.map(probe)))
+  if (problem !== undefined) throw new CommandError(`nothing was changed: ${problem}`)
+}
+
+/** Names the cluster of each endpoint. Returns undefined if there is only one cluster. */
+export async function describeMixedClusters(ids: readonly EndpointCluster[]) {
+  const { compareClusterIds } = await import('../../../connection/diagnosis/cluster-view.js')
+  const { diagnose } = await import('../../../connection/diagnosis/diagnosis.js')
+  const mismatch = compareClusterIds(ids)
+  return mismatch && diagnose(mismatch).cause
 }

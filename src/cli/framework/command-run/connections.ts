@@ -2,8 +2,13 @@
 // end. Callers share one connection for each cluster, unless they override an option.
 
 import type { Connection, ConnectOptions } from '../../../connection/connect.js'
+import {
+  createSingleClusterCheck,
+  type EndpointCluster,
+} from '../../../connection/single-cluster-channel.js'
 import { OperatingError } from '../../../platform/operating-error.js'
 import type { CommandContext, SecondCluster } from '../command.js'
+import { CommandError } from '../errors.js'
 import { withFastPathResult } from '../fast-path-result.js'
 import type { ClusterOptions } from './cluster-options.js'
 import type { Io } from './io.js'
@@ -47,12 +52,17 @@ export function createRunConnections(
     const onError = (error: unknown): void => {
       if (cluster !== undefined && error instanceof OperatingError) error.cluster = cluster
     }
+    const check =
+      options.endpoints.length > 1 ? createSingleClusterCheck(mixedClustersError) : undefined
     const pendingConnection = dial(options, {
       clock,
       random,
       env,
       lookup,
-      wrapChannel: result && ((channel) => withFastPathResult(channel, result)),
+      wrapChannel(channel) {
+        const checked = check?.wrap(channel) ?? channel
+        return result ? withFastPathResult(checked, result) : checked
+      },
       // Do not share the token with another user or cluster.
       sharedLogin: cluster === undefined && !('user' in overrides) ? sharedLogin : undefined,
       signal,
@@ -61,6 +71,7 @@ export function createRunConnections(
     openConnections.add(pendingConnection)
     try {
       const connection = await pendingConnection
+      if (check !== undefined) stopWhenFollowing(connection, check.stop)
       const { close } = connection
       // Forget closed connections, because a long-running command may open any number of them.
       return Object.assign(connection, {
@@ -93,5 +104,26 @@ export function createRunConnections(
         if (connection.status === 'fulfilled') await connection.value.close()
       }
     },
+  }
+}
+
+async function mixedClustersError(ids: readonly EndpointCluster[]): Promise<Error> {
+  const { describeMixedClusters } = await import('../cluster/single-cluster.js')
+  return new CommandError(`${await describeMixedClusters(ids)}`)
+}
+
+/**
+ * A connection that follows its cluster may outlive a restore, which can change the cluster ID.
+ * Each of these streams detects another history by itself.
+ */
+function stopWhenFollowing(connection: Connection, stop: () => void): void {
+  for (const name of ['watch', 'changeStream', 'keepAlive'] as const) {
+    const open: (...args: never[]) => unknown = connection[name]
+    Object.assign(connection, {
+      [name](...args: never[]) {
+        stop()
+        return open(...args)
+      },
+    })
   }
 }

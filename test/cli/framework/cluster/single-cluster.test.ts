@@ -1,9 +1,13 @@
 // These tests pass --endpoints that belong to two different clusters. Commands that modify a
 // cluster must reject them, and diagnostic commands must report which endpoint belongs to which
 // cluster.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { connect } from '../../../../src/connection/connect.js'
+import type { Channel } from '../../../../src/protocol/grpc/client/channel.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { run } from '../run.js'
+import { openPlainChannel } from '../../../support/open-plain-channel.js'
+import { longTimeoutEnv, type RunOptions, run } from '../run.js'
 
 let one: EmbeddedServer
 let other: EmbeddedServer
@@ -40,6 +44,8 @@ test.each([
   ['role', 'add', 'reader'],
   ['auth', 'enable'],
   ['compaction', '2'],
+  ['alarm', 'disarm'],
+  ['edit', 'app/a'],
 ])('%s %s rejects endpoints of two clusters', async (...args) => {
   for (const { endpoint } of [one, other]) {
     const env = { ETCDCTL_ENDPOINTS: endpoint }
@@ -74,4 +80,56 @@ test('doctor reports the cluster of each endpoint', async () => {
 
 test('a single put is allowed, because its one request reaches only one cluster', async () => {
   expect(await runOnBothClusters(['put', 'k', 'v'])).toMatchObject({ code: 0 })
+})
+
+test.each(['status', 'hashkv'])('endpoint %s warns only on a terminal', async (subcommand) => {
+  const env = { ETCDCTL_ENDPOINTS: `${one.endpoint},${other.endpoint}` }
+  const terminal = { columns: 200 }
+  const shown = await run(['endpoint', subcommand], { env, connection: 'real', terminal })
+  expect(shown).toMatchObject({ code: 0, stderr: expect.stringContaining('belong to 2 clusters') })
+  expect(await runOnBothClusters(['endpoint', subcommand])).toMatchObject({ code: 0, stderr: '' })
+})
+
+describe('after a failover to another cluster', () => {
+  beforeAll(async () => {
+    const file = JSON.stringify(
+      Object.fromEntries([...Array(3000).keys()].map((key) => [key, 'x'])),
+    )
+    for (const { endpoint } of [one, other]) {
+      const options = { env: { ETCDCTL_ENDPOINTS: endpoint }, connection: 'real' } as const
+      await run(['import', '-', '--to-prefix', 'many'], { ...options, stdin: file })
+      for (const key of ['a', 'b', 'c']) await run(['put', `many/${key}`, 'x'], options)
+    }
+  })
+
+  /** Sends the first `count` calls to one cluster, and all later calls to the other. */
+  const failOverAfter =
+    (count: number): RunOptions['connection'] =>
+    (options, deps) => {
+      const channels = [one, other].map(({ port }) => openPlainChannel(port))
+      let callCount = 0
+      const next = () => channels[callCount++ < count ? 0 : 1] ?? expect.unreachable()
+      const wrapChannel = (unused: Channel): Channel => {
+        const close = async () =>
+          void (await Promise.all([unused, ...channels].map((each) => each.close())))
+        const channel: Channel = {
+          ...unused,
+          unary: (...args) => next().unary(...args),
+          stream: (...args) => next().stream(...args),
+          close,
+        }
+        return deps.wrapChannel?.(channel) ?? channel
+      }
+      return connect(options, { ...deps, wrapChannel })
+    }
+
+  test.each(['ls many/', 'du many/', 'export many/', 'find many/', 'history many/'])(
+    '%s fails instead of joining both',
+    async (line) => {
+      const env = { ...longTimeoutEnv, ETCDCTL_ENDPOINTS: `${one.endpoint},${other.endpoint}` }
+      const { code, stderr } = await run(line.split(' '), { env, connection: failOverAfter(1) })
+      expect(stderr).toMatch(/^Error: the endpoints belong to 2 clusters: .*\(cluster \w+\); /m)
+      expect(code).toBe(1)
+    },
+  )
 })
