@@ -4,25 +4,22 @@
 // since; --moved-from pairs the two names of each key that they moved. With `<prefix> --deleted`,
 // it restores only keys that no longer exist.
 
-import type { KeyRange } from '../../connection/key-range.js'
-import type { PastSpan } from '../../connection/watch/past-events.js'
-import { type RevisionSpan, restrictToKeys } from '../../data/keyspace/history/touched-keys.js'
+import type { RevisionSpan } from '../../data/keyspace/history/touched-keys.js'
 import {
   childPrefix,
   coveredDirectory,
   directoryRanges,
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
+import { verifyFingerprint } from '../../data/keyspace/plans/fingerprint.js'
 import { requireSameCluster } from '../../data/keyspace/plans/kept-leases.js'
-import {
-  type LeaseRule,
-  type PlanItem,
-  planRevert,
-  planSync,
-} from '../../data/keyspace/plans/plan.js'
+import { planSync } from '../../data/keyspace/plans/plan.js'
 import { isOverlapping, type Move, planMoveBack } from '../../data/keyspace/plans/plan-move.js'
-import { groupKeysBySpan, outerSpan } from '../../data/keyspace/plans/span-keys.js'
-import type { UndoLog } from '../../data/keyspace/plans/undo-log.js'
+import {
+  type RecordedChanges,
+  type RevertRequest,
+  readRecordedChanges,
+} from '../../data/keyspace/plans/revert.js'
 import { requireIntendedSource, type Source } from '../../data/keyspace/sources/source.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
@@ -30,12 +27,13 @@ import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.j
 import {
   declarePlanFlags,
   executePlan,
+  type PlanFlags,
   pinRevision,
   planFormats,
   requireNonEmptySource,
 } from '../framework/plans/execute-plan.js'
-import { parseRevisionRanges, type RevisionRange, undoLocation } from '../framework/plans/undo.js'
-import { openDestination } from '../framework/sources/destination.js'
+import { parseRevisionRanges, undoLocation } from '../framework/plans/undo.js'
+import { type Destination, openDestination } from '../framework/sources/destination.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import {
   fromFlagHelp,
@@ -46,9 +44,6 @@ import {
   withSource,
 } from '../framework/sources/sources.js'
 import { hexId } from '../output/numbers.js'
-
-/** The state of the keys just before a range of revisions (`older`) and at its end (`newer`). */
-type StatePair = Pick<Parameters<typeof planRevert>[0], 'older' | 'newer'>
 
 export const rollbackCommand = defineCommand({
   declareArgs: (command) =>
@@ -62,6 +57,10 @@ export const rollbackCommand = defineCommand({
           parseRevisionRanges,
         )
         .option(
+          '--fingerprint <hash>',
+          'with --changes: refuse other changes than those that an undo was printed for',
+        )
+        .option(
           '--moved-from <prefix>',
           'with --changes: undo a `copy --move`; give the prefix that the keys had before the move',
         )
@@ -71,7 +70,8 @@ export const rollbackCommand = defineCommand({
         .option('--separator <string>', 'separator between path segments', '/'),
     ),
   options(flags, args) {
-    const { from, changes, deleted, since, prune, separator, movedFrom, ...planFlags } = flags
+    const { from, changes, deleted, since, prune, separator, movedFrom, fingerprint } = flags
+    const planFlags: PlanFlags = flags
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('rollback takes one key or prefix')
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
@@ -79,6 +79,9 @@ export const rollbackCommand = defineCommand({
     const move = movedFrom === undefined ? undefined : parseMove(movedFrom, directory)
     if (move !== undefined && changes === undefined) {
       throw new UsageError('--moved-from needs --changes')
+    }
+    if (fingerprint !== undefined && changes === undefined) {
+      throw new UsageError('--fingerprint needs --changes')
     }
     if (deleted) {
       if (changes !== undefined || prune) {
@@ -88,7 +91,7 @@ export const rollbackCommand = defineCommand({
       return { ...planFlags, directory, to: { deleted: { from, since } } }
     }
     if (changes !== undefined && from === undefined && !prune)
-      return { ...planFlags, directory, to: { changes, move } }
+      return { ...planFlags, directory, to: { changes, move, fingerprint } }
     if (from === undefined && !prune && prefix !== '')
       return { ...planFlags, directory, to: undefined }
     if (from === undefined || changes !== undefined) throw new UsageError(needsMomentMessage)
@@ -111,19 +114,19 @@ export const rollbackCommand = defineCommand({
         return from === undefined ? restoreFrom(current) : withSource(ctx, from, restoreFrom)
       }
       if ('changes' in to) {
-        const { move } = to
+        const { move, fingerprint } = to
         const allRanges = [...ranges, ...(move === undefined ? [] : directoryRanges(move.from))]
         allRanges.sort((a, b) => a.key.compare(b.key))
-        const savedChanges = await loadCompactedChanges(ctx, directory, to.changes)
-        const states =
-          savedChanges === undefined
-            ? await openStatesAroundRevisions(ctx, to.changes, { ...options, ranges: allRanges })
-            : []
+        const request = { revisions: to.changes, ranges: allRanges }
+        const recorded =
+          (await loadCompactedChanges(ctx, directory, to.changes)) ??
+          (await readChanges(destination, request, options))
+        if (fingerprint !== undefined) {
+          const cluster = recorded.isFromCluster ? undefined : current
+          await verifyFingerprint(recorded.list(allRanges), { fingerprint, cluster })
+        }
         const revertIn = (reverted: KeyDirectory) =>
-          savedChanges?.planRevert(current, directoryRanges(reverted), leases) ??
-          planAllReverts(states, (statePair) =>
-            planRevert({ ...statePair, current }, directoryRanges(reverted), leases),
-          )
+          recorded.planRevert(current, directoryRanges(reverted), leases)
         const plan = {
           destination,
           fetchLeaseTtl: (lease: bigint) => current.ttlOf(lease),
@@ -183,63 +186,24 @@ function parseMove(oldPrefix: string, to: KeyDirectory): Move {
 const needsPrefixMessage = (flag: string): string =>
   `rollback ${flag} needs a key or prefix; use "" for all keys`
 
-/**
- * Returns the state before and after each revision range. If the events of the ranges can be read,
- * each state is narrowed to the keys that its range changed.
- */
-async function openStatesAroundRevisions(
-  ctx: CommandContext,
-  revisions: readonly RevisionRange[],
-  { ranges, leases, dryRun }: { ranges: readonly KeyRange[]; leases: LeaseRule; dryRun: boolean },
-): Promise<readonly StatePair[]> {
-  const connection = await ctx.connect()
-  const options = { deadlineMs: ctx.globals.commandTimeoutMs }
-  // These sources stay open until the process exits. A revision that the cluster has compacted is
-  // read from its backup.
-  const sourcesByRevision = new Map<number, Promise<Source>>()
+/** Reads the changes from the cluster, or from its backup. The sources stay open until the end. */
+function readChanges(
+  { ctx, connection }: Destination,
+  request: RevertRequest,
+  { leases, dryRun }: PlanFlags,
+): Promise<RecordedChanges> {
+  const target = { connection, call: { deadlineMs: ctx.globals.commandTimeoutMs } }
   const printed = new Set<string>()
-  const open = async (revision: number): Promise<Source> => {
+  const openAt = async (revision: number): Promise<Source> => {
     const source = await openCommandSource(ctx, { kind: 'cluster', revision })
     const notices = source.notices?.filter((notice) => !printed.has(notice)) ?? []
     for (const notice of notices) printed.add(notice)
     printNotices(ctx, notices)
     if (!dryRun) requireIntendedSource(source)
-    if (leases === 'keep') await requireSameCluster(source, { connection, call: options })
+    if (leases === 'keep') await requireSameCluster(source, target)
     return source
   }
-  const sourceAt = (revision: number): Promise<Source> => {
-    const source = sourcesByRevision.get(revision) ?? open(revision)
-    sourcesByRevision.set(revision, source)
-    return source
-  }
-  const openStatePair = async ({ first, last }: RevisionSpan) => ({
-    older: await sourceAt(first - 1),
-    newer: await sourceAt(last),
-  })
-  const outerStates = await openStatePair(outerSpan(revisions))
-  const keys = ranges.slice(0, 1).map(({ key }) => key)
-  // The changed keys are found by watching past events, which is impossible if the oldest or newest
-  // revision is unreadable. Test both revisions with a small read. An error can be ignored at this
-  // point, because comparing the states later fails with the same error.
-  const probe = Promise.all([outerStates.newer.get(keys), outerStates.older.get(keys)])
-  const probeResult = await probe.catch(() => undefined)
-  const eventsInSpan = (span: PastSpan) =>
-    outerStates.older.changesUntil?.(span.range, span.to) ?? connection.pastEvents(span, options)
-  const changedKeysBySpan = probeResult && (await groupKeysBySpan(eventsInSpan, ranges, revisions))
-  if (changedKeysBySpan === undefined) return Promise.all(revisions.map(openStatePair))
-  return Promise.all(
-    changedKeysBySpan.map(async ({ span, keys }) => {
-      const { older, newer } = await openStatePair(span)
-      return { older: restrictToKeys(older, keys), newer: restrictToKeys(newer, keys) }
-    }),
-  )
-}
-
-async function* planAllReverts(
-  states: readonly StatePair[],
-  changes: (states: StatePair) => AsyncIterable<readonly PlanItem[]>,
-): AsyncGenerator<readonly PlanItem[], void, undefined> {
-  for (const statePair of states) yield* changes(statePair)
+  return readRecordedChanges({ ...target, openAt }, request)
 }
 
 /**
@@ -251,7 +215,7 @@ async function loadCompactedChanges(
   ctx: CommandContext,
   { prefix }: KeyDirectory,
   revisions: readonly RevisionSpan[],
-): Promise<UndoLog | undefined> {
+): Promise<RecordedChanges | undefined> {
   const folder = undoLocation(ctx)
   if (folder === undefined) return undefined
   const { kv } = await ctx.connect()

@@ -61,7 +61,7 @@ export async function printUndoCommand(
   try {
     const previousState = await openCommandSource(ctx, { kind: 'cluster', revision: revision - 1 })
     for await (const kvs of previousState.keyValues(range, { detail: 'values' })) {
-      const keys = kvs.map((before) => ({ key: before.key, before, isDeleted: true }))
+      const keys = kvs.map((before) => ({ key: before.key, before, value: undefined }))
       await undo.add(keys, commit)
     }
   } catch (error) {

@@ -2,6 +2,7 @@
 // restores the key's previous value, or the reason why there is none.
 
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
+import { formatFingerprint, hashChange } from '../../../data/keyspace/plans/fingerprint.js'
 import { LiveLeases } from '../../../data/keyspace/plans/kept-leases.js'
 import { involvesLease } from '../../../data/keyspace/plans/plan.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
@@ -32,8 +33,10 @@ export function suggestPreviousValue(ctx: CommandContext, key: Buffer): Promise<
     const isLeased = involvesLease({ before: latest.pair, after: previous.pair })
     // Unlike --from, --changes does not overwrite a value that is written before it is pasted.
     const revisions = [...new Set([replacedAt, latest.revision])].join('-')
+    const after = latest.isDeletion ? undefined : latest.pair.value
+    const hash = hashChange(key, { before: previous.pair.value, after })
     const flags = [
-      ...['--changes', revisions],
+      ...['--changes', revisions, '--fingerprint', formatFingerprint(hash)],
       ...(await excludeChildren(ctx, key, [replacedAt - 1, latest.revision])),
       ...(hasEnded ? ['--leases', 'drop'] : isLeased ? keepLeasesArgs : []),
     ]

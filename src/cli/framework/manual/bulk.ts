@@ -129,7 +129,8 @@ Skipped keys are reported on standard error.
 terminal, it asks before it overwrites a value. Newer keys are kept unless --prune is set.
 
 --changes undoes the given revisions. With --moved-from, it undoes a \`copy --move\`, and a key
-is moved back only if the original key can be restored.
+is moved back only if the original key can be restored. A printed undo command has --fingerprint,
+so that it is refused if the revisions hold other changes, as they may after a restore.
 
 With a key and none of these flags, it changes nothing and exits with 128, but prints the command
 that restores the key's previous value.

@@ -480,10 +480,7 @@ async function applyPlan(
       doneCount += count
       progress.advance(count)
     },
-    async onWritten(changes, commit) {
-      const keys = changes.map((change) => ({ ...change, isDeleted: change.value === undefined }))
-      await undo?.add(keys, commit)
-    },
+    onWritten: async (changes, commit) => undo?.add(changes, commit),
     onUnconfirmed(changes) {
       hasUnconfirmed = true
       undo?.addUnconfirmed(changes)

@@ -2,6 +2,9 @@
 // it. The old values are saved on this machine, because the cluster discards them at its next
 // compaction.
 
+import type { RevisionSpan } from '../../../data/keyspace/history/touched-keys.js'
+import { KeySample } from '../../../data/keyspace/key-sample.js'
+import { addHash, formatFingerprint, hashChange } from '../../../data/keyspace/plans/fingerprint.js'
 import type { CommitInfo } from '../../../data/keyspace/plans/lost-commit.js'
 import { involvesLease } from '../../../data/keyspace/plans/plan.js'
 import type { Move } from '../../../data/keyspace/plans/plan-move.js'
@@ -11,7 +14,6 @@ import {
   UndoWriter,
 } from '../../../data/keyspace/plans/undo-log.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/display-text.js'
 import { hexId } from '../../output/numbers.js'
 import { bytesToArg } from '../arguments/argument.js'
@@ -56,10 +58,12 @@ export function createUndoRecorder(
   const location = undoLocation(ctx)
   const writer = location && new UndoWriter(location, ctx.random.below(2 ** 32))
   const revisions = new Set<number>()
-  const unconfirmedKeys: Buffer[] = []
+  const unconfirmedKeys = new KeySample()
   let commonPrefix: CommonPrefix | undefined
   let clusterId = '0'
   let mayHaveLeases = false
+  /** The sum of the hashes of all changes, or undefined if some old values are unknown. */
+  let hashSum: number | undefined = 0
   let failureReason = writer === undefined ? 'there is no home directory' : undefined
 
   function fail(commit: CommitInfo, error: unknown): void {
@@ -83,21 +87,26 @@ export function createUndoRecorder(
     async add(keys, commit) {
       revisions.add(commit.revision)
       clusterId = commit.clusterId
-      mayHaveLeases ||= involvesLeases(keys)
+      mayHaveLeases ||= keys.some((key) => involvesLease({ before: key.before, after: key }))
       for (const { key } of keys) commonPrefix = widenPrefix(commonPrefix, key)
+      const hashes = keys.map(({ key, before, value }) =>
+        hashChange(key, { before: before?.value, after: value }),
+      )
+      if (hashSum !== undefined) hashSum = hashes.reduce(addHash, hashSum)
       if (failureReason === undefined) {
-        await writer?.add(keys, commit.revision).catch((error) => fail(commit, error))
+        await writer?.add(keys, commit.revision, hashes).catch((error) => fail(commit, error))
       }
     },
     recordFailure(commit, error) {
       mayHaveLeases = true
+      hashSum = undefined
       fail(commit, error)
     },
     addUnconfirmed(keys) {
-      for (const { key } of keys) unconfirmedKeys.push(key)
+      for (const { key } of keys) unconfirmedKeys.add(key)
     },
     async finish() {
-      if (unconfirmedKeys.length > 0) ctx.warning(formatUnconfirmedWarning(unconfirmedKeys))
+      if (unconfirmedKeys.count > 0) ctx.warning(formatUnconfirmedWarning(unconfirmedKeys))
       if (revisions.size === 0) return writer?.abandon()
       await save()
       if (failureReason !== undefined) {
@@ -110,6 +119,7 @@ export function createUndoRecorder(
           ? formatPrefixArg(commonPrefix)
           : ''
       const flags = ['--changes', formatRevisionRanges([...revisions])]
+      if (hashSum !== undefined) flags.push('--fingerprint', formatFingerprint(hashSum))
       if (mayHaveLeases) flags.push(...keepLeasesArgs)
       const args =
         move === undefined
@@ -137,20 +147,11 @@ export const keepLeasesArgs = ['--leases', 'keep'] as const
 /** A key that a command has changed. `lease` is the lease that it wrote the key with, if any. */
 type ChangedKey = UndoEntry & { readonly lease?: bigint }
 
-/** Returns whether the undo of `keys` needs `keepLeasesArgs`. */
-export const involvesLeases = (keys: readonly Pick<ChangedKey, 'before' | 'lease'>[]): boolean =>
-  keys.some((key) => involvesLease({ before: key.before, after: key }))
-
-/** The maximum number of keys that a warning lists. */
-const listedKeysMax = 10
-
-function formatUnconfirmedWarning(keys: readonly Buffer[]): string {
-  const count = formatCount(keys.length, 'key')
-  const names = keys.slice(0, listedKeysMax).map(displayText).join(', ')
-  const more = keys.length > listedKeysMax ? ', …' : ''
+function formatUnconfirmedWarning(keys: KeySample): string {
+  const count = keys.count === 1 ? '1 key' : `${keys.count} keys`
   return (
     `a response was lost, so ${count} may have been changed, and the undo command would not ` +
-    `revert that; check by hand: ${names}${more}`
+    `revert that; check by hand: ${keys.format(displayText)}`
   )
 }
 
@@ -187,15 +188,9 @@ function formatPrefixArg({ prefix, isOneKey }: CommonPrefix): string {
 }
 
 /**
- * An inclusive range of revisions. A change may need several, because revisions that other clients
- * wrote in between must not be undone.
+ * Formats revisions as `rollback --changes` accepts them: `1835-1841,1850`. The gaps are revisions
+ * of other clients, which must not be undone.
  */
-export interface RevisionRange {
-  readonly first: number
-  readonly last: number
-}
-
-/** Formats revisions as `rollback --changes` accepts them: `1835-1841,1850`. */
 export function formatRevisionRanges(revisions: readonly number[]): string {
   const ranges: { first: number; last: number }[] = []
   for (const revision of revisions.toSorted((a, b) => a - b)) {
@@ -210,7 +205,7 @@ export function formatRevisionRanges(revisions: readonly number[]): string {
  * Parses the value of `rollback --changes`. The ranges are sorted newest first, the order in which
  * they are undone.
  */
-export function parseRevisionRanges(text: string): RevisionRange[] {
+export function parseRevisionRanges(text: string): RevisionSpan[] {
   const ranges = text.split(',').map((part) => {
     const [, from = '', to = from] = /^(\d+)(?:-(\d+))?$/.exec(part.trim()) ?? []
     const range = { first: Number(from), last: Number(to) }

@@ -3,14 +3,15 @@
 // readable only by its owner. The file name holds the time, the cluster ID, and the first and last
 // revision, as in `undo-1766524800123-cdf818194e3a8c32-26-31.jsonl`. Its lines are:
 //
-//     {"key":"app/a","revision":26,"value":"1"}          changed at 26; the value was 1 before
-//     {"key":"app/b","revision":26}                      created at 26
-//     {"key":"app/c","revision":31,"isDeleted":true,"value":"3","lease":"694d81"}
-//     {"endpoints":["10.0.0.7:2379"]}                    the endpoints of the cluster
+//     {"key":"app/a","revision":26,"hash":81,"value":"1"}   changed at 26; the value was 1 before
+//     {"key":"app/b","revision":26,"hash":5}                created at 26
+//     {"key":"app/c","revision":31,"hash":17,"isDeleted":true,"value":"3","lease":"694d81"}
+//     {"endpoints":["10.0.0.7:2379"]}                       the endpoints of the cluster
 //
 // Clusters that were started with the same settings have the same ID, so a file applies only if an
 // endpoint matches too. If several files contain the same revision, the newest one is used. Files
-// with revisions later than the cluster's are ignored.
+// with revisions later than the cluster's are ignored. Earlier versions wrote no `hash`.
+
 import { isUtf8 } from 'node:buffer'
 import path from 'node:path'
 import type { KeyRange } from '../../../connection/key-range.js'
@@ -20,7 +21,9 @@ import { compareToRange } from '../export/export-source.js'
 import type { RevisionSpan } from '../history/touched-keys.js'
 import { createKeyValue } from '../key-values.js'
 import type { Source } from '../sources/source.js'
+import type { RecordedChange } from './fingerprint.js'
 import { type LeaseRule, type PlanItem, planChange } from './plan.js'
+import type { RecordedChanges } from './revert.js'
 
 /** The directory of the undo files, with the current wall-clock time. */
 export interface UndoFolder {
@@ -34,13 +37,11 @@ export interface PreviousValue {
   readonly lease: bigint
 }
 
-/**
- * A key that was changed, with its previous state; `before` is undefined if the key was created.
- */
+/** A changed key. `before` is undefined if it was created, and `value` if it was deleted. */
 export interface UndoEntry {
   readonly key: Buffer
   readonly before: PreviousValue | undefined
-  readonly isDeleted: boolean
+  readonly value: Buffer | undefined
 }
 
 const bytesMax = 100 * 1024 * 1024
@@ -109,8 +110,9 @@ export class UndoWriter {
    * Appends the previous state of the keys that one revision changed. After a failure, every later
    * call fails too.
    */
-  add(keys: readonly UndoEntry[], revision: number): Promise<void> {
-    const text = Buffer.from(keys.map((key) => `${formatEntry(key, revision)}\n`).join(''))
+  add(keys: readonly UndoEntry[], revision: number, hashes: readonly number[]): Promise<void> {
+    const lines = keys.map((key, index) => formatEntry(key, { revision, hash: hashes[index] ?? 0 }))
+    const text = Buffer.from(lines.join(''))
     this.#writing = this.#writing.then(async () => {
       if (this.#size + text.length > bytesMax) throw new Error('they are larger than 100 MB')
       await this.#handle?.write([text], this.#size)
@@ -158,29 +160,23 @@ export class UndoWriter {
  * because creating objects for `JSON.stringify()` would account for about a tenth of the running
  * time of a command that writes many keys.
  */
-function formatEntry({ key, before, isDeleted }: UndoEntry, revision: number): string {
+function formatEntry(
+  { key, before, value: newValue }: UndoEntry,
+  { revision, hash }: Pick<RecordedChange, 'revision' | 'hash'>,
+): string {
   const { value, lease = 0n } = before ?? {}
   const keyField = formatBytesField('key', key)
-  const deletedField = isDeleted ? ',"isDeleted":true' : ''
+  const deletedField = newValue === undefined ? ',"isDeleted":true' : ''
   const valueField = value === undefined ? '' : `,${formatBytesField('value', value)}`
   const leaseField = lease === 0n ? '' : `,"lease":"${BigInt.asUintN(64, lease).toString(16)}"`
-  return `{${keyField},"revision":${revision}${deletedField}${valueField}${leaseField}}`
+  const changeFields = `"revision":${revision},"hash":${hash}${deletedField}`
+  return `{${keyField},${changeFields}${valueField}${leaseField}}\n`
 }
 
 const formatBytesField = (name: string, bytes: Buffer): string =>
   isUtf8(bytes)
     ? `"${name}":${JSON.stringify(bytes.toString())}`
     : `"${name}Base64":"${bytes.toString('base64')}"`
-
-/** The undo data for revisions that the cluster itself has compacted. */
-export interface UndoLog {
-  /** Yields the plan that reverts the revisions, for the keys that have not been modified since. */
-  planRevert(
-    currentSource: Pick<Source, 'get'>,
-    ranges: readonly KeyRange[],
-    leases: LeaseRule,
-  ): AsyncIterable<readonly PlanItem[]>
-}
 
 /**
  * Finds the undo data for `revisions`. Returns undefined unless the undo files cover every one of
@@ -190,7 +186,7 @@ export async function findUndoLog(
   undoFolder: UndoFolder,
   cluster: ClusterIdentity & { revision: number },
   revisions: readonly RevisionSpan[],
-): Promise<UndoLog | undefined> {
+): Promise<RecordedChanges | undefined> {
   const isRequested = (revision: number): boolean =>
     revisions.some(({ first, last }) => first <= revision && revision <= last)
   const clusterEndpoints = new Set<unknown>(cluster.endpoints.map(normalizeEndpoint))
@@ -221,19 +217,32 @@ export async function findUndoLog(
   }
   const requestedCount = revisions.reduce((sum, { first, last }) => sum + last - first + 1, 0)
   if (coveredRevisions.size < requestedCount) return undefined
-  return {
-    async *planRevert(currentSource, ranges, leases) {
-      for (const { name, revisions: fileRevisions } of selectedFiles) {
-        for await (const rows of readUndoRows(undoFolder, name)) {
-          const selectedRows = rows.filter(
-            (row) => fileRevisions.has(rowRevision(row)) && isInRanges(rowKey(row), ranges),
-          )
-          yield await planRevertRows(selectedRows, currentSource, leases)
-        }
+  async function* selectRows(ranges: readonly KeyRange[]): AsyncGenerator<readonly Row[]> {
+    for (const { name, revisions: fileRevisions } of selectedFiles) {
+      for await (const rows of readUndoRows(undoFolder, name)) {
+        yield rows.filter(
+          (row) => fileRevisions.has(rowRevision(row)) && isInRanges(rowKey(row), ranges),
+        )
       }
+    }
+  }
+  return {
+    isFromCluster: false,
+    async *list(ranges) {
+      for await (const rows of selectRows(ranges)) yield rows.map(toRecordedChange)
+    },
+    async *planRevert(current, ranges, leases) {
+      for await (const rows of selectRows(ranges)) yield await planRevertRows(rows, current, leases)
     },
   }
 }
+
+const toRecordedChange = (row: Row): RecordedChange => ({
+  key: rowKey(row),
+  before: rowBytes(row.fields, 'value'),
+  hash: Number(row.fields.hash ?? 0),
+  revision: rowRevision(row),
+})
 
 const rowRevision = ({ fields }: Row): number => Number(fields.revision)
 const rowKey = ({ fields }: Row): Buffer => rowBytes(fields, 'key') ?? Buffer.alloc(0)

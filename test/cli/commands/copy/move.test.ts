@@ -173,7 +173,9 @@ test('an undo keeps a key that was made permanent if its old lease has ended', a
 test('an undo reads only the two prefixes, and can itself be undone', async () => {
   const result = await tsctl('copy /a/ /c --move --yes', { terminal })
   const [, command = ''] = /undo: tsctl .*(rollback .*)/.exec(result.stderr) ?? []
-  expect(command).toMatch(/^rollback \/c\/ --moved-from \/a\/ --changes [\d-]+$/)
+  expect(command).toMatch(
+    /^rollback \/c\/ --moved-from \/a\/ --changes [\d-]+ --fingerprint \w{8}$/,
+  )
   const afterMove = await dump()
   const undone = await tsctl(`${command} --yes`, { terminal })
   expect(await dump()).toBe(initial)

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, statSync } from 'node:fs'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { run } from '../run.js'
 
@@ -93,7 +93,7 @@ test.each([
 ])('the undo for %j names a prefix that sh and PowerShell read alike', async (prefix, expected) => {
   const done = await tsctl(['import', `${folder}/new.json`, '--to-prefix', prefix])
   const args = shellArgs(undoCommandOf(done))
-  expect(args.slice(3, -2)).toEqual(expected)
+  expect(args.slice(3, -4)).toEqual(expected)
   expect((await tsctl([...args, '--yes'])).text).toContain('0 written, 2 deleted')
 })
 
@@ -116,5 +116,58 @@ test('a command still succeeds, with a warning, if the old values cannot be save
   expect(result.stderr.replaceAll('\n  ', ' ')).toMatch(
     /^Warning: the old values could not be saved locally \(.*\): the undo works only until the next compaction/m,
   )
-  expect(undoCommandOf(result)).toMatch(/^tsctl --context here rollback --changes \d+$/)
+  expect(undoCommandOf(result)).toMatch(
+    /^tsctl --context here rollback --changes \d+ --fingerprint \w{8}$/,
+  )
+})
+
+describe('an undo command that is pasted after a restore', () => {
+  /**
+   * Runs `change` and returns its undo. The cluster is then replaced by one with the same ID,
+   * address and earlier revisions, in which `laterWrite` takes the revision of the change.
+   */
+  async function restoreAfter(change: string, laterWrite: string) {
+    const server = await startEmbedded({ storage: 'memory' })
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint, EDITOR: 'sed -i s/1/5/' }
+    const cli = (line: string | string[]) =>
+      tsctl(Array.isArray(line) ? line : line.replace('FOLDER', folder).split(' '), env)
+    await cli(seed)
+    const undo = [...shellArgs(undoCommandOf(await cli(change))), '--yes']
+    await server.restart()
+    await cli(seed)
+    await cli(laterWrite)
+    return { cli, undo, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() }
+  }
+
+  test.each([
+    'del app/ --prefix',
+    'edit app/a',
+    'copy old app',
+    'copy old app --move --yes',
+    'import FOLDER/new.json --to-prefix app',
+  ])('does not revert the write that took the revision of `%s`', async (change) => {
+    await using scene = await restoreAfter(change, 'put app/a other')
+    const { cli, undo } = scene
+    const state = (await cli('get app/ --prefix -w json')).text
+    for (const isCompacted of [false, true]) {
+      if (isCompacted) await cli('compaction --keep 0')
+      const { code, stderr } = await cli(undo)
+      expect(stderr.replaceAll(/\s+/g, ' ')).toContain('other changes than --fingerprint describes')
+      expect(code).toBe(1)
+      expect((await cli('get app/ --prefix -w json')).text).toBe(state)
+    }
+  })
+
+  test('does not use the old values that a later command has saved', async () => {
+    await using scene = await restoreAfter('edit app/a', 'del app/ --prefix')
+    await scene.cli('compaction --keep 0')
+    expect((await scene.cli(scene.undo)).code).toBe(1)
+    expect((await scene.cli('get app/ --prefix')).text).toBe('')
+  })
+})
+
+test('the undo of a move onto an equal value has the right fingerprint', async () => {
+  await tsctl(['txn', '--then', 'put from/a 1', '--then', 'put to/a 1'])
+  const done = await tsctl(['copy', 'from', 'to', '--move', '--yes'])
+  expect((await tsctl([...shellArgs(undoCommandOf(done)), '--yes'])).code).toBe(0)
 })

@@ -13,12 +13,7 @@ import { isSkipped, type PlannedChange, planSync } from '../../../../data/keyspa
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../../platform/plural.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
-import {
-  formatRevisionRanges,
-  involvesLeases,
-  keepLeasesArgs,
-  type UndoRecorder,
-} from '../../../framework/plans/undo.js'
+import type { UndoRecorder } from '../../../framework/plans/undo.js'
 import { kubectlEditHint, type ValueDecoder } from '../../../output/decode.js'
 import { commandArgs } from '../equivalent-command.js'
 import { type ChangeSummarizer, createChangeSummarizer } from '../history/change-summary.js'
@@ -129,10 +124,11 @@ export class Planner {
     }
     const writeId = ++this.#lastId
     let changedCount = 0
+    let command = ''
     const undo = this.#deps.createUndoRecorder((undoCommand) => {
       const undoneId = changedCount === prepared.steps.length ? prepared.undoneId : undefined
-      const { title } = prepared
-      this.#deps.onUndoableWrite({ id: writeId, title, command: undoCommand, undoneId })
+      command = undoCommand
+      this.#deps.onUndoableWrite({ id: writeId, title: prepared.title, command, undoneId })
     })
     const revisions = new Set<number>()
     const { writtenCount, deletedCount, conflictingKeys, deniedKeys } = await applyChanges(
@@ -146,10 +142,7 @@ export class Planner {
         async onWritten(batch, writeInfo) {
           revisions.add(writeInfo.revision)
           changedCount += batch.length
-          await undo.add(
-            batch.map((change) => ({ ...change, isDeleted: change.value === undefined })),
-            writeInfo,
-          )
+          await undo.add(batch, writeInfo)
         },
       },
     ).finally(() => undo.finish())
@@ -159,12 +152,6 @@ export class Planner {
     ]
     const skippedKeySet = new Set(skippedKeys.map(({ key }) => key))
     const steps = prepared.steps.filter(({ key }) => !skippedKeySet.has(bytesToArg(key)))
-    const command = this.#deps.formatCommand([
-      'rollback',
-      '--changes',
-      formatRevisionRanges([...revisions]),
-      ...(involvesLeases(steps) ? keepLeasesArgs : []),
-    ])
     const revision = Math.max(0, ...revisions)
     const result = {
       id: writeId,
