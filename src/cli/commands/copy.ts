@@ -9,6 +9,7 @@ import {
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
 import { planSync, withReplacedPrefix } from '../../data/keyspace/plans/plan.js'
+import { pinRevision, requireNonEmptySource } from '../../data/keyspace/plans/plan-checks.js'
 import { isOverlapping, planMove } from '../../data/keyspace/plans/plan-move.js'
 import { reachSameCluster } from '../../data/keyspace/sources/cluster-identity.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
@@ -26,9 +27,7 @@ import {
   executePlan,
   type Plan,
   type PlanFlags,
-  pinRevision,
   planFormats,
-  requireNonEmptySource,
 } from '../framework/plans/execute-plan.js'
 import { type Destination, openDestination } from '../framework/sources/destination.js'
 import { type Location, resolveLocation } from '../framework/sources/location.js'
@@ -128,8 +127,7 @@ async function rejectOverlap(
     ? isOverlapping({ from: source, to: destination })
     : source.prefix.equals(destination.prefix)
   if (!overlaps || from.kind === 'path' || formatMoment(from) !== undefined) return
-  const call = { deadlineMs: to.ctx.globals.commandTimeoutMs }
-  if (await reachSameCluster([await from.ctx.connect(), to.connection], call)) {
+  if (await reachSameCluster([await from.ctx.connect(), to.connection], to.call)) {
     throw new UsageError('the prefixes overlap: the copy would modify its own source')
   }
 }

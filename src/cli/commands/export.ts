@@ -146,7 +146,7 @@ export const exportCommand = defineCommand({
         return exportManifests(ctx, source, { ...to.manifest, directory, from })
       }
       if ('nested' in to) {
-        const { exportNested } = await import('./export/nested.js')
+        const { exportNested } = await import('./export/nested-yaml.js')
         if (!directory.prefix.equals(options.directory.prefix)) {
           // The file has no header that could record the narrower prefix.
           const covered = displayText(directory.prefix)

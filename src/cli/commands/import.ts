@@ -12,6 +12,10 @@ import {
   planImport,
   relocateInput,
 } from '../../data/keyspace/import/plan-import.js'
+import {
+  requirePrunableInput,
+  requirePrunablePrefix,
+} from '../../data/keyspace/import/prune-guards.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
 import {
@@ -23,7 +27,6 @@ import {
 import { openDestination } from '../framework/sources/destination.js'
 import { parseSeparator, printNotices, withSource } from '../framework/sources/sources.js'
 import { displayText } from '../output/display-text.js'
-import { requirePrunableInput, requirePrunablePrefix } from './import/prune-guards.js'
 
 export interface ImportOptions extends PlanFlags, Pick<InputOptions, 'format' | 'lists'> {
   file: string
@@ -86,6 +89,8 @@ export const importCommand = defineCommand({
 async function importFrom(ctx: CommandContext, input: ImportInput, options: ImportOptions) {
   const { prune, onlyNew, leases, toPrefix } = options
   const target = relocateInput(input, toPrefix)
+  if (prune && input.kind === 'export' && target.directory.prefix.length === 0)
+    throw new UsageError('--prune needs a prefix: without one it could delete every key')
   if (prune) await requirePrunableInput(input, target.directory.prefix)
   const destination = await openDestination(ctx, undefined, { isSpread: true })
   await withSource(ctx, destination, async (current) => {

@@ -14,6 +14,7 @@ import {
 import { verifyFingerprint } from '../../data/keyspace/plans/fingerprint.js'
 import { requireSameCluster } from '../../data/keyspace/plans/kept-leases.js'
 import { planSync } from '../../data/keyspace/plans/plan.js'
+import { pinRevision, requireNonEmptySource } from '../../data/keyspace/plans/plan-checks.js'
 import { isOverlapping, type Move, planMoveBack } from '../../data/keyspace/plans/plan-move.js'
 import {
   type RecordedChanges,
@@ -28,9 +29,7 @@ import {
   declarePlanFlags,
   executePlan,
   type PlanFlags,
-  pinRevision,
   planFormats,
-  requireNonEmptySource,
 } from '../framework/plans/execute-plan.js'
 import { parseRevisionRanges, undoLocation } from '../framework/plans/undo.js'
 import { type Destination, openDestination } from '../framework/sources/destination.js'
@@ -119,7 +118,7 @@ export const rollbackCommand = defineCommand({
         allRanges.sort((a, b) => a.key.compare(b.key))
         const request = { revisions: to.changes, ranges: allRanges }
         const recorded =
-          (await loadCompactedChanges(ctx, directory, to.changes)) ??
+          (await loadCompactedChanges(destination, directory, to.changes)) ??
           (await readChanges(destination, request, options))
         if (fingerprint !== undefined) {
           const cluster = recorded.isFromCluster ? undefined : current
@@ -188,11 +187,11 @@ const needsPrefixMessage = (flag: string): string =>
 
 /** Reads the changes from the cluster, or from its backup. The sources stay open until the end. */
 function readChanges(
-  { ctx, connection }: Destination,
+  destination: Destination,
   request: RevertRequest,
   { leases, dryRun }: PlanFlags,
 ): Promise<RecordedChanges> {
-  const target = { connection, call: { deadlineMs: ctx.globals.commandTimeoutMs } }
+  const { ctx } = destination
   const printed = new Set<string>()
   const openAt = async (revision: number): Promise<Source> => {
     const source = await openCommandSource(ctx, { kind: 'cluster', revision })
@@ -200,10 +199,10 @@ function readChanges(
     for (const notice of notices) printed.add(notice)
     printNotices(ctx, notices)
     if (!dryRun) requireIntendedSource(source)
-    if (leases === 'keep') await requireSameCluster(source, target)
+    if (leases === 'keep') await requireSameCluster(source, destination)
     return source
   }
-  return readRecordedChanges({ ...target, openAt }, request)
+  return readRecordedChanges({ ...destination, openAt }, request)
 }
 
 /**
@@ -212,17 +211,16 @@ function readChanges(
  * not contain them.
  */
 async function loadCompactedChanges(
-  ctx: CommandContext,
+  { ctx, connection, call }: Destination,
   { prefix }: KeyDirectory,
   revisions: readonly RevisionSpan[],
 ): Promise<RecordedChanges | undefined> {
   const folder = undoLocation(ctx)
   if (folder === undefined) return undefined
-  const { kv } = await ctx.connect()
+  const { kv } = connection
   // Test whether the revision is compacted by reading a key in the prefix, because the user may
   // have no permission to read any other.
   const key = prefix.length === 0 ? Buffer.of(0) : prefix
-  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
   const oldestRevision = Math.min(...revisions.map(({ first }) => first)) - 1
   try {
     await kv.range({ key, revision: String(oldestRevision) }, call)

@@ -1,19 +1,10 @@
 // This module makes keys, values and other untrusted text safe to display. The result cannot move
 // the cursor, break a line unexpectedly or change the direction of the text.
 
-import { bufferView, isPrintable, quoteGoString } from '../../protocol/etcd/quote.js'
+import { bufferView, displayText, quoteGoString } from '../../protocol/etcd/quote.js'
 import type { CellRenderer } from './column.js'
 
-/**
- * Returns a key or value unchanged if it is printable text, and otherwise quoted as in Go. Text
- * that starts with a quote is also quoted, and so is text with leading or trailing white space,
- * which a table would trim.
- */
-export function displayText(bytes: Uint8Array): string {
-  if (!isPrintable(bytes)) return quoteGoString(bytes)
-  const text = bufferView(bytes).toString()
-  return text === text.trim() && !text.startsWith('"') ? text : quoteGoString(bytes)
-}
+export { displayText }
 
 /** Returns the `CellRenderer` for tables. */
 export const createTableCellRenderer = ({ hex }: { hex: boolean }): CellRenderer => ({

@@ -143,3 +143,14 @@ const parseNewerRanges = () =>
     .split(' ')
     .map((range) => range.split('-').map((hex) => Number.parseInt(hex, 16)))
     .map(([from = 0, to = from]) => [from, to] as const)
+
+/**
+ * Returns a key or value unchanged if it is printable text, and otherwise quoted as in Go. Text
+ * that starts with a quote is also quoted, and so is text with leading or trailing white space,
+ * which a table would trim.
+ */
+export function displayText(bytes: Uint8Array): string {
+  if (!isPrintable(bytes)) return quoteGoString(bytes)
+  const text = bufferView(bytes).toString()
+  return text === text.trim() && !text.startsWith('"') ? text : quoteGoString(bytes)
+}

@@ -5,49 +5,51 @@
 //       size: 64              cache/size
 //     db: primary             db, which is also a directory
 //     db/host: db1            db/host
+
 import { isUtf8 } from 'node:buffer'
+import { nestedCharactersMax } from '../../../data/documents/parse-document.js'
+import {
+  groupFields,
+  type NestedEntry,
+  readEntries,
+  requirePrunable,
+  tooLargeError,
+} from '../../../data/keyspace/export/nested.js'
+import type { KeyDirectory } from '../../../data/keyspace/key-directory.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
+import type { CommandContext } from '../../framework/command.js'
+import { displayText } from '../../output/display-text.js'
 import { formatJson } from '../../output/value.js'
 import { formatScalar, formatString } from '../../output/yaml.js'
-
-export interface NestedEntry {
-  /** The whole key, for error messages. */
-  readonly key: Buffer
-  /** The name that `import` reads as this key. It is not empty. */
-  readonly name: string
-  readonly value: Buffer
-}
-
-/** Path segments below this depth stay in one name, so that the indentation is bounded. */
-const levelsMax = 16
 
 /** YAML allows 1024 characters for a name, unless `?` introduces it. */
 const simpleNameCharactersMax = 1000
 
 const indentStep = '  '
 
-/** Returns the fields of one mapping by name: a value, or the entries of a nested mapping. */
-export function groupFields(
-  entries: readonly NestedEntry[],
-  separator: string,
-  level = 0,
-): ReadonlyMap<string, NestedEntry | NestedEntry[]> {
-  const names = new Set(entries.map(({ name }) => name))
-  const fields = new Map<string, NestedEntry | NestedEntry[]>()
-  for (const entry of entries) {
-    const end = entry.name.indexOf(separator)
-    const segment = entry.name.slice(0, end)
-    const rest = entry.name.slice(end + separator.length)
-    const canNest = end > 0 && rest !== '' && !names.has(segment) && level < levelsMax
-    const siblings = fields.get(segment)
-    if (!canNest) fields.set(entry.name, entry)
-    else if (Array.isArray(siblings)) siblings.push({ ...entry, name: rest })
-    else fields.set(segment, [{ ...entry, name: rest }])
+/** Writes the file only once it is complete, because it has no end marker. */
+export async function exportNested(
+  ctx: CommandContext,
+  source: Source,
+  directory: KeyDirectory,
+): Promise<void> {
+  const { entries, leased } = await readEntries(source, directory)
+  if (leased.firstKey !== undefined) {
+    const others = leased.count > 1 ? ` and ${leased.count - 1} more` : ''
+    const reason = 'keys with a lease are not exported with --nested'
+    ctx.warning(`left out ${displayText(leased.firstKey)}${others}: ${reason}`)
   }
-  return fields
+  requirePrunable(entries, directory)
+  let fileText = ''
+  for (const { key, text } of formatNested(entries, `${directory.separator}`)) {
+    fileText += text
+    if (fileText.length > nestedCharactersMax) throw tooLargeError(key)
+  }
+  await ctx.write(fileText)
 }
 
 /** Yields the text of the file in chunks, each with the key that it is written for. */
-export function* formatNested(
+function* formatNested(
   entries: readonly NestedEntry[],
   separator: string,
   level = 0,

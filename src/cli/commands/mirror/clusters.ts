@@ -33,7 +33,7 @@ export async function connectToTarget(
     name: destination.name,
     positionKey,
     random: ctx.random,
-    call: { deadlineMs: ctx.globals.commandTimeoutMs },
+    call: destination.call,
   }
 }
 

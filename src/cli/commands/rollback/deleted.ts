@@ -37,9 +37,7 @@ export async function restoreDeletedKeys(
         recreatedKeys.format(displayText),
     )
   }
-  const { connection } = destination
-  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
-  const liveLeases = leases === 'keep' ? new LiveLeases({ connection, call }) : undefined
+  const liveLeases = leases === 'keep' ? new LiveLeases(destination) : undefined
   const deletions = await groupByDeletion(deleted, { leases }, liveLeases)
   const { keyCount } = deletions
   if (keyCount === 0) reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount })

@@ -6,29 +6,25 @@
 // The command exits with code 7 if the plan was not confirmed, keys were modified concurrently, or
 // a move has left keys behind.
 
-import type { GuardError } from '../../../connection/guard.js'
-import type { KeyRange } from '../../../connection/key-range.js'
-import { fetchTtls } from '../../../data/keyspace/export/lease-ttls.js'
-import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { KeySample } from '../../../data/keyspace/key-sample.js'
-import { applyChanges, findDeniedKey } from '../../../data/keyspace/plans/apply.js'
+import { applyChanges } from '../../../data/keyspace/plans/apply.js'
 import {
   changesByKey,
-  isSkipped,
   type LeaseRule,
   leaseRules,
   type PlanItem,
-  type PlannedChange,
-  type SkippedKey,
-  type SkipReason,
 } from '../../../data/keyspace/plans/plan.js'
+import {
+  effectiveChanges,
+  type PlannedChanges,
+  type PlanSummary,
+  requireWritePermission,
+  summarizePlan,
+} from '../../../data/keyspace/plans/plan-checks.js'
 import type { Move } from '../../../data/keyspace/plans/plan-move.js'
-import type { Source } from '../../../data/keyspace/sources/source.js'
-import { requireIntendedSource } from '../../../data/keyspace/sources/source.js'
-import { belongsToKubernetes } from '../../../data/kubernetes/recognize.js'
+import { requireIntendedSource, type Source } from '../../../data/keyspace/sources/source.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatCount } from '../../../platform/plural.js'
-import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { changeColumns, createChangeWriter } from '../../output/change-rows.js'
 import { displayText } from '../../output/display-text.js'
 import type { ValueChange } from '../../output/value-diff.js'
@@ -39,7 +35,7 @@ import type { SupportedFormats } from '../flags/supported-formats.js'
 import { markOutcomeReported } from '../hints/unknown-outcome.js'
 import type { Destination } from '../sources/destination.js'
 import { startProgressBar, startProgressLine, withoutProgress } from '../terminal/progress-line.js'
-import { formatKubernetesWarning, type KubernetesKeys } from './kubernetes-warning.js'
+import { formatKubernetesWarning } from './kubernetes-warning.js'
 import {
   formatKeyCount,
   type PluralForms,
@@ -82,7 +78,7 @@ function parseLeaseRule(text: string): LeaseRule {
 }
 
 /** The changes that a bulk command is about to make, and the cluster to make them in. */
-export interface Plan {
+export interface Plan extends PlannedChanges {
   destination: Destination
   /** Set if a user on a terminal must confirm changes of existing values, not only deletions. */
   overwrites?: 'confirm'
@@ -92,20 +88,6 @@ export interface Plan {
   confirm?(): Promise<void>
   /** Called after all checks and confirmations, directly before the first write. */
   beforeWrite?(): Promise<void>
-  /**
-   * Yields the planned changes in batches, with a `SkippedKey` in place of each key that is
-   * skipped. It is called several times and must yield the same items each time.
-   */
-  changes(): AsyncIterable<readonly PlanItem[]>
-  /**
-   * Returns the TTL in seconds of a lease in the source (the cluster or file that the keys come
-   * from), or undefined if the TTL is unknown. The TTL is used to grant an equivalent lease in the
-   * target.
-   *
-   * The field itself is undefined if the leases already belong to the target. The keys then keep
-   * their leases.
-   */
-  fetchLeaseTtl: ((lease: bigint) => Promise<number | undefined>) | undefined
   /** The source that the keys come from. Without it, --leases keep is refused. */
   source?: Source
   /** Set if the source is not expected to name TTLs, so that --leases renew is not suggested. */
@@ -114,32 +96,8 @@ export interface Plan {
   move?: Move | undefined
 }
 
-interface PlanSummary {
-  written: number
-  /** How many of the written keys already exist. */
-  replaced: number
-  deleted: number
-  skipped: Map<SkipReason, KeySample>
-  /** The leased keys that are deleted or lose their lease, apart from the old names of a move. */
-  losingLease: KeySample
-  /** The first `listedKeysMax` keys that would be deleted. */
-  listedDeletions: Buffer[]
-  /** The first `listedKeysMax` keys whose values would be replaced. */
-  listedOverwrites: Buffer[]
-  /** The changed keys that only the Kubernetes API server should write, if there are any. */
-  kubernetesKeys?: KubernetesKeys
-  /**
-   * The error from the guard (the read-only and protected-prefix rules of a context), if the guard
-   * forbids the plan.
-   */
-  guardError: GuardError | undefined
-}
-
-/** The maximum number of keys listed in a prompt or an error. */
+/** The maximum number of keys listed in an error. */
 const listedKeysMax = 10
-
-/** The default request size limit of an etcd server. */
-const requestBytesMax = 1.5 * 1024 * 1024
 
 /**
  * Validates a plan, confirms its deletions and applies it. With --dry-run, prints it instead of
@@ -154,31 +112,35 @@ export async function executePlan(
   if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
   if (requested.source !== undefined && !flags.dryRun) requireIntendedSource(requested.source)
   const endedLeaseKeys = new KeySample()
-  const plan =
-    flags.leases === 'keep' ? await keepLeases(ctx, requested, endedLeaseKeys) : requested
+  const plan = flags.leases === 'keep' ? await keepLeases(requested, endedLeaseKeys) : requested
   if (flags.dryRun) await printPlan(ctx, plan, flags)
+  const { guard } = plan.destination.connection
   let changeCount = 0
   // The rows of a dry run may still be on their way to the terminal.
   const progressDeps = flags.dryRun ? withoutProgress(ctx) : ctx
   const progress = await startProgressLine(progressDeps, () => `Planning: ${changeCount} changes`)
-  const summary = await summarizePlan(ctx, plan, (count) => {
-    changeCount += count
-  }).finally(() => progress.stop())
+  const summary = await summarizePlan(
+    plan,
+    { guard, limit: ctx.globals.maxRequestBytes },
+    (count) => {
+      changeCount += count
+    },
+  ).finally(() => progress.stop())
   plan.printNotices?.()
   reportEndedLeases(ctx, endedLeaseKeys)
   await reportSkipped(ctx, plan, summary.skipped)
   reportLostLeases(ctx, summary.losingLease)
   if (summary.kubernetesKeys) ctx.warning(formatKubernetesWarning(summary.kubernetesKeys))
-  const { written, deleted } = summary
-  if (flags.exitCode && written + deleted > 0) throw new CommandExit(ExitCode.conditionNotMet)
+  const total = summary.written + summary.deleted.count
+  if (flags.exitCode && total > 0) throw new CommandExit(ExitCode.conditionNotMet)
   if (flags.dryRun) {
     // A read-only context is the usual way to preview a change, so it needs no warning.
-    const isReadOnly = plan.destination.connection.guard?.refusal() !== undefined
+    const isReadOnly = guard?.refusal() !== undefined
     const refusal = isReadOnly ? undefined : summary.guardError?.message
     if (refusal !== undefined) ctx.warning(`without --dry-run, this would fail with: ${refusal}`)
     return
   }
-  if (written + deleted === 0) await ctx.write('nothing to change\n')
+  if (total === 0) await ctx.write('nothing to change\n')
   else await confirmAndApply(ctx, plan, { summary, flags })
   const hasSkipped = summary.skipped.size > 0 || endedLeaseKeys.count > 0
   if (plan.move !== undefined && hasSkipped) throw notMovedError()
@@ -189,29 +151,27 @@ async function confirmAndApply(
   plan: Plan,
   { summary, flags }: { summary: PlanSummary; flags: PlanFlags },
 ): Promise<void> {
-  const { written, deleted } = summary
   // Fail before the first write rather than partway through.
   if (summary.guardError !== undefined) throw summary.guardError
-  await requireWritePermission(ctx, plan)
+  await requireWritePermission(plan, plan.destination)
   if (!flags.yes) {
     await plan.confirm?.()
     await confirmLosses(ctx, plan, summary)
   }
   await plan.beforeWrite?.()
-  await applyPlan(ctx, plan, { total: written + deleted, leases: flags.leases })
+  await applyPlan(ctx, plan, {
+    total: summary.written + summary.deleted.count,
+    leases: flags.leases,
+  })
 }
 
 /** Returns the plan for --leases keep, which adds the keys whose lease has ended to `ended`. */
-async function keepLeases(ctx: CommandContext, plan: Plan, ended: KeySample): Promise<Plan> {
+async function keepLeases(plan: Plan, ended: KeySample): Promise<Plan> {
   const { LiveLeases, requireSameCluster } = await import(
     '../../../data/keyspace/plans/kept-leases.js'
   )
-  const target = {
-    connection: plan.destination.connection,
-    call: { deadlineMs: ctx.globals.commandTimeoutMs },
-  }
-  await requireSameCluster(plan.source, target)
-  const liveLeases = new LiveLeases(target)
+  await requireSameCluster(plan.source, plan.destination)
+  const liveLeases = new LiveLeases(plan.destination)
   let isFirstPass = true
   async function* changes(): AsyncGenerator<readonly PlanItem[], void, undefined> {
     yield* liveLeases.filterPlan(plan.changes(), (key) => {
@@ -220,21 +180,6 @@ async function keepLeases(ctx: CommandContext, plan: Plan, ended: KeySample): Pr
     isFirstPass = false
   }
   return { ...plan, changes, fetchLeaseTtl: undefined }
-}
-
-/** Yields the batches of a plan without the skipped keys, which are passed to `onSkipped`. */
-async function* effectiveChanges(
-  plan: Plan,
-  onSkipped: (skipped: SkippedKey) => void = () => undefined,
-): AsyncGenerator<readonly PlannedChange[], void, undefined> {
-  for await (const batch of plan.changes()) {
-    const changes: PlannedChange[] = []
-    for (const change of batch) {
-      if (isSkipped(change)) onSkipped(change)
-      else changes.push(change)
-    }
-    if (changes.length > 0) yield changes
-  }
 }
 
 async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): Promise<void> {
@@ -255,125 +200,6 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
   await ctx.printRows(columns, rows(), createChangeWriter(valueDiff))
 }
 
-/**
- * Counts the changes. It throws, before anything is written, if a key and its value exceed the
- * request size limit or the TTL of a lease is unknown.
- */
-async function summarizePlan(
-  ctx: CommandContext,
-  plan: Plan,
-  onProgress: (changeCount: number) => void,
-): Promise<PlanSummary> {
-  const summary: PlanSummary = {
-    written: 0,
-    replaced: 0,
-    deleted: 0,
-    skipped: new Map(),
-    losingLease: new KeySample(),
-    listedDeletions: [],
-    listedOverwrites: [],
-    guardError: undefined,
-  }
-  const { guard } = plan.destination.connection
-  const limit = ctx.globals.maxRequestBytes || requestBytesMax
-  const leases = new Map<bigint, Buffer>()
-  const onSkipped = ({ key, skipReason }: SkippedKey): void => {
-    const keys = summary.skipped.get(skipReason) ?? new KeySample()
-    summary.skipped.set(skipReason, keys)
-    keys.add(key)
-  }
-  for await (const changes of effectiveChanges(plan, onSkipped)) {
-    onProgress(changes.length)
-    for (const { key, before, lease } of changes) {
-      const staysOnLease = lease === before?.lease && plan.fetchLeaseTtl === undefined
-      if (before !== undefined && before.lease !== 0n && !staysOnLease) summary.losingLease.add(key)
-    }
-    for (const { key, before, value, lease } of changesByKey(changes)) {
-      if (lease !== 0n && !leases.has(lease)) leases.set(lease, key)
-      const deletion = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
-      summary.guardError = guard?.refusal(deletion, summary.guardError)
-      if (belongsToKubernetes(key, value) || (before && belongsToKubernetes(key, before.value))) {
-        summary.kubernetesKeys ??= { firstKey: Buffer.from(key), count: 0 }
-        summary.kubernetesKeys.count++
-      }
-      if (value === undefined) {
-        summary.deleted++
-        if (summary.listedDeletions.length < listedKeysMax) summary.listedDeletions.push(key)
-        continue
-      }
-      summary.written++
-      if (before !== undefined && summary.replaced++ < listedKeysMax) {
-        summary.listedOverwrites.push(key)
-      }
-      if (key.length + value.length <= limit) continue
-      const size = `${key.length + value.length} bytes, but the request limit is ${limit}`
-      const hint = 'raise --max-request-bytes on the client and the server'
-      throw new CommandError(`nothing written: ${displayText(key)} has ${size} (${hint})`)
-    }
-  }
-  const ttls = plan.fetchLeaseTtl && (await fetchTtls(new Map(), leases.keys(), plan.fetchLeaseTtl))
-  for (const [lease, key] of leases) {
-    if (ttls === undefined || ttls.get(lease) !== undefined) continue
-    const message = `nothing written: the TTL of the lease on ${displayText(key)} is unknown`
-    throw new CommandError(
-      `${message}; use --leases skip to leave out leased keys, ` +
-        'or --leases drop to write them without a lease',
-    )
-  }
-  return summary
-}
-
-/**
- * Throws unless the user may write every key of the plan, so that a missing permission is found
- * before the first write.
- */
-async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<void> {
-  const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
-  // The permission check below is unnecessary if authentication is disabled. With authentication
-  // enabled, only administrators may call AuthStatus, so a failure of that call is ignored and the
-  // check runs.
-  const authStatus = await plan.destination.connection.auth
-    .authStatus(callOptions)
-    .catch(() => undefined)
-  if (authStatus?.enabled === false) return
-  const deniedKey = await findDeniedKey(
-    plan.destination.connection,
-    effectiveChanges(plan),
-    callOptions,
-  )
-  if (deniedKey === undefined) return
-  const message = `nothing written: this user has no write permission for ${displayText(deniedKey)}`
-  throw new CommandError(message)
-}
-
-/**
- * Pins the revision of a source (a cluster or file to read keys from), so that every pass over a
- * plan sees the same state. A source keeps the revision of its first read, so any query pins that
- * revision. The query used here covers only `ranges`, because the user may not be allowed to read
- * other keys.
- */
-export async function pinRevision(
-  source: Pick<Source, 'countKeys'>,
-  ranges: readonly KeyRange[],
-): Promise<void> {
-  await source.countKeys(ranges)
-}
-
-/**
- * Throws if the source has no keys under the prefix. With --prune, an empty source (after a typo,
- * for example) would delete every key in the target.
- */
-export async function requireNonEmptySource(
-  source: Pick<Source, 'name' | 'countKeys'>,
-  directory: KeyDirectory,
-): Promise<void> {
-  const counts = await source.countKeys(directoryRanges(directory))
-  if (counts.some((count) => count > 0)) return
-  const location = directory.prefix.length === 0 ? '' : ` below ${quoteGoString(directory.prefix)}`
-  const problem = `${source.name} has no keys${location}, so --prune could only delete keys`
-  throw new CommandError(`nothing written: ${problem}; if that is intended, use \`tsctl del\``)
-}
-
 const deniedMessage: PluralForms = [
   'cannot be written by this user',
   'cannot be written by this user',
@@ -389,10 +215,12 @@ const conflictMessage: PluralForms = [
  * terminal, any change of Kubernetes objects needs a confirmation too.
  */
 async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSummary): Promise<void> {
-  const { written, replaced, deleted, listedDeletions, listedOverwrites } = summary
+  const { written } = summary
+  const deleted = summary.deleted.count
   // A script may overwrite without --yes. If it needs --yes for deletions, it learns of both.
   const needsConfirmation = ctx.isInteractive || deleted > 0
-  const overwritten = plan.overwrites === 'confirm' && needsConfirmation ? replaced : 0
+  const overwritten =
+    plan.overwrites === 'confirm' && needsConfirmation ? summary.replaced.count : 0
   const targetName = plan.destination.name
   if (deleted + overwritten === 0) {
     if (summary.kubernetesKeys === undefined || !ctx.isInteractive) return
@@ -401,12 +229,10 @@ async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSumma
   const overwriting = `overwrite ${formatValueCount(overwritten)}`
   const deleting = `delete ${formatCount(deleted, 'key')}`
   if (overwritten === 0) {
-    if (ctx.isInteractive)
-      ctx.writeStderr(formatKeyList(listedDeletions, { count: deleted, mark: '' }))
+    if (ctx.isInteractive) ctx.writeStderr(formatKeyList(summary.deleted, ''))
     return confirmAction(ctx, { action: `${deleting} and write ${written}`, targetName })
   }
-  ctx.writeStderr(formatKeyList(listedOverwrites, { count: overwritten, mark: '~ ' }))
-  ctx.writeStderr(formatKeyList(listedDeletions, { count: deleted, mark: '- ' }))
+  ctx.writeStderr(formatKeyList(summary.replaced, '~ ') + formatKeyList(summary.deleted, '- '))
   const created = written - overwritten
   const others = [deleted > 0 && deleting, created > 0 && `create ${created}`].filter(Boolean)
   const last = others.pop()
@@ -416,11 +242,9 @@ async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSumma
 
 const formatValueCount = (count: number): string => formatCount(count, 'existing value')
 
-/** Formats the first of `count` keys, one on each line. */
-function formatKeyList(keys: readonly Buffer[], { count, mark }: { count: number; mark: string }) {
-  const more = count > keys.length ? `  and ${count - keys.length} more\n` : ''
-  return keys.map((key) => `  ${mark}${displayText(key)}\n`).join('') + more
-}
+/** Formats the first keys, one on each line. */
+const formatKeyList = (keys: KeySample, mark: string): string =>
+  keys.count === 0 ? '' : `  ${keys.format((key) => mark + displayText(key), '\n  ')}\n`
 
 /** Asks whether to do `action`. Throws if the reply is no, or if there is no terminal to ask on. */
 export async function confirmAction(
@@ -442,13 +266,12 @@ async function applyPlan(
   plan: Plan,
   { total, leases: rule }: { total: number; leases: LeaseRule },
 ): Promise<void> {
-  const { connection } = plan.destination
-  const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
+  const { connection, call } = plan.destination
   const leases = new Map<bigint, Promise<string>>()
   const grant = async (lease: bigint): Promise<string> => {
     if (plan.fetchLeaseTtl === undefined) return String(lease)
     const ttl = await plan.fetchLeaseTtl(lease)
-    return (await connection.lease.leaseGrant({ TTL: String(ttl ?? 1) }, callOptions)).ID
+    return (await connection.lease.leaseGrant({ TTL: String(ttl ?? 1) }, call)).ID
   }
   const endedLeaseKeys = new KeySample()
   let doneCount = 0
@@ -469,7 +292,7 @@ async function applyPlan(
       )
     })
   const pendingResult = applyChanges(connection, effectiveChanges(plan), {
-    call: callOptions,
+    call,
     signal: interruption.signal,
     leaseFor(lease) {
       const leaseId = leases.get(lease) ?? grant(lease)

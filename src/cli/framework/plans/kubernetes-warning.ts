@@ -1,10 +1,6 @@
 // This module formats the warning for a plan that writes Kubernetes objects directly to etcd.
+import type { KubernetesKeys } from '../../../data/keyspace/plans/plan-checks.js'
 import { displayText } from '../../output/display-text.js'
-
-export interface KubernetesKeys {
-  readonly firstKey: Buffer
-  count: number
-}
 
 export function formatKubernetesWarning({ firstKey, count }: KubernetesKeys): string {
   const others = count === 2 ? '1 other key' : `${count - 1} other keys`

@@ -1,13 +1,13 @@
 // This module reports what the list of a plan's changes does not show: the keys that it leaves as
 // they are, with one notice for each reason, and the leased keys that it takes from their owners.
 
-import type { Connection } from '../../../connection/connect.js'
 import type { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { SkipReason } from '../../../data/keyspace/plans/plan.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/display-text.js'
 import type { CommandContext } from '../command.js'
+import type { Destination } from '../sources/destination.js'
 
 /** The singular and plural forms of a message about keys. */
 export type PluralForms = readonly [one: string, many: string]
@@ -71,7 +71,7 @@ const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
 /** The part of a `Plan` that decides which lease rules it can follow. */
 interface PlanSides {
   readonly source?: Source
-  readonly destination: { readonly connection: Connection }
+  readonly destination: Destination
   readonly lacksTtls?: boolean
 }
 
@@ -83,21 +83,18 @@ export async function reportSkipped(
   for (const [reason, keys] of skipped) {
     const notice = skipNotices[reason]
     if (notice === undefined) continue
-    const advice = reason === 'leasedWrite' ? `; ${await suggestLeaseRules(ctx, plan)}` : ''
+    const advice = reason === 'leasedWrite' ? `; ${await suggestLeaseRules(plan)}` : ''
     const list = notice.listsKeys ? `:\n  ${keys.format(displayText, '\n  ')}` : ''
     ctx[notice.kind](formatKeyCount(keys.count, notice.forms) + advice + list)
   }
 }
 
 /** Suggests only the rules that would be accepted. */
-async function suggestLeaseRules(
-  ctx: CommandContext,
-  { source, destination: { connection }, lacksTtls }: PlanSides,
-): Promise<string> {
+async function suggestLeaseRules({ source, destination, lacksTtls }: PlanSides): Promise<string> {
   if (lacksTtls) return 'to write such keys without a lease, use --leases drop'
-  const target = { connection, call: { deadlineMs: ctx.globals.commandTimeoutMs } }
   const { isSameCluster } = await import('../../../data/keyspace/plans/kept-leases.js')
-  const canKeep = source !== undefined && (await isSameCluster(source, target).catch(() => false))
+  const canKeep =
+    source !== undefined && (await isSameCluster(source, destination).catch(() => false))
   const keep = canKeep ? '--leases keep (same lease), ' : ''
   return `to write such keys, use ${keep}--leases renew (new lease) or --leases drop (no lease)`
 }

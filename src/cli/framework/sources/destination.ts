@@ -2,6 +2,7 @@
 // and only `openDestination` creates one. A context's guards are enforced later, for each plan and
 // each request, because a read-only context may still preview a plan.
 
+import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection, ConnectOptions } from '../../../connection/connect.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { clusterName } from '../cluster/cluster-context.js'
@@ -16,6 +17,8 @@ export interface Destination extends ClusterLocation {
   readonly [isWritable]: true
   readonly name: string
   readonly connection: Connection
+  /** The options of each request. The timeout applies to each, because a plan may take longer. */
+  readonly call: CallOptions
 }
 
 /**
@@ -37,5 +40,7 @@ export async function openDestination(
   }
   await requireSingleCluster(location.ctx)
   const connection = await location.ctx.connect(overrides)
-  return { ...location, [isWritable]: true, name: await clusterName(location.ctx), connection }
+  const call = { deadlineMs: location.ctx.globals.commandTimeoutMs }
+  const name = await clusterName(location.ctx)
+  return { ...location, [isWritable]: true, name, connection, call }
 }

@@ -1,18 +1,18 @@
 // This module refuses an `import --prune` that would probably delete keys by mistake.
 
 import { prefixRange } from '../../../connection/key-range.js'
-import { keyBelow } from '../../../data/keyspace/import/destination.js'
-import { matchKeys } from '../../../data/keyspace/import/key-set.js'
-import type { ImportInput } from '../../../data/keyspace/import/open-input.js'
-import type { ImportTarget } from '../../../data/keyspace/import/plan-import.js'
-import { childPrefix, directoryRanges } from '../../../data/keyspace/key-directory.js'
-import { isSkipped, type PlanItem } from '../../../data/keyspace/plans/plan.js'
-import { lookUpKeys } from '../../../data/keyspace/sources/key-lookup.js'
-import type { Source } from '../../../data/keyspace/sources/source.js'
-import { UsageError } from '../../framework/command.js'
-import { requireNonEmptySource } from '../../framework/plans/execute-plan.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../../protocol/etcd/quote.js'
+import { InputError } from '../../documents/file-text.js'
+import { childPrefix, directoryRanges } from '../key-directory.js'
+import { isSkipped, type PlanItem } from '../plans/plan.js'
+import { requireNonEmptySource } from '../plans/plan-checks.js'
+import { lookUpKeys } from '../sources/key-lookup.js'
+import type { Source } from '../sources/source.js'
+import { keyBelow } from './destination.js'
 import { errorFieldsMax, isErrorMessage } from './error-message.js'
+import { matchKeys } from './key-set.js'
+import type { ImportInput } from './open-input.js'
+import type { ImportTarget } from './plan-import.js'
 
 /** Throws if the input alone shows a mistake. This check needs no connection. */
 export async function requirePrunableInput(
@@ -21,10 +21,8 @@ export async function requirePrunableInput(
 ): Promise<void> {
   const { name, directory, keyCount } = source
   if (prefix.length === 0) {
-    if (kind === 'export')
-      throw new UsageError('--prune needs a prefix: without one it could delete every key')
     const reason = 'the input names no prefix to prune and may be incomplete'
-    throw new UsageError(`${name}: --prune needs --to-prefix, because ${reason}`, 'failure')
+    throw new InputError(`${name}: --prune needs --to-prefix, because ${reason}`)
   }
   await requireNonEmptySource({ name, countKeys: async () => [keyCount] }, directory)
   if (kind === 'keyList') {
@@ -34,9 +32,8 @@ export async function requirePrunableInput(
     const problem =
       `its keys already start with ${displayText(prefix)}, ` +
       'so --to-prefix would add that prefix twice'
-    throw new UsageError(
+    throw new InputError(
       `${name}: ${problem}; remove it from the keys, or import a file written by \`tsctl export\``,
-      'failure',
     )
   }
   if (kind === 'export' || keyCount > errorFieldsMax) return
@@ -46,9 +43,8 @@ export async function requirePrunableInput(
       settings.push({ name: `${key.subarray(prefix.length)}`, value })
   }
   if (isErrorMessage(settings, `${directory.separator}`))
-    throw new UsageError(
+    throw new InputError(
       `${name} holds only an error message; the command that wrote it may have failed`,
-      'failure',
     )
 }
 
@@ -78,7 +74,7 @@ export async function requirePrunablePrefix(plan: PrunePlan): Promise<void> {
     if (key === undefined) continue
     const problem = `nothing written: --prune would delete ${displayText(key)}`
     const advice = 'if the prefix is right, import once without --prune, and then again with it'
-    throw new UsageError(`${problem}, but the prefix looks wrong: ${cause}; ${advice}`, 'failure')
+    throw new InputError(`${problem}, but the prefix looks wrong: ${cause}; ${advice}`)
   }
 }
 

@@ -1,49 +1,53 @@
-// `export PREFIX --nested` writes a YAML file for editing. `import --to-prefix PREFIX --prune` must
-// find no difference between that file and the keys, so whatever `import` would refuse or read
-// differently is refused here. The file has no end marker, and is therefore written only once it is
-// complete.
+// This module selects and groups the keys of `export PREFIX --nested`, a YAML file for editing.
+// `import --to-prefix PREFIX --prune` must find no difference between that file and the keys, so
+// whatever `import` would refuse or read differently is refused here.
 
 import { isUtf8 } from 'node:buffer'
-import { nestedCharactersMax } from '../../../data/documents/parse-document.js'
-import { destinationDirectory, findWholeKey } from '../../../data/keyspace/import/destination.js'
-import {
-  childPrefix,
-  directoryRanges,
-  type KeyDirectory,
-  startsWith,
-} from '../../../data/keyspace/key-directory.js'
-import type { Source } from '../../../data/keyspace/sources/source.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../../protocol/etcd/quote.js'
+import { nestedCharactersMax } from '../../documents/parse-document.js'
+import { destinationDirectory, findWholeKey } from '../import/destination.js'
 import { isErrorMessage } from '../import/error-message.js'
-import { formatNested, groupFields, type NestedEntry } from './nested-yaml.js'
+import { childPrefix, directoryRanges, type KeyDirectory, startsWith } from '../key-directory.js'
+import { type Source, SourceError } from '../sources/source.js'
 
-export async function exportNested(
-  ctx: CommandContext,
-  source: Source,
-  directory: KeyDirectory,
-): Promise<void> {
-  const { entries, leased } = await readEntries(source, directory)
-  if (leased.firstKey !== undefined) {
-    const others = leased.count > 1 ? ` and ${leased.count - 1} more` : ''
-    const reason = 'keys with a lease are not exported with --nested'
-    ctx.warning(`left out ${displayText(leased.firstKey)}${others}: ${reason}`)
+export interface NestedEntry {
+  /** The whole key, for error messages. */
+  readonly key: Buffer
+  /** The name that `import` reads as this key. It is not empty. */
+  readonly name: string
+  readonly value: Buffer
+}
+
+/** Path segments below this depth stay in one name, so that the indentation is bounded. */
+const levelsMax = 16
+
+/** Returns the fields of one mapping by name: a value, or the entries of a nested mapping. */
+export function groupFields(
+  entries: readonly NestedEntry[],
+  separator: string,
+  level = 0,
+): ReadonlyMap<string, NestedEntry | NestedEntry[]> {
+  const names = new Set(entries.map(({ name }) => name))
+  const fields = new Map<string, NestedEntry | NestedEntry[]>()
+  for (const entry of entries) {
+    const end = entry.name.indexOf(separator)
+    const segment = entry.name.slice(0, end)
+    const rest = entry.name.slice(end + separator.length)
+    const canNest = end > 0 && rest !== '' && !names.has(segment) && level < levelsMax
+    const siblings = fields.get(segment)
+    if (!canNest) fields.set(entry.name, entry)
+    else if (Array.isArray(siblings)) siblings.push({ ...entry, name: rest })
+    else fields.set(segment, [{ ...entry, name: rest }])
   }
-  requirePrunable(entries, directory)
-  let fileText = ''
-  for (const { key, text } of formatNested(entries, `${directory.separator}`)) {
-    fileText += text
-    if (fileText.length > nestedCharactersMax) throw tooLargeError(key)
-  }
-  await ctx.write(fileText)
+  return fields
 }
 
 /** Throws if `import --prune` would refuse the file as a likely mistake. */
-function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirectory): void {
+export function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirectory): void {
   const [first] = entries
   if (first === undefined) {
     const problem = `there are no keys to export under ${displayText(directory.prefix)}`
-    throw new CommandError(problem)
+    throw new SourceError(problem)
   }
   if (isErrorMessage(entries, `${directory.separator}`)) {
     throw cannotExport(
@@ -68,21 +72,21 @@ function requirePrunable(entries: readonly NestedEntry[], directory: KeyDirector
   )
 }
 
-const tooLargeError = (key: Buffer): CommandError =>
-  new CommandError(
+export const tooLargeError = (key: Buffer): SourceError =>
+  new SourceError(
     `too much data for --nested: at the key ${displayText(key)}, the file would exceed the 4 MB ` +
       'that `import` reads; export fewer keys, or leave out --nested',
   )
 
-const cannotExport = (key: Buffer, reason: string): CommandError =>
-  new CommandError(`cannot export ${displayText(key)} with --nested: ${reason}`)
+const cannotExport = (key: Buffer, reason: string): SourceError =>
+  new SourceError(`cannot export ${displayText(key)} with --nested: ${reason}`)
 
 /** A character of the file stands for at most this many bytes of a value. */
 const bytesPerCharacterMax = 3
 /** The length of the shortest line, `a: 1` and a line feed, without its value. */
 const lineCharactersMin = 4
 
-async function readEntries(source: Source, directory: KeyDirectory) {
+export async function readEntries(source: Source, directory: KeyDirectory) {
   const entries: NestedEntry[] = []
   const leased: { count: number; firstKey?: Buffer } = { count: 0 }
   // This lower bound of the file's size ends the read before a large prefix fills the memory.
