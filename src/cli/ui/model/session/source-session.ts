@@ -481,7 +481,7 @@ async function loadInitialInfo(
   const prefix = isDirectory ? withTrailingSlash(path) : path.slice(0, path.lastIndexOf('/') + 1)
   const connection = isCluster ? await ctx.connect() : undefined
   const refusal = connection?.guard?.refusal()
-  const protectedKeys = isCluster ? (ctx.settings.context?.guard?.protected ?? []) : []
+  const protectedKeys = isCluster ? (ctx.settings.guardContext?.guard?.protected ?? []) : []
   const revision = await source.revision()
   const initialRevision =
     deps.at === undefined ? revision : await (await cache.at(deps.at)).revision()
