@@ -60,7 +60,12 @@ export const doctorCommand = defineCommand({
         '--for and --metrics-endpoints are for a running cluster, not for --from',
       )
     }
-    const checks = { timeoutMs, durationMs, metricsEndpoints: metricsEndpoints ?? [] }
+    const checks = {
+      timeoutMs,
+      durationMs,
+      metricsEndpoints: metricsEndpoints ?? [],
+      comparesData: true,
+    }
     return { strict, printsAll, checks, from, walDir }
   },
   formats: 'rows',
@@ -103,13 +108,19 @@ async function checkSource(
   return findings.length > 0 ? findings : [okFileFinding('kubernetes', 'no Kubernetes objects')]
 }
 
+interface CheckOptions extends MetricsOptions {
+  /** Whether every member hashes its database, which is too expensive for a view of the UI. */
+  readonly comparesData: boolean
+}
+
 /** Runs the checks of endpoints, cluster, members and backup. The findings are in step order. */
 export async function runAllChecks(
   ctx: CommandContext,
-  options: MetricsOptions = {
+  options: CheckOptions = {
     timeoutMs: defaultTimeoutMs,
     metricsEndpoints: [],
     durationMs: undefined,
+    comparesData: false,
   },
 ): Promise<readonly Finding[]> {
   const findings = await collectFindings(ctx, options)
@@ -120,7 +131,7 @@ export async function runAllChecks(
 
 async function collectFindings(
   ctx: CommandContext,
-  options: MetricsOptions,
+  options: CheckOptions,
 ): Promise<readonly Finding[]> {
   const probeDeps = {
     open: ctx.connect,
@@ -148,7 +159,11 @@ async function collectFindings(
   const downgradedFindings = endpointFindings.map((finding) =>
     finding.result === 'failure' ? { ...finding, result: 'warning' as const } : finding,
   )
-  const clusterFindings = await checkCluster(ctx, reachedReports, { probeDeps, metrics: options })
+  const clusterFindings = await checkCluster(ctx, reachedReports, {
+    probeDeps,
+    metrics: options,
+    comparesData: options.comparesData,
+  })
   const upgrades = reachedReports.flatMap(({ endpoint, view }) =>
     getUpgradeAdvice(endpoint, view.result?.status.version ?? ''),
   )

@@ -1,13 +1,13 @@
 // `tsctl status` summarizes the whole cluster from any one endpoint: the leader, each member's
 // database size and Raft lag, a line with the overall health, and the state of its backup.
 
-import { assessHealth, isLeader } from '../../connection/diagnosis/cluster-health.js'
-import type { MemberView } from '../../connection/diagnosis/cluster-view.js'
+import type { ClusterHealth } from '../../connection/diagnosis/cluster-health.js'
+import { describeProblems, summarizeCluster } from '../../connection/diagnosis/health-summary.js'
 import { pause } from '../../connection/retry.js'
 import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
-import { surveyMembers } from '../framework/cluster/member-survey.js'
+import { surveyHealth } from '../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError, defineCommand } from '../framework/command.js'
 import { readContextBackupHealth } from '../framework/sources/context-backup.js'
 import { formatBorderlessTable } from '../output/borderless-table.js'
@@ -32,11 +32,11 @@ export const statusCommand = defineCommand({
   formats: 'rows',
   async run(ctx, { isWatch, timeoutMs }) {
     if (isWatch) return watchStatus(ctx, timeoutMs)
-    const reports = await surveyMembers(ctx, { timeoutMs })
-    await printStatus(ctx, reports, timeoutMs)
-    await printBackupHealth(ctx, await readBackup(ctx, reports))
-    const { problem, isHealthy } = assessHealth(reports)
-    if (!isHealthy) throw new CommandError(printsHealthSummary(ctx) ? '' : problem)
+    const health = await surveyHealth(ctx, { timeoutMs })
+    await printStatus(ctx, health, timeoutMs)
+    await printBackupHealth(ctx, await readBackup(ctx, health))
+    if (health.verdict !== 'healthy')
+      throw new CommandError(printsHealthSummary(ctx) ? '' : describeProblems(health))
   },
 })
 
@@ -54,20 +54,20 @@ async function watchStatus(ctx: CommandContext, timeoutMs: number): Promise<void
   let knownMembers: readonly Member[] | undefined
   let backup: BackupHealth | undefined
   for (let refresh = 0; !ctx.signal.aborted; refresh++) {
-    const reports = await surveyMembers(ctx, { timeoutMs, fallbackMembers: knownMembers })
+    const health = await surveyHealth(ctx, { timeoutMs, fallbackMembers: knownMembers })
     if (ctx.signal.aborted) return
     if (ctx.isInteractive) await ctx.write(clearScreen)
     else if (knownMembers !== undefined && printsHealthSummary(ctx)) await ctx.write('\n')
-    await printStatus(ctx, reports, timeoutMs)
-    if (refresh % refreshesPerBackupRead === 0) backup = await readBackup(ctx, reports)
+    await printStatus(ctx, health, timeoutMs)
+    if (refresh % refreshesPerBackupRead === 0) backup = await readBackup(ctx, health)
     await printBackupHealth(ctx, backup)
-    knownMembers = reports.map(({ member }) => member)
+    knownMembers = health.members.map(({ member }) => member)
     await pause(ctx, refreshIntervalMs, { signal: ctx.signal }).catch(() => {})
   }
 }
 
-const readBackup = (ctx: CommandContext, reports: readonly MemberView[]) =>
-  readContextBackupHealth(ctx, { isClusterUp: reports.some(isLeader) })
+const readBackup = (ctx: CommandContext, { members }: ClusterHealth) =>
+  readContextBackupHealth(ctx, { isClusterUp: members.some(({ isLeader }) => isLeader) })
 
 /** A problem is a warning. A current backup is part of the report on a terminal. */
 async function printBackupHealth(ctx: CommandContext, health: BackupHealth | undefined) {
@@ -89,10 +89,10 @@ const printsHealthSummary = ({ globals: { writeOut } }: CommandContext): boolean
 
 async function printStatus(
   ctx: CommandContext,
-  reports: readonly MemberView[],
+  health: ClusterHealth,
   timeoutMs: number,
 ): Promise<void> {
-  const rows = buildStatusRows(reports, await readQuotas(ctx, reports, timeoutMs))
+  const rows = buildStatusRows(health, await readQuotas(ctx, health.members, timeoutMs))
   if (ctx.globals.writeOut === 'simple') {
     const { text, notice } = formatStatusTable(rows, await loadTerminal(ctx.terminalWidth))
     await ctx.writeStyled(text)
@@ -101,7 +101,10 @@ async function printStatus(
   if (!printsHealthSummary(ctx)) return
   // In Markdown, a line directly below a table would become a row of that table.
   const gap = ctx.globals.writeOut === 'markdown' ? '\n' : ''
-  const { text, isHealthy } = assessHealth(reports)
+  const isHealthy = health.verdict === 'healthy'
+  const isPartial = isHealthy && health.uncompared.length > 0
+  const limit = isPartial ? `; ${health.uncompared.join(' and ')} not compared` : ''
+  const text = summarizeCluster(health) + limit
   const isColored = ctx.globals.writeOut !== 'markdown'
   await ctx.writeStyled([gap, isColored ? [isHealthy ? 'good' : 'bad', text] : text, '\n'])
 }

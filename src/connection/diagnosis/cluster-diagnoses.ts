@@ -18,6 +18,9 @@ const reduceKeys =
 const reduceLeases =
   'stop the client that creates the leases, ' +
   'and revoke them (`lease list` has their IDs) or wait until they expire'
+const replaceWrongMember =
+  'save a snapshot of every member, because the majority may be wrong too; then replace only ' +
+  'a member whose data is wrong, with `member replace`'
 const unexplained = 'for an unknown reason'
 const tryAnyway = 'try to compact and defragment'
 
@@ -99,6 +102,28 @@ export const clusterDiagnoses = {
       'member {member} does not respond; the cluster works without it',
       'restart it with its existing data directory',
     ),
+    memberNotStarted: variant(
+      'memberDown',
+      warning(
+        'member {member} was added, but has not started; the cluster works without it',
+        'start it with --initial-cluster-state=existing, or remove it if it was added by ' +
+          'mistake: {tsctl} member remove {id}',
+      ),
+    ),
+    memberCutOff: transient(
+      'member {member} responds, but has no connection to the leader, and receives no writes',
+      'check its peer URL, its peer certificates and the network; its log names the peers that ' +
+        'it cannot reach',
+    ),
+    memberStalled: transient(
+      "member {member} is behind the leader, and does not apply the leader's log",
+      'check its connection to the peer URL of the leader, its disk and its log',
+    ),
+    separateCluster: permanent(
+      'member {member} runs a cluster of its own, so its clients read and write other data',
+      'stop it, and keep its data directory, which has the writes that it has accepted; if the ' +
+        'other members have the right data and a leader, add it again with `member replace`',
+    ),
   }),
   ...atStep('leader', {
     noLeader: transient(
@@ -110,6 +135,28 @@ export const clusterDiagnoses = {
       transient(
         '{where} has no leader, so no user can log in',
         'start the other members, and check that they can reach each other at their peer URLs',
+      ),
+    ),
+  }),
+  ...atStep('consistency', {
+    membershipDiffers: permanent(
+      'member {member} has another member list than the other members',
+      'compare `member list` at the endpoint of each member, and change no membership until you ' +
+        'know which list is right',
+    ),
+    hashesDiffer: variant(
+      'dataDiffers',
+      permanent(
+        'the members have different data at the same revision; the hash differs on {members}',
+        `find the keys that differ with \`diff\`, and ${replaceWrongMember}`,
+      ),
+    ),
+    revisionsDiffer: variant(
+      'dataDiffers',
+      permanent(
+        'the members have applied the same log with different results; the revision differs on ' +
+          '{members}',
+        `find the lost writes with \`diff\`, and ${replaceWrongMember}`,
       ),
     ),
   }),

@@ -1,187 +1,384 @@
-// This module interprets the status responses of a cluster's members: which members are healthy,
-// which alarms are raised, whether there is a quorum, and how many more failures the cluster
-// tolerates. It does no I/O.
-import { formatCount } from '../../platform/plural.js'
+// `assessCluster` decides whether a running cluster is healthy, for every command and both UIs. It
+// does no I/O. These invariants must hold for what the members report:
+//
+//   1. Every listed member has started, responds, and has the disk space and memory to write.
+//   2. All members have one cluster ID.
+//   3. There is one leader, and every member knows it.
+//   4. All members list the same members.
+//   5. Every member applies the leader's log.
+//   6. The same applied index gives the same revision, and the same revision the same hash.
+//   7. No alarm is active, whichever member ID it has.
+//
+// The reports are not simultaneous, so a healthy cluster can appear to violate some invariants for
+// a moment. Such a violation has a `confirmMs`, and `confirmHealth` queries the members again.
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { type EndpointView, hasNoId, type MemberView } from './cluster-view.js'
-import type { Observation } from './diagnosis.js'
+import { type EndpointView, hasNoId, type MemberView, type StatusResult } from './cluster-view.js'
+import type { Observation, Symptom } from './diagnosis.js'
+import { type Alarm, alarmsIn, isVoter, memberLabel, shortageOf } from './member-status.js'
 
-export const isVoter = ({ member }: Pick<MemberView, 'member'>): boolean => !member.isLearner
-
-export const isHealthy = (view: MemberView): boolean =>
-  view.result !== undefined && reportedProblem(view) === undefined
-
-const [diskFull, memoryFull] = (['diskFull', 'memoryFull'] as const).map(
-  (code) => new EtcdError(code).message,
-)
-
-/** Returns the problem that a responding member reports about itself, if any. */
-export function reportedProblem({
-  result,
-}: Pick<MemberView, 'result'>): 'diskFull' | 'memoryFull' | 'noLeader' | undefined {
-  if (result === undefined) return undefined
-  const { errors, leader, header } = result.status
-  if (errors.includes(diskFull ?? '')) return 'diskFull'
-  if (errors.includes(memoryFull ?? '')) return 'memoryFull'
-  // Kine (the etcd substitute of k3s) is not a Raft member and never has a leader.
-  const isMember = header?.member_id !== '0'
-  return leader === '0' && isMember ? 'noLeader' : undefined
+export interface ClusterReports {
+  readonly members: readonly MemberView[]
+  /** The previous reports, which show whether a member that is behind makes progress. */
+  readonly earlierMembers?: readonly MemberView[]
+  /** Whether the members have been observed for longer than an election takes. */
+  readonly isSettled?: boolean
+  /** The response to a request for the alarms, in addition to those in the statuses. */
+  readonly listedAlarms?: readonly Alarm[] | undefined
+  /** The hashes by member ID, all of one revision and one compact revision. */
+  readonly hashes?: ReadonlyMap<string, number> | undefined
 }
 
-/**
- * Returns whether a member reports itself as the leader. A member without a leader reports the
- * leader ID 0, which must not count as a match if that member's own ID is also listed as 0.
- */
-export const isLeader = (view: MemberView): boolean =>
-  view.result?.status.leader === view.member.ID && reportedProblem(view) !== 'noLeader'
+export type MemberState =
+  | 'healthy'
+  /** The member responds, but has rejected the request for its status. */
+  | 'unknown'
+  | 'down'
+  | 'separate'
+  | 'noLeader'
+  | 'stalled'
+  | 'inconsistent'
+  | 'diskFull'
+  | 'memoryFull'
 
-/** Matches an alarm in the `errors` of a status response. */
-const alarmPattern = /^memberID:(\d+)\s+alarm:(\w+)/
+export interface AssessedMember extends MemberView {
+  readonly state: MemberState
+  readonly isLeader: boolean
+}
 
-/**
- * Returns the alarms of one member. The statuses of all members are searched, because each of them
- * reports the alarms of the whole cluster.
- */
-export function alarmsOf({ ID }: Member, views: readonly MemberView[]): readonly string[] {
-  const errors = views.flatMap(({ result }) => result?.status.errors ?? [])
-  const alarms = errors.flatMap((error) => {
-    const [, id, alarm = ''] = alarmPattern.exec(error) ?? []
-    return id === ID ? [alarm] : []
+export interface Violation extends Observation {
+  /** The members that violate the invariant. It is empty if the cluster as a whole does. */
+  readonly memberIds: readonly string[]
+  /** How long a healthy cluster can appear to violate the invariant in this way. */
+  readonly confirmMs?: number
+}
+
+export interface ClusterHealth {
+  readonly reports: ClusterReports
+  /** It is `unknown` if no violation was found, but not every member's status could be read. */
+  readonly verdict: 'healthy' | 'unhealthy' | 'unknown'
+  readonly members: readonly AssessedMember[]
+  /** Those with `isTolerated` do not affect the clients of the other members. */
+  readonly violations: readonly Violation[]
+  readonly alarms: readonly Alarm[]
+  /** Whether the cluster can commit writes. It is true unless the reports show otherwise. */
+  readonly hasQuorum: boolean
+  /** How many more voters may fail. It is undefined if the voters or their states are not known. */
+  readonly toleratedFailureCount: number | undefined
+  /** What the reports did not allow to be compared between the members. */
+  readonly uncompared: readonly ('member lists' | 'data')[]
+}
+
+/** An election begins within two election timeouts, which are 1 s by default. */
+const electionMs = 3000
+
+/** A member that has started publishes its name through the log, which takes one commit. */
+const publishMs = 500
+
+/** A voter is a few entries behind under any load, which is no reason to query it again. */
+const voterLagMax = 1000
+
+type Reporter = MemberView & { readonly result: StatusResult }
+
+const hasStatus = <View extends MemberView>(view: View): view is View & Reporter =>
+  view.result !== undefined
+
+export function assessCluster(reports: ClusterReports): ClusterHealth {
+  if (reports.members.every(({ member }) => hasNoId(member))) return assessUnlisted(reports)
+  const reference = findReference(reports)
+  // A member that has just been removed may be gone while a slower member still lists it.
+  const views = reports.members.filter((view) => hasStatus(view) || reference.isListed(view))
+  const faults = new Map(views.map((view) => [view, findFault(view, reference, reports)]))
+  const sound = views.filter(hasStatus).filter((view) => faults.get(view) === undefined)
+  const divergence = findDivergence(sound, reports)
+  const members = views.map((view): AssessedMember => {
+    const isDivergent = divergence?.memberIds.includes(view.member.ID)
+    const state = faults.get(view)?.state ?? (isDivergent ? 'inconsistent' : 'healthy')
+    return { ...view, state, isLeader: view.member.ID === reference.leaderId }
   })
-  return [...new Set(alarms)].sort()
-}
-
-/** Returns the cluster's alarms in a status, and `diskFull` or `memoryFull` for its member. */
-export const writeBlockersOf = ({ errors }: StatusResponse): string[] =>
-  errors.flatMap((error) => {
-    if (error === diskFull) return 'diskFull'
-    return error === memoryFull ? 'memoryFull' : (alarmPattern.exec(error)?.[2] ?? [])
+  const voters = members.filter((view) => isVoter(view) && reference.isListed(view))
+  const outage = findOutage(voters, reference, reports)
+  const spareCount = countIn(voters, ['healthy']) - quorumSize(voters.length)
+  const hasQuorum =
+    outage === undefined &&
+    voters.length - countIn(voters, ['diskFull']) >= quorumSize(voters.length)
+  // An outage explains why members are down or have no leader, and no fault is tolerated in it.
+  const memberViolations = [...faults.values()].flatMap((fault) => {
+    if (fault?.violation === undefined) return []
+    const { state, violation } = fault
+    if (outage !== undefined && (state === 'down' || state === 'noLeader')) return []
+    const isTolerated = hasQuorum && tolerableStates.includes(state)
+    return isTolerated ? { ...violation, isTolerated } : violation
   })
-
-export interface HealthSummary {
-  /** A summary such as `3 of 3 members healthy, tolerates 1 failure`. */
-  text: string
-  /** What is wrong, for an error message. It is empty if the cluster is healthy. */
-  problem: string
-  /** Whether every member is healthy and no alarm is raised. */
-  isHealthy: boolean
-  /** Whether enough voters are healthy for writes. It is true if the members are not known. */
-  hasQuorum: boolean
-}
-
-export function assessHealth(views: readonly MemberView[]): HealthSummary {
-  const healthy = views.filter(isHealthy)
-  const voters = views.filter(isVoter)
-  const spareVoters = voters.filter(isHealthy).length - quorumSize(voters.length)
-  const alarms = [...new Set(views.flatMap(({ member }) => alarmsOf(member, views)))]
-  const count = `${healthy.length} of ${views.length}`
-  const alarmSuffix = alarms.length === 0 ? '' : `; alarm: ${alarms.join(', ')}`
-  const text = listsRealMembers(views)
-    ? `${count} members healthy, ${describeTolerance(spareVoters)}`
-    : `${count} endpoints healthy (the server does not list its members)`
-  const hasQuorum = spareVoters >= 0 || !listsRealMembers(views)
-  const unhealthy = views.filter((view) => !isHealthy(view)).map(memberLabel)
-  const problems = [
-    !hasQuorum && 'the cluster has no quorum and cannot accept writes',
-    alarms.length > 0 && `the cluster has an active alarm: ${alarms.join(', ')}`,
-    unhealthy.length > 0 &&
-      `${unhealthy.length} of ${views.length} members unhealthy: ${unhealthy.join(', ')}`,
-  ]
-  return {
-    text: `${text}${alarmSuffix}`,
-    problem: problems.filter(Boolean).join('; '),
-    isHealthy: healthy.length === views.length && alarms.length === 0,
-    hasQuorum,
-  }
-}
-
-/**
- * Returns false if the member list comes from an etcd proxy or kine, which list only placeholder
- * members without an ID.
- */
-const listsRealMembers = (views: readonly MemberView[]): boolean =>
-  views.length === 0 || !views.every(({ member }) => hasNoId(member))
-
-/**
- * Describes the fault tolerance of a cluster. `spareVoters` is the number of healthy voters minus
- * the quorum size.
- */
-export function describeTolerance(spareVoters: number): string {
-  if (spareVoters < 0) return 'no quorum: the cluster cannot accept writes'
-  if (spareVoters === 0) return 'tolerates no failure'
-  return `tolerates ${formatCount(spareVoters, 'failure')}`
-}
-
-/** Returns a member's name, or its peer URLs if it has no name yet. */
-export const memberLabel = ({ member: { name, peerURLs } }: MemberView): string =>
-  name || peerURLs.join(', ')
-
-interface QuorumState {
-  readonly voterCount: number
-  readonly respondingCount: number
-  /** The number of further members that may fail without losing the quorum. */
-  readonly toleratedFailureCount: number
-  /** The name of the leader. */
-  readonly leaderName: string | undefined
-  readonly observations: readonly Observation[]
-}
-
-/**
- * Reports voters with a full disk. The cluster tolerates that only if it has more than two voters.
- */
-const diagnoseFullDisks = (voters: readonly MemberView[]): readonly Observation[] =>
-  voters
-    .filter((view) => reportedProblem(view) === 'diskFull')
-    .map((view) => ({
-      symptom: 'diskFull',
-      facts: { member: memberLabel(view) },
-      ...(voters.length > 2 && { isTolerated: true }),
-    }))
-
-/** Determines whether the members have a quorum and a leader. */
-export function assessQuorum(views: readonly MemberView[]): QuorumState {
-  if (!listsRealMembers(views)) return assessQuorumBehindProxy(views)
-  const voters = views.filter(isVoter)
-  const unresponsive = voters.filter(({ isResponding }) => !isResponding)
-  const respondingCount = voters.length - unresponsive.length
-  const spareVoters = respondingCount - quorumSize(voters.length)
-  const leaderIds = new Set(views.map(({ result }) => result?.status.leader))
-  // Members keep reporting a dead leader for a moment, so the leader counts only if it responds. It
-  // also counts if it has a `permanentProblem`, such as a rejected certificate, which means only
-  // that this client cannot connect to it.
-  const leader = views.find(
-    ({ isResponding, permanentProblem, member }) =>
-      leaderIds.has(member.ID) && (isResponding || permanentProblem !== undefined),
+  // A member without a leader may not have learned that an alarm was disarmed.
+  const alarms = collectAlarms(sound.length > 0 ? sound : reference.reporters, reports)
+  const violations = [outage, ...memberViolations, divergence, ...alarmViolations(alarms)].filter(
+    (violation) => violation !== undefined,
   )
-  const facts = { count: String(respondingCount), total: String(voters.length) }
-  const observations: Observation[] = []
-  if (voters.length > 0 && spareVoters < 0) {
-    observations.push({
-      symptom: 'noMajority',
-      facts: { ...facts, members: unresponsive.map(memberLabel).join(', ') },
-    })
-  } else {
-    if (leader === undefined && voters.length > 0) {
-      const peers = views.flatMap(({ member }) => member.peerURLs).join(', ')
-      observations.push({ symptom: 'noLeader', facts: { ...facts, peers } })
-    }
-    for (const voter of unresponsive) {
-      const {
-        permanentProblem = { symptom: 'memberDown', facts: { member: memberLabel(voter) } },
-      } = voter
-      observations.push({ ...permanentProblem, isTolerated: true })
-    }
-  }
-  observations.push(...diagnoseFullDisks(voters))
+  const isComplete = countIn(members, ['unknown']) === 0
+  // etcd rejects the requests for the member list and for the hash on a learner.
+  const lacksList = voters.filter(hasStatus).some((view) => listOf(view).length === 0)
+  const lacksHash = voters.some(({ member }) => !reports.hashes?.has(member.ID))
   return {
-    voterCount: voters.length,
-    respondingCount,
-    toleratedFailureCount: Math.max(0, spareVoters),
-    observations,
-    leaderName: leader && memberLabel(leader),
+    reports,
+    verdict: violations.length > 0 ? 'unhealthy' : isComplete ? 'healthy' : 'unknown',
+    members,
+    violations,
+    alarms,
+    hasQuorum,
+    toleratedFailureCount: isComplete ? Math.max(0, spareCount) : undefined,
+    uncompared: [
+      ...(members.length > 1 && lacksList ? (['member lists'] as const) : []),
+      ...(members.length > 1 && lacksHash ? (['data'] as const) : []),
+    ],
   }
+}
+
+/** A member in one of these states fails its clients, who then turn to another member. */
+const tolerableStates: readonly MemberState[] = ['down', 'noLeader', 'stalled', 'diskFull']
+
+const countIn = (members: readonly AssessedMember[], states: readonly MemberState[]): number =>
+  members.filter(({ state }) => states.includes(state)).length
+
+/** What most members report, with which each member is compared. */
+interface Reference {
+  readonly clusterId: string | undefined
+  /** The members that have returned a status with that cluster ID. */
+  readonly reporters: readonly Reporter[]
+  readonly membership: string
+  isListed(view: MemberView): boolean
+  /** Whether a voter names a leader, which may have failed since. */
+  readonly isLeaderNamed: boolean
+  /** The ID of the leader, if it is known to be alive. */
+  readonly leaderId: string | undefined
+}
+
+function findReference({ members, isSettled }: ClusterReports): Reference {
+  // A member that has left lists only itself, so the longer list decides a tie.
+  const all = members.filter(hasStatus).sort((a, b) => listOf(b).length - listOf(a).length)
+  const reporters = largestGroup(all, clusterIdOf)
+  const [lister] = largestGroup(
+    reporters.filter((view) => listOf(view).length > 0),
+    membershipOf,
+  )
+  const membership = lister === undefined ? '' : membershipOf(lister)
+  // A learner never starts an election, so it names its last leader forever.
+  const [follower] = largestGroup(
+    reporters
+      .filter((view) => isVoter(view) && view.result.status.leader !== '0')
+      .filter((view) => [membership, ''].includes(membershipOf(view))),
+    ({ result }) => result.status.leader,
+  )
+  const namedId = follower?.result.status.leader
+  const named = members.find(({ member }) => member.ID === namedId)
+  // Members name a dead leader until the next election. A `permanentProblem`, such as a rejected
+  // certificate, means only that this client cannot connect to the leader.
+  const isAlive = named?.result
+    ? named.result.status.leader === namedId
+    : named?.isResponding || named?.permanentProblem !== undefined || isSettled
+  const list = lister && listOf(lister)
+  return {
+    clusterId: reporters[0] && clusterIdOf(reporters[0]),
+    reporters,
+    membership,
+    isListed: ({ member }) => list?.some(({ ID }) => ID === member.ID) ?? true,
+    isLeaderNamed: namedId !== undefined,
+    leaderId: isAlive ? namedId : undefined,
+  }
+}
+
+/** Returns the largest group of items with one key, and the first of those that are as large. */
+function largestGroup<T>(items: readonly T[], keyOf: (item: T) => unknown): T[] {
+  const groups = items.map((item) => items.filter((other) => keyOf(other) === keyOf(item)))
+  return groups.sort((a, b) => b.length - a.length)[0] ?? []
+}
+
+const clusterIdOf = ({ result }: Reporter): string | undefined => result.status.header?.cluster_id
+
+/** The list is empty if it is not known. A proxy in front of the member lists only itself. */
+const listOf = ({ listedMembers = [] }: MemberView): readonly Member[] =>
+  listedMembers.filter((member) => !hasNoId(member))
+
+/** Names and client URLs are left out, because each member publishes them when it starts. */
+const membershipOf = (view: MemberView): string =>
+  listOf(view)
+    .map(({ ID, isLearner, peerURLs }) => `${ID} ${isLearner} ${peerURLs.toSorted()}`)
+    .sort()
+    .join('\n')
+
+interface Fault {
+  readonly state: MemberState
+  readonly violation?: Violation
+}
+
+/** Returns the first invariant that a member violates, which usually explains the later ones. */
+function findFault(
+  view: MemberView,
+  reference: Reference,
+  { earlierMembers }: ClusterReports,
+): Fault | undefined {
+  const { ID, clientURLs } = view.member
+  const facts = { member: memberLabel(view), id: BigInt(ID).toString(16) }
+  const fault = (state: MemberState, symptom: Symptom, more: Partial<Violation> = {}): Fault => ({
+    state,
+    violation: { symptom, facts, memberIds: [ID], ...more },
+  })
+  const transient = { confirmMs: electionMs }
+  if (!hasStatus(view)) {
+    if (view.lacksLeader) return fault('noLeader', 'memberCutOff', transient)
+    if (view.isResponding) return { state: 'unknown' }
+    if (clientURLs.length === 0) return fault('down', 'memberNotStarted', { confirmMs: publishMs })
+    return fault('down', 'memberDown', view.permanentProblem)
+  }
+  const { status } = view.result
+  if (clusterIdOf(view) !== reference.clusterId) return fault('separate', 'separateCluster')
+  const shortage = shortageOf(status)
+  if (shortage !== undefined) return fault(shortage, shortage)
+  const hasOtherList = listOf(view).length > 0 && membershipOf(view) !== reference.membership
+  // --force-new-cluster keeps the cluster ID.
+  if (hasOtherList && status.leader === ID && listOf(view).length === 1)
+    return fault('separate', 'separateCluster', transient)
+  if (status.leader !== reference.leaderId) return fault('noLeader', 'memberCutOff', transient)
+  if (hasOtherList) return fault('inconsistent', 'membershipDiffers', transient)
+  const isBehind = lagOf(status, reference) > (isVoter(view) ? voterLagMax : 0)
+  const earlier = earlierMembers?.find(({ member }) => member.ID === ID)?.result?.status
+  const hasAdvanced = earlier !== undefined && earlier.raftAppliedIndex !== status.raftAppliedIndex
+  return isBehind && !hasAdvanced ? fault('stalled', 'memberStalled', transient) : undefined
+}
+
+function lagOf({ raftAppliedIndex }: StatusResponse, { reporters, leaderId }: Reference): number {
+  const leader = reporters.find(({ member }) => member.ID === leaderId)
+  return Number(leader?.result.status.raftAppliedIndex ?? 0) - Number(raftAppliedIndex)
+}
+
+/** Returns why the cluster cannot commit writes, unless full disks are the only reason. */
+function findOutage(
+  voters: readonly AssessedMember[],
+  { leaderId, isLeaderNamed }: Reference,
+  { isSettled }: ClusterReports,
+): Violation | undefined {
+  const needed = quorumSize(voters.length)
+  const absent = voters.filter(({ state }) => state === 'down' || state === 'separate')
+  const presentCount = voters.length - absent.length
+  // A leader without a quorum steps down. If it has not, only this client cannot reach the others.
+  if (isSettled && leaderId !== undefined) return undefined
+  const facts = { count: String(presentCount), total: String(voters.length) }
+  if (presentCount < needed) {
+    return {
+      symptom: 'noMajority',
+      facts: { ...facts, members: absent.map(memberLabel).join(', ') },
+      memberIds: [],
+      ...(isLeaderNamed && { confirmMs: electionMs }),
+    }
+  }
+  const isLeaderless = presentCount - countIn(voters, ['noLeader']) < needed
+  if (!isLeaderless) return undefined
+  const peers = voters.flatMap(({ member }) => member.peerURLs).join(', ')
+  return { symptom: 'noLeader', facts: { ...facts, peers }, memberIds: [], confirmMs: electionMs }
+}
+
+/** Returns the members whose data contradicts that of the others. */
+function findDivergence(
+  views: readonly Reporter[],
+  { hashes }: ClusterReports,
+): Violation | undefined {
+  const violation = (symptom: Symptom, outliers: readonly Reporter[]): Violation => ({
+    symptom,
+    facts: { members: outliers.map(memberLabel).join(', ') },
+    memberIds: outliers.map(({ member }) => member.ID),
+  })
+  const byRevision = findOutliers(views, (a, b) => lacksRevisions(a, b) || lacksRevisions(b, a))
+  // etcd does not read the revision and the applied index atomically.
+  if (byRevision.length > 0)
+    return { ...violation('revisionsDiffer', byRevision), confirmMs: electionMs }
+  const byHash = findOutliers(
+    views.filter(({ member }) => hashes?.has(member.ID)),
+    (a, b) => hashes?.get(a.member.ID) !== hashes?.get(b.member.ID),
+  )
+  return byHash.length > 0 ? violation('hashesDiffer', byHash) : undefined
+}
+
+/**
+ * Returns whether `view` is further behind `other` in revisions than in log entries. An entry
+ * creates at most one revision, so the comparison is valid at different indexes too.
+ */
+function lacksRevisions({ result: { status } }: Reporter, { result: other }: Reporter): boolean {
+  // Before etcd 3.4, a status has no applied index.
+  if (status.raftAppliedIndex === '0' || other.status.raftAppliedIndex === '0') return false
+  const entryCount = Number(other.status.raftAppliedIndex) - Number(status.raftAppliedIndex)
+  const revisionCount = Number(other.status.header?.revision) - Number(status.header?.revision)
+  return revisionCount > Math.max(0, entryCount)
+}
+
+/** Returns the items that conflict with the most others. Without a majority, that is all. */
+function findOutliers<T>(items: readonly T[], conflicts: (a: T, b: T) => boolean): T[] {
+  const counts = items.map((item) => items.filter((other) => conflicts(item, other)).length)
+  return items.filter((_, index) => counts[index] === Math.max(1, ...counts))
+}
+
+function collectAlarms(views: readonly Reporter[], { listedAlarms = [] }: ClusterReports): Alarm[] {
+  const alarms = [...views.flatMap(({ result }) => alarmsIn(result.status)), ...listedAlarms]
+  return [...new Map(alarms.map((alarm) => [`${alarm.memberId} ${alarm.type}`, alarm])).values()]
+}
+
+const alarmViolations = (alarms: readonly Alarm[]): Violation[] =>
+  [...new Set(alarms.map(({ type }) => (type === 'NOSPACE' ? 'noSpace' : 'corrupt')))].map(
+    (symptom) => ({ symptom, facts: {}, memberIds: [] }),
+  )
+
+/**
+ * Assesses a server that does not list its members: an etcd proxy, or kine (the etcd substitute of
+ * k3s). One response with a leader shows that the cluster behind a proxy has a quorum.
+ */
+function assessUnlisted(reports: ClusterReports): ClusterHealth {
+  const members = reports.members.map((view): AssessedMember => {
+    const status = view.result?.status
+    // Kine is not a Raft member and never has a leader.
+    const isKine = status?.header?.member_id === '0'
+    const leadership = status?.leader === '0' && !isKine ? 'noLeader' : 'healthy'
+    const state = status === undefined ? 'down' : (shortageOf(status) ?? leadership)
+    return { ...view, state, isLeader: isKine }
+  })
+  const alarms = collectAlarms(members.filter(hasStatus), reports)
+  // Only the endpoint that returned this list is known to be a proxy.
+  const where = members[0]?.listedBy
+  const facts = where === undefined ? {} : { where }
+  const isServed = members.length === 0 || countIn(members, ['healthy']) > 0
+  const violations: Violation[] = [
+    ...(isServed ? [] : [{ symptom: 'noClusterBehind' as const, facts, memberIds: [] }]),
+    ...alarmViolations(alarms),
+  ]
+  const isComplete = members.length > 0 && countIn(members, ['healthy']) === members.length
+  return {
+    reports,
+    verdict: violations.length > 0 ? 'unhealthy' : isComplete ? 'healthy' : 'unknown',
+    members,
+    violations,
+    alarms,
+    hasQuorum: true,
+    toleratedFailureCount: undefined,
+    uncompared: [],
+  }
+}
+
+/** These problems leave requests without a response. */
+const blockingSymptoms: readonly Symptom[] = [
+  ...(['noMajority', 'noLeader', 'noClusterBehind'] as const),
+  ...(['memberCutOff', 'memberStalled', 'diskFull'] as const),
+]
+
+/**
+ * Returns the violations that can make a request to `endpoints` time out. The fault of a member is
+ * among them if an endpoint leads to it, even if the rest of the cluster tolerates it.
+ */
+export function explainTimeout(
+  { violations }: ClusterHealth,
+  endpoints: readonly EndpointView[],
+): readonly Violation[] {
+  const reachedIds = endpoints.flatMap(({ result }) => result?.status.header?.member_id ?? [])
+  return violations
+    .filter(({ symptom }) => blockingSymptoms.includes(symptom))
+    .filter((it) => !it.isTolerated || it.memberIds.some((id) => reachedIds.includes(id)))
 }
 
 /**
@@ -195,19 +392,3 @@ export const diagnoseUnformedCluster = (views: readonly EndpointView[]): readonl
     const isNew = leader === '0' && Number(raftTerm) < 2 && header?.member_id !== '0'
     return isNew ? [{ symptom: 'neverMet', facts: { where } }] : []
   })
-
-/**
- * When the real members are not listed, one healthy response shows that the cluster has a quorum.
- */
-function assessQuorumBehindProxy(views: readonly MemberView[]): QuorumState {
-  // Only the endpoint that returned this list is known to be a proxy.
-  const where = views[0]?.listedBy
-  const facts = where === undefined ? {} : { where }
-  return {
-    voterCount: 0,
-    respondingCount: 0,
-    toleratedFailureCount: 0,
-    leaderName: undefined,
-    observations: views.some(isHealthy) ? [] : [{ symptom: 'noClusterBehind', facts }],
-  }
-}

@@ -1,7 +1,7 @@
 // This module collects the status of each member of a cluster. The members are queried separately
 // and concurrently, so a dead member delays only its own result. Apart from a login, none of the
-// requests needs a leader, so this also works without a quorum. `assessHealth` and `assessQuorum`
-// interpret the results.
+// requests needs a leader, so this also works without a quorum. `assessCluster` interprets the
+// results.
 
 import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
@@ -71,6 +71,10 @@ export interface MemberView {
   readonly problem: string | undefined
   /** Whether the member responded at all, even if only with an error. */
   readonly isResponding: boolean
+  /** The member list as this member knows it. It is empty or absent if that is not known. */
+  readonly listedMembers?: readonly Member[]
+  /** Whether the member returned no status because a login is impossible without a leader. */
+  readonly lacksLeader?: boolean
   /** Whether the request timed out. */
   readonly isTimedOut?: boolean
   /**
@@ -244,15 +248,25 @@ export async function queryKnownMembers(
 }
 
 /**
- * Queries every member, preserving their order. Advertised URLs may be reachable only inside the
- * members' own network (a container, a tunnel), so the caller's `endpointViews` are considered too.
+ * Queries `members`, preserving their order, and then those that only the caller's `endpointViews`
+ * list. Advertised URLs may be reachable only inside the members' own network (a container, a
+ * tunnel), so a member's status may also come from those views.
  */
-export function queryMembers(
+export async function queryMembers(
   members: readonly Member[],
   endpointViews: EndpointViews,
   deps: StatusQueryDeps,
 ): Promise<readonly MemberView[]> {
-  return Promise.all(members.map((member) => queryMember(member, endpointViews, deps)))
+  const queryAll = (list: Iterable<Member>) =>
+    Promise.all([...list].map((member) => queryMember(member, endpointViews, deps)))
+  const views = await queryAll(members)
+  const given = await Promise.all(endpointViews.values())
+  if (members.some(hasNoId) || detectMixedClusters(given) !== undefined) return views
+  // The list may come from a member that has left the cluster, and lists only itself.
+  const others = given
+    .flatMap((view) => view.members)
+    .filter((other) => !hasNoId(other) && !members.some(({ ID }) => ID === other.ID))
+  return [...views, ...(await queryAll(new Map(others.map((it) => [it.ID, it])).values()))]
 }
 
 async function queryMember(
@@ -264,16 +278,15 @@ async function queryMember(
     (url) => endpointViews.get(withoutScheme(url)) ?? queryEndpoint(url, deps),
   )
   const candidates = [...advertisedViews, ...endpointViews.values()].map(async (pendingView) => {
-    const { result } = await pendingView
+    const { result, members: listedMembers } = await pendingView
     // An etcd proxy and kine list members without an ID, which cannot be matched, so accept the
     // status from any endpoint.
-    if (hasNoId(member) && result !== undefined) return result
-    if (result?.status.header?.member_id === member.ID) return result
+    if (hasNoId(member) && result !== undefined) return { result }
+    if (result?.status.header?.member_id === member.ID) return { result, listedMembers }
     throw new Error("the endpoint did not report this member's ID")
   })
   try {
-    const result = await Promise.any(candidates)
-    return { member, result, problem: undefined, isResponding: true }
+    return { member, ...(await Promise.any(candidates)), problem: undefined, isResponding: true }
   } catch {
     const views = await Promise.all(advertisedViews)
     const isResponding = views.some(
@@ -288,6 +301,9 @@ async function queryMember(
       problem,
       isResponding,
       isTimedOut,
+      lacksLeader: views.some(
+        ({ error }) => error instanceof LoginTimeoutError && !error.hasLeader,
+      ),
       permanentProblem: reason,
     }
   }

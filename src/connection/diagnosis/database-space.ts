@@ -1,9 +1,9 @@
 // This module decides what fills a database that is full or nearly full, because current keys,
 // leases, old revisions and free pages each need a different remedy. It does no I/O.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
-import { memberLabel, reportedProblem } from './cluster-health.js'
 import type { MemberView } from './cluster-view.js'
 import type { Observation } from './diagnosis.js'
+import { memberLabel, shortageOf } from './member-status.js'
 
 /** The quota of each member by its ID in hexadecimal. Before 3.6, only the metrics have it. */
 export type MemberQuotas = ReadonlyMap<string, number | undefined>
@@ -50,7 +50,7 @@ export function diagnoseNoSpaceAlarm(
   views: readonly MemberView[],
   quotas: MemberQuotas,
 ): Observation {
-  const memoryFullView = views.find((view) => reportedProblem(view) === 'memoryFull')
+  const memoryFullView = views.find(({ result }) => shortageOf(result?.status) === 'memoryFull')
   if (memoryFullView !== undefined)
     return { symptom: 'memoryFull', facts: { member: memberLabel(memoryFullView) } }
   const spaces = spacesOf(views, quotas)

@@ -16,6 +16,7 @@ export const diagnosisSteps = [
   'permissions',
   'quorum',
   'leader',
+  'consistency',
   'read',
   'write',
   'disk',

@@ -1,7 +1,7 @@
 // This module turns an observed problem between a command and its cluster into a cause and a
 // remedy. Its table is the only source of these texts, which appear above a command's error line
 // and in `tsctl doctor`. Detection happens elsewhere, for example in `diagnoseDialError` and
-// `assessQuorum`.
+// `assessCluster`.
 //
 // In the texts, a name in braces is a placeholder for a fact, such as {where} for the endpoint. A
 // remedy names the command or flag that helps, and mentions any side effects first. {tsctl}, {root}

@@ -5,6 +5,7 @@ import { ContextError } from '../../../src/connection/errors.js'
 import { MemberListResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { type ProcessCluster, startProcessCluster } from '../../support/cluster.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/real-etcd.js'
+import { skippingClock } from '../../support/skipping-clock.js'
 import { liveRun } from '../framework/live-run.js'
 import { type Run, run } from '../framework/run.js'
 
@@ -32,12 +33,19 @@ const statusResponse = (ID: string, more: Parameters<typeof StatusResponse.fromP
 function runStatus(
   args: readonly string[],
   status: (ID: string, options: { deadlineMs: number }) => Promise<StatusResponse>,
+  onMemberList = () => {},
 ): Promise<Run> {
   return run(['--endpoints=http://10.0.0.1:2379,http://10.0.0.2:2379', 'status', ...args], {
+    clock: skippingClock(),
     connection({ endpoints, user }) {
       if (user !== undefined) throw new Error('etcdserver: no leader')
       return {
-        cluster: { memberList: async () => MemberListResponse.fromPartial({ members }) },
+        cluster: {
+          async memberList() {
+            onMemberList()
+            return MemberListResponse.fromPartial({ members })
+          },
+        },
         maintenance: {
           status: (options: { deadlineMs: number }) =>
             status(/\.(\d):/.exec(endpoints[0] ?? '')?.[1] ?? '', options),
@@ -69,22 +77,32 @@ test('queries all members concurrently, each with its own timeout', async () => 
   expect(`${stdout}`).toMatch(/^m3 .*no answer .*no response within 0\.8s\n2 of 3 /m)
 })
 
+test('sends one member list, and another with two statuses to each member, if all is well', async () => {
+  const counts = { statuses: 0, lists: 0 }
+  const status = async (ID: string) => {
+    counts.statuses++
+    return statusResponse(ID)
+  }
+  await runStatus([], status, () => counts.lists++)
+  expect(counts).toEqual({ statuses: 6, lists: 4 })
+})
+
 test('does not log in unless the server requires it, because a login needs a leader', async () => {
   const { code, stderr } = await runStatus(['--user=root:pw'], async (ID) => statusResponse(ID))
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
 })
 
 test.each([
-  ['3 of 3 members healthy, tolerates 1 failure', '', {}],
+  ['3 of 3 members healthy, tolerates 1 failure; data not compared', '', {}],
   [
     '2 of 3 members healthy, tolerates no failure',
     '1 of 3 members unhealthy: m3',
     { '3': undefined },
   ],
   [
-    '1 of 3 members healthy, no quorum: the cluster cannot accept writes',
-    'the cluster has no quorum and cannot accept writes; 2 of 3 members unhealthy: m1, m3',
-    { '1': undefined, '3': undefined },
+    '0 of 3 members healthy, no quorum: the cluster cannot accept writes',
+    'the cluster has no quorum and cannot accept writes; 3 of 3 members unhealthy: m1, m2, m3',
+    { '1': undefined, '2': { leader: '0' }, '3': undefined },
   ],
   [
     '2 of 3 members healthy, tolerates no failure',
@@ -161,7 +179,9 @@ describe('a three-member cluster', () => {
   test('is reported from any member, even when one member is down', async () => {
     const [first, second, third] = cluster.members
     const whole = await status(third?.endpoint)
-    expect(`${whole.stdout}`).toMatch(/^m1 .*\nm2 .*\nm3 .*\n3 of 3 members .* 1 failure\n$/m)
+    expect(`${whole.stdout}`).toMatch(
+      /^m1 .*\nm2 .*\nm3 .*\n3 of 3 members .* 1 failure; data not compared\n$/m,
+    )
     expect(whole.code).toBe(0)
     await first?.stop('SIGKILL')
     // The timeout is a minute, so a prompt result shows that a closed port is reported immediately.

@@ -13,12 +13,12 @@ import {
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { run } from '../../cli/framework/run.js'
-import { eventually, withMember } from '../../support/cluster.js'
+import { eventually, startProcessCluster, withMember } from '../../support/cluster.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { fillingFiles } from '../../support/filling-files.js'
 import { startRealEtcd } from '../../support/real-etcd.js'
 import { connected } from '../connecting.js'
-import { startFakeServer, status } from '../fake-server.js'
+import { startFakeServer } from '../fake-server.js'
 import {
   endpointFlags,
   type Scenario,
@@ -111,9 +111,6 @@ const healthyStatus: DeepPartial<StatusResponse> = {
 interface FakeMemberOptions {
   readonly status?: DeepPartial<StatusResponse>
   readonly alarm?: 1 | 2
-  readonly isLearner?: boolean
-  /** An additional voting member that the fake reports in its member list. */
-  readonly voter?: { readonly ID: string; readonly clientURLs: string[] }
 }
 
 /**
@@ -122,9 +119,8 @@ interface FakeMemberOptions {
  */
 async function startFakeMember(
   resources: ScenarioResources,
-  { status: changes, alarm, ...rest }: FakeMemberOptions,
+  { status: changes, alarm }: FakeMemberOptions,
 ): Promise<string> {
-  const { isLearner = false, voter } = rest
   let endpoint = ''
   const range = () => RangeResponse.encode(RangeResponse.fromPartial({ header: {} })).finish()
   const server = await startFakeServer({
@@ -138,22 +134,16 @@ async function startFakeMember(
         return AlarmResponse.encode(AlarmResponse.fromPartial({ alarms })).finish()
       },
       'Cluster/MemberList': () => {
-        const member = { ID: '1', name: 'm1', clientURLs: [`http://${endpoint}`], isLearner }
-        const members = [member, ...(voter === undefined ? [] : [voter])]
+        const members = [{ ID: '1', name: 'm1', clientURLs: [`http://${endpoint}`] }]
         return MemberListResponse.encode(MemberListResponse.fromPartial({ members })).finish()
       },
-      'KV/Range': () => {
-        if (isLearner) throw status('failedPrecondition', learnerText)
-        return range()
-      },
+      'KV/Range': range,
       'KV/Txn': () => Buffer.alloc(0),
     },
   })
   ;({ endpoint } = resources.own(server))
   return endpoint
 }
-
-const learnerText = new EtcdError('notSupportedForLearner').message
 
 const withFakeMember =
   (what: FakeMemberOptions, untried: string): Scenario['setUp'] =>
@@ -249,12 +239,13 @@ export const clusterScenarios: readonly Scenario[] = [
     get: 'learnerOnly',
     doctor: 'learnerOnly',
     async setUp(resources) {
-      const clientURLs = [await resources.startHealthyServer()]
-      await using connection = await connected(clientURLs[0] ?? '')
-      const { header } = await connection.kv.range({ key: Buffer.from('k') })
-      const voter = { ID: header?.member_id ?? '', clientURLs }
-      const learner = { isLearner: true, status: { isLearner: true }, voter }
-      return { flags: endpointFlags(await startFakeMember(resources, learner)) }
+      const cluster = resources.own(await startProcessCluster({ programs: ['tsctl'] }))
+      const learner = await cluster.newMember('tsctl')
+      const [voter = ''] = cluster.endpoints
+      await runCommands(voter, `member add m2 --learner --peer-urls=${learner.peerUrl}`)
+      const initialCluster = `--initial-cluster=${cluster.initialCluster()}`
+      await learner.start([initialCluster, '--initial-cluster-state=existing'])
+      return { flags: endpointFlags(learner.endpoint) }
     },
   },
   {

@@ -185,8 +185,9 @@ describe('the diagnosis table', () => {
     // The first two need a real network, and the third is the fallback for unknown errors.
     // The others are tested in test/cli/commands/doctor/, as are the variants for a full database.
     // The problems of a backup are tested in backup-health.test.ts and context-backup.test.ts.
+    // scripts/check/health.ts creates the faults of single members on real etcd clusters.
     // Those that come from metrics are tested in doctor/metrics.test.ts.
-    const otherSteps: readonly string[] = ['backup', ...metricSteps]
+    const otherSteps: readonly string[] = ['backup', 'consistency', ...metricSteps]
     const clusterSigns = signs.filter((sign) => {
       const { step, variantOf = '' } = diagnosisTable[sign]
       return !otherSteps.includes(step) && !['noSpace', 'quotaNearlyFull'].includes(variantOf)
@@ -199,6 +200,9 @@ describe('the diagnosis table', () => {
       'rootAuthFailed',
       'loginTimeout',
       'slowLogin',
+      'memberNotStarted',
+      'memberStalled',
+      'separateCluster',
       'loginWithoutLeader',
       'checkFailed',
     ])

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { startCluster } from '../../../src/sdk/test-server/cluster.js'
 import { run } from '../../cli/framework/run.js'
-import { eventually, withMember } from '../../support/cluster.js'
+import { eventually, waitForLeader, withMember } from '../../support/cluster.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { freePorts } from '../../support/free-ports.js'
 import { createInProcessMembers } from '../../support/in-process-members.js'
@@ -125,6 +125,27 @@ export const memberScenarios: readonly Scenario[] = [
         return undefined
       }
       return { flags: endpointFlags(...cluster.endpoints), fixManually: byHand }
+    },
+  },
+  {
+    name: 'a member that is cut off from its peers',
+    get: 'memberCutOff',
+    waits: true,
+    doctor: 'memberCutOff',
+    async setUp(resources) {
+      const cluster = resources.own(await startCluster())
+      const [endpoint = ''] = cluster.endpoints
+      cluster.partition(cluster.members.slice(0, 1), cluster.members.slice(1))
+      await untilLeaderless(endpoint)
+      await waitForLeader(
+        cluster.endpoints.slice(1).map((it) => ({ endpoint: it, isRunning: true })),
+      )
+      const byHand = async () => {
+        cluster.heal()
+        await cluster.leader()
+        return undefined
+      }
+      return { flags: endpointFlags(endpoint), fixManually: byHand }
     },
   },
   {

@@ -1,7 +1,7 @@
 // This module implements `defrag --min-free`, which skips the members whose database file has too
 // little free space to be worth the pause of a defragmentation.
 
-import { writeBlockersOf } from '../../../connection/diagnosis/cluster-health.js'
+import { alarmsIn } from '../../../connection/diagnosis/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { ValueError } from '../../framework/arguments/flag-values.js'
@@ -57,7 +57,7 @@ export function shouldDefragment(
   const percent = (100 * freeBytes) / sizeBytes
   if ('percent' in minFree ? percent >= minFree.percent : freeBytes >= minFree.bytes) return true
   // etcd 3.4 counts the pages of a compaction as free only after further writes.
-  if (status !== undefined && writeBlockersOf(status).includes('NOSPACE')) {
+  if (status !== undefined && alarmsIn(status).some(({ type }) => type === 'NOSPACE')) {
     warnUnmeasured(ctx, name, 'etcd does not update it during a NOSPACE alarm')
     return true
   }

@@ -1,6 +1,6 @@
 // This module selects the members for `defrag --cluster --skip-unreachable`.
 
-import { memberLabel } from '../../../connection/diagnosis/cluster-health.js'
+import { memberLabel } from '../../../connection/diagnosis/member-status.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { escapeControlCharacters } from '../../output/display-text.js'

@@ -7,13 +7,14 @@
 // transfer is therefore skipped if no other member took longer than `leaderPauseMsMax` to
 // defragment. If --min-free has skipped all others, the pause is unknown, and the leader transfers.
 
-import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/cluster-health.js'
-import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import type { AssessedMember, ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
+import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { withEndpoint } from '../../framework/cluster/endpoints.js'
-import { surveyMembers } from '../../framework/cluster/member-survey.js'
+import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
 import { humanSize } from '../../output/numbers.js'
@@ -29,8 +30,9 @@ const leaderPauseMsMax = 1000
 const pollIntervalMs = 100
 
 export async function runRollingDefrag(ctx: CommandContext, minFree?: MinFree): Promise<void> {
-  let views = await pollMembers(ctx)
-  checkHealthy(views)
+  const health = await pollHealth(ctx)
+  checkHealthy(health)
+  let views = health.members
   const selected = views.filter(
     (view) =>
       minFree === undefined ||
@@ -66,16 +68,21 @@ export async function runRollingDefrag(ctx: CommandContext, minFree?: MinFree): 
   throw new CommandError(message)
 }
 
-const pollMembers = (ctx: CommandContext): Promise<readonly MemberView[]> =>
-  surveyMembers(ctx, { timeoutMs: ctx.globals.commandTimeoutMs })
+const pollHealth = (ctx: CommandContext): Promise<ClusterHealth> =>
+  surveyHealth(ctx, { timeoutMs: ctx.globals.commandTimeoutMs })
 
-const memberName = ({ member: { name, ID } }: MemberView): string =>
+const isHealthy = ({ state }: AssessedMember): boolean => state === 'healthy'
+const isLeader = (view: AssessedMember): boolean => view.isLeader
+
+const memberName = ({ member: { name, ID } }: AssessedMember): string =>
   escapeControlCharacters(name) || BigInt(ID).toString(16)
 
-function checkHealthy(views: readonly MemberView[]): void {
-  const unhealthy = views.find((view) => !isHealthy(view))
+/** An alarm is no obstacle, because a defragmentation is part of the remedy for NOSPACE. */
+function checkHealthy({ members, violations }: ClusterHealth): void {
+  const unhealthy = members.find((view) => !isHealthy(view))
   if (unhealthy === undefined) return
-  const reason = unhealthy.problem ?? 'it has no leader'
+  const violation = violations.find(({ memberIds }) => memberIds.includes(unhealthy.member.ID))
+  const reason = unhealthy.problem ?? (violation ? diagnose(violation).cause : 'it has no leader')
   throw new Error(`member ${memberName(unhealthy)} is not healthy: ${reason}`)
 }
 
@@ -83,7 +90,10 @@ function checkHealthy(views: readonly MemberView[]): void {
  * Picks the next member, preferring followers. It is called for each step, because the leader may
  * change.
  */
-function pickNextMember(views: readonly MemberView[], pendingIds: ReadonlySet<string>): MemberView {
+function pickNextMember(
+  views: readonly AssessedMember[],
+  pendingIds: ReadonlySet<string>,
+): AssessedMember {
   const remaining = views.filter(({ member }) => pendingIds.has(member.ID))
   const next = remaining.find((view) => !isLeader(view)) ?? remaining[0]
   if (next !== undefined) return next
@@ -93,15 +103,18 @@ function pickNextMember(views: readonly MemberView[], pendingIds: ReadonlySet<st
 /**
  * Returns the other voting member with the highest applied index, or undefined if there is none.
  */
-function pickSuccessor(leader: MemberView, views: readonly MemberView[]): MemberView | undefined {
+function pickSuccessor(
+  leader: AssessedMember,
+  views: readonly AssessedMember[],
+): AssessedMember | undefined {
   const others = views.filter((view) => view !== leader && isVoter(view))
   return others.toSorted((a, b) => appliedIndex(b) - appliedIndex(a))[0]
 }
 
-const appliedIndex = ({ result }: MemberView): number =>
+const appliedIndex = ({ result }: AssessedMember): number =>
   Number(result?.status.raftAppliedIndex ?? 0)
 
-function formatPlan(selected: readonly MemberView[], views: readonly MemberView[]): string {
+function formatPlan(selected: readonly AssessedMember[], views: readonly AssessedMember[]): string {
   const leader = selected.find(isLeader)
   const others = selected.filter((view) => view !== leader).map(memberName)
   if (leader === undefined) return `Order: ${others.join(', ')}\n`
@@ -123,8 +136,8 @@ function formatPlan(selected: readonly MemberView[], views: readonly MemberView[
 
 async function transferLeadership(
   ctx: CommandContext,
-  leader: MemberView,
-  successor: MemberView,
+  leader: AssessedMember,
+  successor: AssessedMember,
 ): Promise<void> {
   await withEndpoint(ctx, leader.result?.endpoint ?? '', ({ maintenance }) =>
     maintenance.moveLeader({ targetID: successor.member.ID }, ctx.startCommandTimeout()()),
@@ -135,7 +148,7 @@ async function transferLeadership(
   await ctx.write(`Transferred leadership from ${memberName(leader)} to ${memberName(successor)}\n`)
 }
 
-async function defragment(ctx: CommandContext, { result }: MemberView): Promise<void> {
+async function defragment(ctx: CommandContext, { result }: AssessedMember): Promise<void> {
   const { isCommandTimeoutSet, commandTimeoutMs } = ctx.globals
   // Use no deadline by default: the server keeps working after a timeout, and the next member must
   // not start meanwhile.
@@ -149,7 +162,10 @@ async function defragment(ctx: CommandContext, { result }: MemberView): Promise<
  * Waits until all members are healthy and `member` has applied the highest Raft index seen at the
  * first poll.
  */
-function waitForCatchUp(ctx: CommandContext, member: MemberView): Promise<readonly MemberView[]> {
+function waitForCatchUp(
+  ctx: CommandContext,
+  member: AssessedMember,
+): Promise<readonly AssessedMember[]> {
   let targetIndex: number | undefined
   return waitUntil(ctx, `${memberName(member)} has caught up`, (views) => {
     targetIndex ??= Math.max(...views.map(({ result }) => Number(result?.status.raftIndex ?? 0)))
@@ -158,15 +174,15 @@ function waitForCatchUp(ctx: CommandContext, member: MemberView): Promise<readon
   })
 }
 
-const findSameMember = ({ member }: MemberView, views: readonly MemberView[]) =>
+const findSameMember = ({ member }: AssessedMember, views: readonly AssessedMember[]) =>
   views.find((view) => view.member.ID === member.ID)
 
 function formatMemberResult(
-  before: MemberView,
-  views: readonly MemberView[],
+  before: AssessedMember,
+  views: readonly AssessedMember[],
   tookMs: number,
 ): string {
-  const sizeOf = (view: MemberView | undefined) => humanSize(view?.result?.status.dbSize ?? 0)
+  const sizeOf = (view: AssessedMember | undefined) => humanSize(view?.result?.status.dbSize ?? 0)
   const sizes = `from ${sizeOf(before)} to ${sizeOf(findSameMember(before, views))}`
   const took = formatGoDuration(BigInt(Math.round(tookMs)) * 1_000_000n)
   return `Defragmented ${memberName(before)} ${sizes} in ${took}\n`
@@ -179,14 +195,14 @@ function formatMemberResult(
 async function waitUntil(
   ctx: CommandContext,
   condition: string,
-  isMet: (views: readonly MemberView[]) => boolean,
-): Promise<readonly MemberView[]> {
+  isMet: (views: readonly AssessedMember[]) => boolean,
+): Promise<readonly AssessedMember[]> {
   const deadlineMs = ctx.clock.now() + waitTimeoutMs
   while (true) {
-    const views = await pollMembers(ctx)
-    if (isMet(views)) return views
+    const health = await pollHealth(ctx)
+    if (isMet(health.members)) return health.members
     if (ctx.clock.now() >= deadlineMs) {
-      checkHealthy(views)
+      checkHealthy(health)
       throw new Error(`timed out after ${waitTimeoutMs / 1000}s waiting until ${condition}`)
     }
     await new Promise<void>((resolve) => ctx.clock.after(pollIntervalMs, resolve))
@@ -195,7 +211,7 @@ async function waitUntil(
 
 function stoppedError(
   error: unknown,
-  views: readonly MemberView[],
+  views: readonly AssessedMember[],
   pendingIds: ReadonlySet<string>,
 ) {
   const remaining = views.filter(({ member }) => pendingIds.has(member.ID)).map(memberName)

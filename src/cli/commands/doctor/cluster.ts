@@ -1,17 +1,15 @@
-// This module runs the `doctor` checks of a cluster whose endpoints were reached. It checks the
-// quorum and the leader itself, and then runs the other checks so that none can end another.
+// This module runs the `doctor` checks of a cluster whose endpoints were reached. It assesses the
+// members first, and then runs the other checks so that none can end another.
 
 import {
-  assessQuorum,
-  describeTolerance,
+  type ClusterHealth,
   diagnoseUnformedCluster,
-  reportedProblem,
+  explainTimeout,
 } from '../../../connection/diagnosis/cluster-health.js'
 import {
-  indexEndpointViews,
+  type EndpointView,
   type MemberView,
-  queryEndpoints,
-  queryKnownMembers,
+  queryEndpoint,
   type StatusQueryDeps,
 } from '../../../connection/diagnosis/cluster-view.js'
 import {
@@ -24,7 +22,8 @@ import { userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 import { DatabaseRemedies } from '../../framework/hints/database-remedies.js'
 import type { EndpointReport } from './endpoint.js'
-import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
+import { type Finding, problemFinding, runCheck } from './finding.js'
+import { checkHealth, compareData, healthFindings } from './health.js'
 import { checkMember, checkOtherMembers, type MemberCheckDeps } from './member.js'
 import { type MetricsOptions, startMetricsCheck } from './metrics.js'
 import {
@@ -39,6 +38,7 @@ import {
 interface ClusterCheckOptions {
   readonly probeDeps: Required<StatusQueryDeps>
   readonly metrics: MetricsOptions
+  readonly comparesData: boolean
 }
 
 /** Checks the cluster and its members. `reports` are those of the endpoints that were reached. */
@@ -53,31 +53,19 @@ export async function checkCluster(
   const [rejection] = reports.flatMap(({ rejections }) => rejections)
   if (rejection !== undefined) return [problemFinding(rejection), ...(await checkMembersAlone())]
   const views = reports.map(({ view }) => view)
-  const members = await queryKnownMembers(indexEndpointViews(views), probeDeps)
-  const { voterCount, respondingCount, toleratedFailureCount, leaderName, ...quorum } =
-    assessQuorum(members)
-  const symptoms = members.length === 0 ? diagnoseUnformedCluster(views) : quorum.observations
-  const findings: Finding[] = []
-  if (members.length > 0 && voterCount === 0 && symptoms.length === 0) {
-    findings.push(unmeasuredFinding('quorum', 'this server does not list its members'))
-  } else if (respondingCount === voterCount && voterCount > 0) {
-    const responding = `${respondingCount} of ${voterCount} voting members responding`
-    const tolerance = describeTolerance(toleratedFailureCount)
-    findings.push(okFinding('quorum', `${responding}; the cluster ${tolerance}`))
-  }
-  if (leaderName !== undefined) findings.push(okFinding('leader', leaderName))
+  const healthDeps = { ...probeDeps, signal: ctx.signal }
+  let health = await checkHealth(views, healthDeps)
   const user = userNameOf(ctx.globals)
   const facts = { where: reports.map(({ endpoint }) => endpoint).join(', '), user }
-  findings.push(...symptoms.map((symptom) => problemFinding(withDefaultFacts(symptom, facts))))
-  // Without a quorum or a leader, the remaining checks cannot succeed.
-  if (findings.some(({ result }) => result === 'failure')) {
-    return [...findings, ...(await checkMembersAlone())]
-  }
-  // A member whose disk is full is cut off from its peers, so requests to it would only time out.
-  const responding = views.filter(({ result }) => result !== undefined)
-  if (responding.length > 0 && responding.every((view) => reportedProblem(view) === 'diskFull')) {
-    return [...findings, ...(await checkMembersAlone())].map(withFullDiskAsFailure)
-  }
+  const unformed = health.members.length === 0 ? diagnoseUnformedCluster(views) : []
+  if (unformed.length > 0)
+    return [...unformed.map((it) => problemFinding(it)), ...(await checkMembersAlone())]
+  // If no endpoint leads to a member that serves requests, the other checks would only time out.
+  const isBlocked = views
+    .filter(({ result }) => result !== undefined)
+    .map((view) => explainTimeout(health, [view]).length > 0)
+  if (!health.hasQuorum || (isBlocked.length > 0 && isBlocked.every(Boolean)))
+    return [...healthFindings(withFailures(health, views), facts), ...(await checkMembersAlone())]
   let isConnected = false
   const requestFindings = await runCheck('login', facts, async () => {
     const startMs = ctx.clock.now()
@@ -85,14 +73,41 @@ export async function checkCluster(
     isConnected = true
     // The connection shares the login of a status query, if that needed one.
     const loginMs = Math.max(ctx.clock.now() - startMs, ...views.map((view) => view.loginMs ?? 0))
-    const cluster = { reports, members, loginMs }
+    const cluster = { reports, health, loginMs }
     return checkWithRequests({ ctx, connection, facts }, cluster, options).finally(() =>
       connection.close(),
     )
   })
   const memberFindings = isConnected ? [] : await checkMembersAlone()
-  const all = mergeFindings([...findings, ...requestFindings, ...memberFindings])
-  return recheckAfterTimeout(all, reports, probeDeps)
+  let findings = [...requestFindings, ...memberFindings]
+  // Members keep reporting a leader for a while after losing it, so the first assessment may have
+  // missed the cause of a timeout.
+  if (findings.some(isTimeout)) {
+    const latest = await Promise.all(views.map((it) => queryEndpoint(it.endpoint, probeDeps)))
+    const rechecked = await checkHealth(latest, healthDeps)
+    if (explainTimeout(rechecked, latest).length > 0) {
+      health = withFailures(rechecked, latest)
+      findings = findings.filter((finding) => !isTimeout(finding))
+    }
+  } else if (options.comparesData) {
+    // Hashing comes last, because it would disturb the measurements.
+    const compared = await compareData(health, probeDeps)
+    health = compared.health
+    findings.push(...compared.findings)
+  }
+  return mergeFindings([...healthFindings(health, facts), ...findings])
+}
+
+const isTimeout = ({ problem }: Finding): boolean => problem === 'tooSlow'
+
+/** A fault that the cluster tolerates is a failure if it keeps this client from being served. */
+function withFailures(health: ClusterHealth, views: readonly EndpointView[]): ClusterHealth {
+  const blocking = explainTimeout(health, views)
+  const violations = health.violations.map((violation) => {
+    const { isTolerated: _, ...failure } = violation
+    return blocking.includes(violation) ? failure : violation
+  })
+  return { ...health, violations }
 }
 
 const checkGivenMembers = async (reports: readonly EndpointReport[], deps: MemberCheckDeps) =>
@@ -100,7 +115,7 @@ const checkGivenMembers = async (reports: readonly EndpointReport[], deps: Membe
 
 interface ReachedCluster {
   readonly reports: readonly EndpointReport[]
-  readonly members: readonly MemberView[]
+  readonly health: ClusterHealth
   readonly loginMs: number
 }
 
@@ -112,10 +127,11 @@ const maintenanceSteps: readonly DiagnosisStep[] = ['quota', 'fragmentation', 'a
 
 async function checkWithRequests(
   deps: ClusterCheckDeps,
-  { reports, members, loginMs }: ReachedCluster,
+  { reports, health, loginMs }: ReachedCluster,
   { metrics, probeDeps }: ClusterCheckOptions,
 ): Promise<readonly Finding[]> {
   const { ctx, connection, facts } = deps
+  const { members } = health
   const metricsDeps = {
     connection,
     // A member that is down is a finding already, and would only cost another timeout.
@@ -142,7 +158,7 @@ async function checkWithRequests(
     await runCheck('disk', facts, finish),
     // These come last, because they may read all keys, which would disturb the measurements.
     await runCheck('alarms', facts, () =>
-      checkAlarms(deps, () => explainNoSpace(members, quotas, remedies)),
+      checkAlarms(deps, health, () => explainNoSpace(members, quotas, remedies)),
     ),
     await checkGivenMembers(reports, { quotas, remedies }),
     await checkOtherMembers(ctx, { reports, members }, { quotas, remedies, probeDeps }),
@@ -196,33 +212,4 @@ function mergeFindings(findings: readonly Finding[]): Finding[] {
   const keyOf = ({ step, endpoint, seen }: Finding): string =>
     JSON.stringify([step, endpoint, seen])
   return [...new Map(merged.map((finding) => [keyOf(finding), finding])).values()]
-}
-
-const withDefaultFacts = (symptom: Observation, facts: Observation['facts']): Observation => ({
-  ...symptom,
-  facts: { ...facts, ...symptom.facts },
-})
-
-/**
- * Checks the quorum again if a request timed out. Members keep reporting a leader for a while after
- * losing it, so the first check may have missed the real cause of the timeout. If the second check
- * finds a problem, its findings replace those about the timeout and the leader.
- */
-async function recheckAfterTimeout(
-  findings: readonly Finding[],
-  reports: readonly EndpointReport[],
-  probeDeps: StatusQueryDeps,
-): Promise<readonly Finding[]> {
-  if (!findings.some(({ problem }) => problem === 'tooSlow')) return findings
-  const endpoints = reports.map(({ endpoint }) => endpoint)
-  const { observations: symptoms } = assessQuorum(
-    await queryKnownMembers(queryEndpoints(endpoints, probeDeps), probeDeps),
-  )
-  const facts = { where: endpoints.join(', ') }
-  const reasons = symptoms
-    .filter(({ isTolerated }) => !isTolerated)
-    .map((symptom) => problemFinding(withDefaultFacts(symptom, facts)))
-  if (reasons.length === 0) return findings
-  const others = findings.filter(({ problem, step }) => problem !== 'tooSlow' && step !== 'leader')
-  return [...others, ...reasons]
 }

@@ -1,7 +1,6 @@
 // This module has the `doctor` checks for each member's quota, fragmentation, clock and upgrade
 // path.
 
-import { memberLabel } from '../../../connection/diagnosis/cluster-health.js'
 import {
   hasNoId,
   type MemberView,
@@ -14,6 +13,7 @@ import {
   spaceOf,
 } from '../../../connection/diagnosis/database-space.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { memberLabel } from '../../../connection/diagnosis/member-status.js'
 import { quotaWarningPercent } from '../../../connection/metrics/assess-metrics.js'
 import { formatRoughDuration } from '../../../platform/durations.js'
 import type { CommandContext } from '../../framework/command.js'

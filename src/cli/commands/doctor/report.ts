@@ -43,7 +43,7 @@ export async function reportFindings(
   const rows = findings.filter((row) => {
     if (row.result !== 'ok' || row.step === 'backup' || printsAll) return true
     if (row.isIncomplete && (isForReader || hasMetricsEndpoints)) return true
-    return !isBrief && isRequested(row)
+    return !isBrief && isRequested(row) && row.step !== 'consistency'
   })
   await printRows(ctx, rows, { isForReader })
   const unmeasured = findings.filter(({ isIncomplete }) => isIncomplete)

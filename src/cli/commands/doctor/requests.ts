@@ -3,7 +3,9 @@
 
 import { isAuthEnabled } from '../../../connection/auth-status.js'
 import type { Connection } from '../../../connection/connect.js'
+import { assessCluster, type ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { listAlarms } from '../../../connection/diagnosis/list-alarms.js'
 import { serverMessageOf } from '../../../connection/errors.js'
 import { GuardError } from '../../../connection/guard.js'
 import { isUnsupported } from '../../../connection/unnamed-errors.js'
@@ -144,24 +146,23 @@ export async function checkLatency(
   return [problemFinding({ symptom: latencySymptom, facts: { ...facts, ms } })]
 }
 
-/**
- * Reports the active alarms. In etcd's protobuf enums, alarm action 0 is GET, alarm type 1 is
- * NOSPACE, and alarm type 2 is CORRUPT. `explainNoSpace` finds out why the former is raised.
- */
+/** Reports the active alarms. `explainNoSpace` finds out why NOSPACE is raised. */
 export async function checkAlarms(
   { connection, facts }: ClusterCheckDeps,
+  { reports }: ClusterHealth,
   explainNoSpace: () => Promise<Observation>,
 ): Promise<Finding[]> {
   const callOptions = { deadlineMs: requestTimeoutMs }
-  const response = await connection.maintenance.alarm({ action: 0 }, callOptions).catch((error) => {
+  const listedAlarms = await listAlarms(connection, callOptions).catch((error) => {
     if (!isUnsupported(error)) throw error
     return undefined
   })
-  if (response === undefined) return [okFinding('alarms', 'not supported by this server')]
-  const alarmTypes = new Set(response.alarms.map(({ alarm }) => alarm))
+  if (listedAlarms === undefined) return [okFinding('alarms', 'not supported by this server')]
+  const symptoms = assessCluster({ ...reports, listedAlarms }).violations.map((it) => it.symptom)
   const findings: Finding[] = []
-  if (alarmTypes.has(1)) findings.push(problemFinding(await explainNoSpace()))
-  if (alarmTypes.has(2)) findings.push(problemFinding({ symptom: 'corrupt', facts }))
+  if (symptoms.includes('noSpace') || symptoms.includes('memoryFull'))
+    findings.push(problemFinding(await explainNoSpace()))
+  if (symptoms.includes('corrupt')) findings.push(problemFinding({ symptom: 'corrupt', facts }))
   return findings.length > 0 ? findings : [okFinding('alarms', 'none')]
 }
 

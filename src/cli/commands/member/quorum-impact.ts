@@ -3,15 +3,12 @@
 // cluster would lose its quorum, because such a cluster accepts no writes, not even the one that
 // would undo the change.
 
-import {
-  describeTolerance,
-  isHealthy,
-  isVoter,
-} from '../../../connection/diagnosis/cluster-health.js'
-import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import type { AssessedMember } from '../../../connection/diagnosis/cluster-health.js'
+import { describeTolerance } from '../../../connection/diagnosis/health-summary.js'
+import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { formatCount } from '../../../platform/plural.js'
 import { quorumSize } from '../../../protocol/etcd/quorum-size.js'
-import { surveyMembers } from '../../framework/cluster/member-survey.js'
+import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import type { CommandContext } from '../../framework/command.js'
 
 /**
@@ -32,9 +29,9 @@ export async function confirmMembershipChange(
   change: MembershipChange,
 ): Promise<boolean> {
   // If the cluster is unreachable, continue: the membership request itself will report the error.
-  const members = await surveyMembers(ctx, { timeoutMs: statusTimeoutMs }).catch(() => undefined)
-  if (members === undefined) return true
-  const risk = assessQuorumRisk(change, members)
+  const health = await surveyHealth(ctx, { timeoutMs: statusTimeoutMs }).catch(() => undefined)
+  if (health === undefined) return true
+  const risk = assessQuorumRisk(change, health.members)
   if (risk !== undefined) ctx.warning(risk.text)
   if (!risk?.losesQuorum) return true
   const endpointList = (await ctx.endpoints()).join(', ')
@@ -54,7 +51,7 @@ export interface QuorumRisk {
  */
 export function assessQuorumRisk(
   change: MembershipChange,
-  members: readonly MemberView[],
+  members: readonly AssessedMember[],
 ): QuorumRisk | undefined {
   const voters = members.filter(isVoter)
   if ('add' in change) {
@@ -72,6 +69,8 @@ export function assessQuorumRisk(
     '',
   )
 }
+
+const isHealthy = ({ state }: AssessedMember): boolean => state === 'healthy'
 
 function describeQuorum(
   votes: { count: number; healthy: number },

@@ -1,22 +1,23 @@
 // This module defines the rows and columns that `tsctl status` prints in every output format, one
 // row per member.
 
-import {
-  alarmsOf,
-  isLeader,
-  reportedProblem,
+import type {
+  AssessedMember,
+  ClusterHealth,
+  MemberState,
 } from '../../../connection/diagnosis/cluster-health.js'
 import { hasNoId, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import { type MemberQuotas, spaceOf } from '../../../connection/diagnosis/database-space.js'
+import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import type { Column } from '../../output/column.js'
 import { hexId, humanSize } from '../../output/numbers.js'
 import { parseInteger } from '../../output/value.js'
 
-export interface StatusRow extends MemberView {
+export interface StatusRow extends AssessedMember {
   /**
    * The number of Raft log entries that the member has not applied yet, or undefined if it did not
-   * respond.
+   * respond or has another log.
    */
   raftLag: number | undefined
   alarms: readonly string[]
@@ -26,41 +27,58 @@ export interface StatusRow extends MemberView {
 
 /** Returns one row per member, sorted by name, with its Raft lag and alarms. */
 export function buildStatusRows(
-  reports: readonly MemberView[],
+  { members, alarms, violations }: ClusterHealth,
   quotas: MemberQuotas = new Map(),
 ): readonly StatusRow[] {
   const raftIndexOf = ({ result }: MemberView): number => Number(result?.status.raftIndex ?? 0)
-  const leader = reports.find(isLeader)
-  const latestIndex =
-    leader === undefined ? Math.max(...reports.map(raftIndexOf)) : raftIndexOf(leader)
-  const sortedReports = reports.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))
+  const leader = members.find(({ isLeader, result }) => isLeader && result !== undefined)
+  const latestIndex = Math.max(...(leader ? [leader] : members.filter(sharesLog)).map(raftIndexOf))
+  const sortedReports = members.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))
   return sortedReports.map((report) => {
-    const appliedIndex = report.result?.status.raftAppliedIndex
+    const { ID } = report.member
+    const appliedIndex = sharesLog(report) ? report.result?.status.raftAppliedIndex : undefined
     // The responses are not simultaneous: a follower that was queried later can appear to be ahead
     // of the leader.
     const raftLag =
       appliedIndex === undefined ? undefined : Math.max(0, latestIndex - Number(appliedIndex))
     const status = report.result?.status
     const quotaBytes = status && (Number(status.dbSizeQuota) || spaceOf(status, quotas).quotaBytes)
-    return { ...report, raftLag, quotaBytes, alarms: alarmsOf(report.member, reports) }
+    const violation = violations.find(({ memberIds }) => memberIds.includes(ID))
+    const isExplained = violation !== undefined && explainedStates.includes(report.state)
+    return {
+      ...report,
+      raftLag,
+      quotaBytes,
+      problem: isExplained ? diagnose(violation).cause : report.problem,
+      alarms: alarms.flatMap(({ memberId, type }) => (memberId === ID ? type : [])).sort(),
+    }
   })
 }
 
+const sharesLog = ({ state }: AssessedMember): boolean => state !== 'separate'
+
+/** The labels of these states do not say enough. */
+const explainedStates: readonly MemberState[] = ['separate', 'stalled', 'inconsistent']
+
 function roleOf(row: StatusRow): string | undefined {
   if (row.member.isLearner) return 'learner'
-  if (row.result === undefined) return undefined
+  if (row.result === undefined || !sharesLog(row)) return undefined
   // Behind a proxy, there is no way to know which member responded.
   if (hasNoId(row.member) && row.result.status.leader !== '0') return undefined
-  return isLeader(row) ? 'leader' : 'follower'
+  return row.isLeader ? 'leader' : 'follower'
 }
 
-function healthOf(row: StatusRow): string {
-  if (row.result === undefined) return 'no answer'
-  const problem = reportedProblem(row)
-  return problem === undefined ? 'healthy' : healthLabels[problem]
+const healthLabels: Readonly<Record<MemberState, string>> = {
+  healthy: 'healthy',
+  unknown: 'no answer',
+  down: 'no answer',
+  separate: 'other cluster',
+  noLeader: 'no leader',
+  stalled: 'stalled',
+  inconsistent: 'inconsistent',
+  diskFull: 'disk full',
+  memoryFull: 'memory full',
 }
-
-const healthLabels = { noLeader: 'no leader', diskFull: 'disk full', memoryFull: 'memory full' }
 
 function sizeColumn(
   name: string,
@@ -87,7 +105,7 @@ export const statusColumns: readonly Column<StatusRow>[] = [
     value: ({ member }) => hexId(member.ID),
   },
   { name: 'role', isLeftAligned: true, fit: { minorRank: 8 }, value: roleOf },
-  { name: 'health', isLeftAligned: true, value: healthOf },
+  { name: 'health', isLeftAligned: true, value: ({ state }) => healthLabels[state] },
   { name: 'version', fit: { minorRank: 6 }, value: ({ result }) => result?.status.version },
   { ...sizeColumn('dbSize', 'DB SIZE', 'dbSize'), fit: { minorRank: 7 } },
   { ...sizeColumn('dbSizeInUse', 'IN USE', 'dbSizeInUse'), fit: { minorRank: 3 } },

@@ -1,8 +1,8 @@
 // This module reads the alarms of a cluster for `top`.
 
 import type { Connection } from '../../../connection/connect.js'
-import { writeBlockersOf } from '../../../connection/diagnosis/cluster-health.js'
-import { AlarmRequest_AlarmAction, AlarmType } from '../../../protocol/etcd/gen/rpc.js'
+import { listAlarms } from '../../../connection/diagnosis/list-alarms.js'
+import { alarmsIn, shortageOf } from '../../../connection/diagnosis/member-status.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 
 /** NOSPACE and CORRUPT, and `diskFull` or `memoryFull` if the queried member reports that. */
@@ -14,18 +14,15 @@ export type Alarms = readonly string[]
  * versions of etcd that show the status to root alone.
  */
 export async function readAlarms(
-  { maintenance }: Connection,
+  connection: Connection,
   options: { deadlineMs: number },
 ): Promise<Alarms | undefined> {
   try {
-    return writeBlockersOf(await maintenance.status(options))
+    const status = await connection.maintenance.status(options)
+    return [alarmsIn(status).map(({ type }) => type), shortageOf(status) ?? []].flat()
   } catch (error) {
     if (!(error instanceof EtcdError && error.code === 'permissionDenied')) return undefined
-    const response = await maintenance
-      .alarm({ action: AlarmRequest_AlarmAction.GET }, options)
-      .catch(() => undefined)
-    return response?.alarms.map(({ alarm }) =>
-      alarm === AlarmType.CORRUPT ? 'CORRUPT' : 'NOSPACE',
-    )
+    const alarms = await listAlarms(connection, options).catch(() => undefined)
+    return alarms?.map(({ type }) => type)
   }
 }

@@ -57,6 +57,7 @@ export function activityCoverage(activity: Activity): Coverage {
     else notMeasured.push(`${subject} (${reason})`)
   }
   for (const [subject, reason] of writeSubjects(activity)) add(subject, reason)
+  add('health', explainUnknownHealth(activity))
   add('alarms', alarms === undefined ? 'the request failed' : undefined)
   const measured = members.filter(({ counts }) => counts !== undefined)
   for (const { name } of members.filter((member) => !measured.includes(member))) {
@@ -80,6 +81,11 @@ export function activityCoverage(activity: Activity): Coverage {
       : 'it needs at least 5 s of observation and a known quota',
   )
   return { examined, notMeasured }
+}
+
+function explainUnknownHealth({ health }: Activity): string | undefined {
+  if (health === undefined) return 'not assessed yet'
+  return health.verdict === 'unknown' ? 'not every member has returned its status' : undefined
 }
 
 /** Returns the writes and their missed parts, each with the reason why it was not measured. */

@@ -1,6 +1,6 @@
 // This module collects the findings of `top` about a running cluster. It does no I/O.
 
-import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import { diagnose, type Symptom } from '../../../connection/diagnosis/diagnosis.js'
 import { assessMetrics, countLateHeartbeats } from '../../../connection/metrics/assess-metrics.js'
 import { defragPrecaution } from '../../../connection/metrics/assess-retention.js'
 import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
@@ -11,6 +11,7 @@ import {
   quoteForLocalShell,
   settingsAsUser,
 } from '../../framework/hints/suggested-command.js'
+import type { Alarms } from './alarms.js'
 import { type TopFinding, warning } from './findings/finding.js'
 import { gapFindings } from './findings/gaps.js'
 import { growthFindings } from './findings/growth.js'
@@ -26,6 +27,8 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
   const admin = lacksRoot ? settingsAsUser('root', ctx) : ctx
   const keysHint = `\`doctor\` shows their size${lacksRoot ? ' to the etcd user root' : ''}`
   const observations = [
+    // The alarms of the last sample are newer than those of the assessment.
+    ...(activity.health?.violations ?? []).filter(({ symptom }) => !isSampled(symptom, alarms)),
     ...assessSpace(alarms, members).map((it) => ({
       ...it,
       facts: { ...it.facts, ...maintenanceFacts, keysHint, ...defragPrecaution(members) },
@@ -49,6 +52,10 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
     ...(alarms.includes('NOSPACE') ? [] : growthFindings(admin, activity)),
   ]
 }
+
+/** Only the member that `top` samples reports its own shortage of disk space or memory. */
+const isSampled = (symptom: Symptom, alarms: Alarms): boolean =>
+  symptom === 'noSpace' || symptom === 'corrupt' || alarms.includes(symptom)
 
 /** A stalled watch alone may be due to its own connection, if the metrics show a leader. */
 function outageFindings(ctx: CommandContext, activity: Activity): TopFinding[] {

@@ -43,6 +43,8 @@ export async function measureOnce(
       const { error } = total.writes
       if (error && total.members.every(({ sample }) => sample === undefined)) throw error
     }
+    if (total !== undefined && !signal.aborted)
+      total = { ...total, health: await monitor.waitForHealth() }
   } finally {
     cancelNotice()
     await monitor.close()

@@ -1,8 +1,9 @@
 // `ClusterMonitor` collects what `top` and the web UI show of a running cluster: the members'
-// metrics and the writes below a prefix. Whatever it cannot get is part of its result.
+// metrics and health, and the writes below a prefix. Whatever it cannot get is part of its result.
 
 import type { Connection } from '../../../connection/connect.js'
-import { queryEndpoints, queryKnownMembers } from '../../../connection/diagnosis/cluster-view.js'
+import type { ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
+import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import type { KeyRange } from '../../../connection/key-range.js'
 import {
@@ -22,6 +23,7 @@ import {
 } from '../../../data/keyspace/writes/write-watch.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { confirmSurvey, surveyMembers } from '../../framework/cluster/member-survey.js'
 import type { CommandContext } from '../../framework/command.js'
 import { lacksRootRole, maintenanceCommands } from '../../framework/hints/maintenance-commands.js'
 import { type Alarms, readAlarms } from './alarms.js'
@@ -36,6 +38,8 @@ export interface MonitorOptions {
 /** What happened in a period. */
 export interface Activity {
   readonly members: readonly MemberPeriod[]
+  /** The latest assessment, or undefined if none has finished yet. */
+  readonly health?: ClusterHealth | undefined
   /** The alarms at the end of the period, or undefined if they could not be read. */
   readonly alarms: Alarms | undefined
   readonly grouping: WriteGrouping
@@ -60,7 +64,8 @@ export const liveSampleCount = 10
 /** A member that takes longer is reported as missing, so that it does not hold up the others. */
 const timeoutMs = 2000
 
-const samplesPerMemberList = 10
+/** An assessment connects to every member, so it is made less often than a sample. */
+const samplesPerAssessment = 10
 
 export class ClusterMonitor {
   readonly #ctx: CommandContext
@@ -70,7 +75,9 @@ export class ClusterMonitor {
   readonly #closing = new AbortController()
   /** Aborted when the monitor is closed or the command is interrupted. */
   readonly #signal: AbortSignal
-  #members: readonly Member[]
+  #views: readonly MemberView[]
+  #health: ClusterHealth | undefined
+  #pendingAssessment: Promise<void> | undefined
   #sampleCount = 0
   #lacksRoot = false
   #maintenanceFacts: Activity['maintenanceFacts']
@@ -87,21 +94,25 @@ export class ClusterMonitor {
 
   private constructor(
     ctx: CommandContext,
-    deps: { connection: Connection; reader: MetricsReader; members: readonly Member[] },
+    deps: { connection: Connection; reader: MetricsReader; views: readonly MemberView[] },
   ) {
     this.#ctx = ctx
     this.#signal = AbortSignal.any([this.#closing.signal, ctx.signal])
     this.#connection = deps.connection
     this.#reader = deps.reader
-    this.#members = deps.members
+    this.#views = deps.views
   }
 
-  /** Starts the first period. Throws if the cluster cannot be reached. */
+  get #members(): readonly Member[] {
+    return this.#views.map(({ member }) => member)
+  }
+
+  /** Starts the first period. Throws unless the endpoints lead to exactly one cluster. */
   static async start(ctx: CommandContext, options: MonitorOptions): Promise<ClusterMonitor> {
     const { env, clock } = ctx
-    const callOptions = ctx.startCommandTimeout()
     const connection = await ctx.connect()
-    const { members } = await connection.cluster.memberList({ linearizable: false }, callOptions())
+    const views = await surveyMembers(ctx, { timeoutMs })
+    const members = views.map(({ member }) => member)
     const reader = new MetricsReader({
       endpoints: await ctx.endpoints(),
       metricsEndpoints: options.metricsEndpoints,
@@ -110,7 +121,8 @@ export class ClusterMonitor {
       clock,
       timeoutMs,
     })
-    const monitor = new ClusterMonitor(ctx, { connection, reader, members })
+    const monitor = new ClusterMonitor(ctx, { connection, reader, views })
+    monitor.#assess(async () => views)
     monitor.#lacksRoot = await lacksRootRole({ ctx, connection, timeoutMs })
     await monitor.#chooseFollower(await reader.read(members, ctx.signal))
     await monitor.observe(options.grouping)
@@ -137,7 +149,8 @@ export class ClusterMonitor {
     if (this.#keys === undefined) throw new Error('internal error: no watch was started')
     const { watch, grouping, readable, probeKey } = this.#keys
     const writes = watch.take()
-    if (++this.#sampleCount % samplesPerMemberList === 0) void this.#refreshMembers()
+    if (++this.#sampleCount % samplesPerAssessment === 0)
+      this.#assess(() => surveyMembers(this.#ctx, { timeoutMs, fallbackMembers: this.#members }))
     const signal = this.#signal
     const [readings, probe] = await Promise.all([
       this.#reader.read(this.#members, signal),
@@ -162,6 +175,7 @@ export class ClusterMonitor {
         : (this.#maintenanceFacts ?? (await this.#findMaintenanceCommands()))
     return {
       members,
+      health: this.#health,
       alarms,
       grouping,
       writes,
@@ -173,6 +187,12 @@ export class ClusterMonitor {
     }
   }
 
+  /** Returns the latest assessment, after waiting for one that is in progress. */
+  async waitForHealth(): Promise<ClusterHealth | undefined> {
+    await this.#pendingAssessment
+    return this.#health
+  }
+
   async close(): Promise<void> {
     this.#closing.abort()
     this.#keys?.watch.close()
@@ -180,11 +200,9 @@ export class ClusterMonitor {
   }
 
   /** The command for a defragmentation depends on where each member can be reached. */
-  async #findMaintenanceCommands(): Promise<Observation['facts']> {
-    const ctx = this.#ctx
-    const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
-    const members = await queryKnownMembers(queryEndpoints(await ctx.endpoints(), deps), deps)
-    return maintenanceCommands({ ctx, connection: this.#connection, members, timeoutMs })
+  #findMaintenanceCommands(): Promise<Observation['facts']> {
+    const deps = { ctx: this.#ctx, connection: this.#connection, members: this.#views, timeoutMs }
+    return maintenanceCommands(deps)
   }
 
   /** Reads the alarms on the connection of the watch. Returns undefined if it does not respond. */
@@ -250,12 +268,17 @@ export class ClusterMonitor {
     return this.#members.some(({ ID, isLearner }) => isLearner && BigInt(ID).toString(16) === id)
   }
 
-  /** If the request fails, the known members remain, and their metrics show what is wrong. */
-  async #refreshMembers(): Promise<void> {
-    const response = await this.#connection.cluster
-      .memberList({ linearizable: false }, { deadlineMs: timeoutMs })
+  /** Assesses the cluster in the background, because a confirmation takes several samples. */
+  #assess(survey: () => Promise<readonly MemberView[]>): void {
+    this.#pendingAssessment ??= survey()
+      .then((views) => confirmSurvey(this.#ctx, views, { timeoutMs, signal: this.#signal }))
       .catch(() => undefined)
-    this.#members = response?.members ?? this.#members
+      .then((health) => {
+        this.#health = health
+        // If the survey fails, the known members remain, and their metrics show what is wrong.
+        this.#views = health?.members ?? this.#views
+        this.#pendingAssessment = undefined
+      })
   }
 
   /** Without metrics, a read supplies the revision against which the watch's delay is measured. */

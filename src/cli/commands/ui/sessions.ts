@@ -2,11 +2,12 @@
 // parts that depend on commands: member health from `status`, activity from `top` and diagnostics
 // from `doctor`.
 
-import { assessHealth } from '../../../connection/diagnosis/cluster-health.js'
+import { assessCluster, type ClusterReports } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import { summarizeCluster } from '../../../connection/diagnosis/health-summary.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
-import { surveyMembers } from '../../framework/cluster/member-survey.js'
+import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import type { DecodeFlags } from '../../framework/flags/decode-flags.js'
 import { resolveLocation } from '../../framework/sources/location.js'
@@ -109,12 +110,12 @@ function createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll> {
   let previousReports: readonly MemberView[] | undefined
   return async () => {
     const knownMembers = previousReports?.map(({ member }) => member)
-    const reports = await surveyMembers(ctx, {
+    const { reports } = await surveyHealth(ctx, {
       timeoutMs: statusTimeoutMs,
       fallbackMembers: knownMembers,
     })
     const health = summarizeHealth(reports, previousReports)
-    previousReports = reports
+    previousReports = reports.members
     return health
   }
 }
@@ -125,10 +126,10 @@ function createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll> {
  * yet. After a second timeout in a row, the member is shown as failed.
  */
 export function summarizeHealth(
-  currentReports: readonly MemberView[],
+  current: ClusterReports,
   previousReports: readonly MemberView[] = [],
 ): HealthPoll {
-  const reports = currentReports.map((view) => {
+  const reports = current.members.map((view) => {
     const previousReport = previousReports.find(({ member }) => member.ID === view.member.ID)
     const isFirstTimeout = view.isTimedOut === true && previousReport?.isTimedOut !== true
     return { ...((isFirstTimeout && previousReport) || view), isTimedOut: isFirstTimeout }
@@ -136,13 +137,15 @@ export function summarizeHealth(
   const timedOutNames = reports
     .filter(({ isTimedOut }) => isTimedOut)
     .map(({ member }) => member.name)
-  const { text, isHealthy, hasQuorum } = assessHealth(reports)
-  const rows = buildStatusRows(reports)
+  const health = assessCluster({ ...current, members: reports })
+  const text = summarizeCluster(health)
+  const state = health.verdict === 'healthy' ? 'good' : health.hasQuorum ? 'worse' : 'bad'
+  const rows = buildStatusRows(health)
   const revisions = reports.map(({ result }) => Number(result?.status.header?.revision ?? 0))
   const revision = Math.max(0, ...revisions)
   return {
     verdict: timedOutNames.length > 0 ? `no response yet from ${timedOutNames.join(', ')}` : text,
-    state: timedOutNames.length > 0 ? 'worse' : isHealthy ? 'good' : hasQuorum ? 'worse' : 'bad',
+    state: timedOutNames.length > 0 ? 'worse' : state,
     revision: revision === 0 ? null : revision,
     members: rows.map(toUiMember),
   }

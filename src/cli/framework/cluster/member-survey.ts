@@ -1,12 +1,14 @@
-// This module queries the state of every member of a cluster.
+// This module queries the state of every member of a command's cluster, and assesses its health.
 
 import type { ConnectOptions } from '../../../connection/connect.js'
+import type { ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
 import {
   detectMixedClusters,
   type MemberView,
   queryEndpoints,
   queryMembers,
 } from '../../../connection/diagnosis/cluster-view.js'
+import { confirmHealth } from '../../../connection/diagnosis/confirm-health.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
@@ -17,6 +19,27 @@ interface SurveyOptions {
   /** The members to query if the cluster does not return its member list. */
   fallbackMembers?: readonly Member[] | undefined
 }
+
+/** Returns the confirmed health of the cluster. It throws what `surveyMembers` throws. */
+export async function surveyHealth(
+  ctx: CommandContext,
+  options: SurveyOptions,
+): Promise<ClusterHealth> {
+  return confirmSurvey(ctx, await surveyMembers(ctx, options), options)
+}
+
+/** Assesses the result of `surveyMembers`, and repeats the survey if a violation is suspected. */
+export const confirmSurvey = (
+  ctx: CommandContext,
+  members: readonly MemberView[],
+  { timeoutMs, signal = ctx.signal }: { timeoutMs: number; signal?: AbortSignal },
+): Promise<ClusterHealth> =>
+  confirmHealth(members, {
+    clock: ctx.clock,
+    signal,
+    queryAgain: (earlier) =>
+      surveyMembers(ctx, { timeoutMs, fallbackMembers: earlier.map(({ member }) => member) }),
+  })
 
 /**
  * Returns the state of every member, in the order of the member list.

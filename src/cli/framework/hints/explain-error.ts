@@ -4,9 +4,9 @@
 // after a failure and by `doctor`.
 
 import {
-  assessQuorum,
+  assessCluster,
   diagnoseUnformedCluster,
-  isVoter,
+  explainTimeout,
 } from '../../../connection/diagnosis/cluster-health.js'
 import {
   type EndpointView,
@@ -19,6 +19,7 @@ import { diagnoseNoSpaceAlarm, spacesOf } from '../../../connection/diagnosis/da
 import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
 import { formatExplanation, type Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
+import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { clusterOf } from '../../../platform/operating-error.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { findCaller, readCertificateUser } from '../cluster/caller.js'
@@ -246,13 +247,14 @@ async function diagnoseMembers(
     symptom: isLoginTimeout(error) ? 'loginTimeout' : 'tooSlow',
     facts,
   }
+  const views = await Promise.all(endpointProbes.values())
   if (members.length === 0) {
-    const views = await Promise.all(endpointProbes.values())
     const symptoms = [...diagnoseUnformedCluster(views), ...endpointSymptoms(views, facts)]
     if (symptoms.length === 0) return errorSymptoms
     return symptoms.map((it) => (it.symptom === 'loginTimeout' ? slowness : it))
   }
-  const [reason] = assessQuorum(members).observations.filter(({ isTolerated }) => !isTolerated)
+  // The command has already waited in vain, so the violations need no confirmation.
+  const [reason] = explainTimeout(assessCluster({ members }), views)
   if (reason !== undefined) return [{ ...reason, facts: { ...facts, ...reason.facts } }]
   // If the error was "no leader", the cluster has elected one since, because it now has a quorum.
   // That error then needs no explanation.

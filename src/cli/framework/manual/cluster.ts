@@ -8,6 +8,10 @@ and used size of each database, the log entries that each member has yet to appl
 and alarms. Members are queried in parallel, so one that is down does not delay the others. The last
 line shows how many more failures the cluster can tolerate.
 
+The members must agree on the cluster, its leader, its members and the revision. If they do not,
+they are queried again for 3 seconds, which outlasts an election. Only \`doctor\` compares their
+data.
+
 If the context names a backup, the output on a terminal also shows how up to date it is. A backup
 that has stopped or cannot be restored causes a warning on standard error, which does not change the
 exit code.
@@ -18,7 +22,7 @@ $ tsctl status --watch
 ! runs until interrupted
 - select columns for a script
 $ tsctl status -w csv --columns name,health
-* The exit code is 1 if a member is unhealthy or an alarm is active.
+* The exit code is 1 if a member is unhealthy or cannot be checked, or if an alarm is active.
 * With \`json\`, \`jsonl\`, \`yaml\` and \`csv\`, standard output contains only the members, and the
 summary line is reported as the error.
 

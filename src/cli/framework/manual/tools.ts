@@ -78,6 +78,9 @@ slow watchers, and load such as too many logins. If something looks slow, it rep
 for up to 3 seconds to confirm it. If these checks pass, they are listed only with --all or --for.
 Their warnings make --strict fail only with --for.
 
+It assesses the members as \`status\` does, and also compares the hashes of their data at one
+revision. For that, each member in turn reads its whole database, which needs the role root.
+
 It changes nothing. The test write is a transaction whose condition is always false. It is committed
 to the log of a majority of the members, but uses no quota, creates no key or revision, and works
 even if the database is full.

@@ -7,33 +7,27 @@ import {
   type MembershipChange,
 } from '../../../../src/cli/commands/member/quorum-impact.js'
 import { main } from '../../../../src/cli/main.js'
-import type { MemberView } from '../../../../src/connection/diagnosis/cluster-view.js'
+import { assessCluster } from '../../../../src/connection/diagnosis/cluster-health.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
-import { type Member, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { type MemberReport, memberViews } from '../../../connection/diagnosis/member-reports.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { run } from '../../framework/run.js'
 
-/**
- * Builds members 1, 2 and so on from one letter each: `h` is healthy, `d` is dead, and `l` is a
- * healthy learner.
- */
-const cluster = (letters: string): MemberView[] =>
-  [...letters].map((letter, index) => {
-    const ID = String(index + 1)
-    const member: Member = {
-      ID,
-      name: `m${ID}`,
-      peerURLs: [],
-      clientURLs: [],
-      isLearner: letter === 'l',
-    }
-    const status = StatusResponse.fromPartial({ leader: '1' })
-    const answer = letter === 'd' ? undefined : { status, roundTripMs: 1, endpoint: '' }
-    return { member, result: answer, problem: undefined, isResponding: answer !== undefined }
-  })
+/** The members are healthy, dead, a healthy learner, and the leader of another cluster. */
+const reportsByLetter: Record<string, MemberReport> = {
+  h: {},
+  d: { absence: 'down' },
+  l: { isLearner: true },
+  o: { cluster: 8, leader: 3 },
+}
+
+/** Builds members 1, 2 and so on from one letter each. */
+const cluster = (letters: string) =>
+  assessCluster({ members: memberViews(...[...letters].map((it) => reportsByLetter[it] ?? {})) })
+    .members
 
 const add: MembershipChange = { add: 'new', isLearner: false }
 
@@ -53,6 +47,7 @@ test.each<[string, MembershipChange, string, boolean]>([
   ['hhh', add, 'and 3 are healthy: tolerates no failure until new has started', false],
   ['hhd', add, 'quorum is 3, and 2 are healthy: the cluster cannot accept writes', true],
   ['hhd', { removeId: '3' }, 'and 2 are healthy: tolerates no failure', false],
+  ['hho', { removeId: '2' }, 'and 1 is healthy: the cluster cannot accept writes', true],
   ['hhd', { removeId: '2' }, 'and 1 is healthy: the cluster cannot accept writes', true],
 ])('describes the quorum of the cluster %s after %j', (letters, change, text, isLost) => {
   const effect = assessQuorumRisk(change, cluster(letters))

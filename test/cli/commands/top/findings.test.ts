@@ -4,10 +4,12 @@ import { activityCoverage } from '../../../../src/cli/commands/top/coverage.js'
 import { activityFindings } from '../../../../src/cli/commands/top/findings.js'
 import { type Activity, sumActivities } from '../../../../src/cli/commands/top/monitor.js'
 import type { CommandContext } from '../../../../src/cli/framework/command.js'
+import { assessCluster } from '../../../../src/connection/diagnosis/cluster-health.js'
 import { WriteCounter } from '../../../../src/data/keyspace/writes/write-counter.js'
 import { WriteTally } from '../../../../src/data/keyspace/writes/write-tally.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import type { Change } from '../../../../src/protocol/etcd/key-value-view.js'
+import { memberViews } from '../../../connection/diagnosis/member-reports.js'
 import { periodsOf } from '../../../connection/metrics/sample-metrics.js'
 import { change, grouping } from '../../../data/keyspace/writes/sample-changes.js'
 
@@ -240,9 +242,11 @@ test('an interrupted watch is a warning, and the time that it missed is not exam
     { kind: 'warning', problem: 'unavailable', remedy: expect.stringMatching(/a:1 doctor$/) },
   ])
   const missed = { ...interrupted, unwatchedMs: 5000 }
-  const coverageOf = (...periods: Activity[]) => activityCoverage(sumActivities(periods) ?? idle)
+  const health = assessCluster({ members: memberViews({}) })
+  const coverageOf = (...periods: Activity[]) =>
+    activityCoverage({ ...(sumActivities(periods) ?? idle), health })
   expect(coverageOf(missed, missed)).toEqual({
-    examined: ['alarms'],
+    examined: ['health', 'alarms'],
     notMeasured: ['writes to all keys (top could not watch any member)'],
   })
   expect(coverageOf(idle, missed, missed).notMeasured).toEqual([

@@ -91,7 +91,9 @@ test('the calls of the bundled server are counted by kind', async () => {
 test('a report without findings says what it covers', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const text = await runSteppedTop(['/app', endpointFlag(server)], [idle])
-  expect(text).toMatch(/^No findings\.\n\nExamined: writes to \/app, alarms, calls, .*quota\.\n/m)
+  expect(text).toMatch(
+    /^No findings\.\n\nExamined: writes to \/app, health, alarms, calls, .*quota\.\n/m,
+  )
   expect(text).toMatch(
     /^Not measured: disk latency \(no disk write to measure\), quota forecast \(.* at least 5 s/m,
   )

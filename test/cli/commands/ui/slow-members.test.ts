@@ -31,7 +31,7 @@ test('one missed response is not a failure, but two in a row are', () => {
     [slow],
   ]
   const summaries = polls.map(([now = healthy, before]) =>
-    summarizeHealth([now], before && [before]),
+    summarizeHealth({ members: [now] }, before && [before]),
   )
   expect(summaries.map(({ state }) => state)).toEqual([
     'good',
@@ -51,7 +51,7 @@ test('one missed response is not a failure, but two in a row are', () => {
 
 test('a member that responds without a leader is reported with that problem', () => {
   const answer = { status: { ...status, leader: '0' }, roundTripMs: 1, endpoint: '127.0.0.1:1' }
-  expect(summarizeHealth([{ ...healthy, result: answer }]).members).toMatchObject([
+  expect(summarizeHealth({ members: [{ ...healthy, result: answer }] }).members).toMatchObject([
     { warnings: ['no leader'] },
   ])
 })

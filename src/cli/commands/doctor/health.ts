@@ -1,0 +1,95 @@
+// This module turns the result of `assessCluster` into the findings of `doctor`, and compares the
+// members' data, which only `doctor` does.
+
+import { assessCluster, type ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
+import {
+  type EndpointView,
+  hasNoId,
+  indexEndpointViews,
+  queryEndpoints,
+  queryKnownMembers,
+  type StatusQueryDeps,
+} from '../../../connection/diagnosis/cluster-view.js'
+import { confirmHealth } from '../../../connection/diagnosis/confirm-health.js'
+import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { describeTolerance } from '../../../connection/diagnosis/health-summary.js'
+import { readMemberHashes } from '../../../connection/diagnosis/member-hashes.js'
+import { isVoter, memberLabel } from '../../../connection/diagnosis/member-status.js'
+import { type Finding, okFinding, problemFinding, unmeasuredFinding } from './finding.js'
+
+/** Returns the confirmed health of the cluster whose endpoints have returned `views`. */
+export async function checkHealth(
+  views: readonly EndpointView[],
+  deps: StatusQueryDeps & { signal: AbortSignal },
+): Promise<ClusterHealth> {
+  const endpoints = views.map(({ endpoint }) => endpoint)
+  return confirmHealth(await queryKnownMembers(indexEndpointViews(views), deps), {
+    ...deps,
+    queryAgain: () => queryKnownMembers(queryEndpoints(endpoints, deps), deps),
+  })
+}
+
+/** Returns the findings about the members. `checkAlarms` has those about a full database. */
+export function healthFindings(health: ClusterHealth, facts: Observation['facts']): Finding[] {
+  const leader = health.members.find(({ isLeader, member }) => isLeader && !hasNoId(member))
+  const problems = health.violations
+    .filter(({ symptom }) => !['noSpace', 'memoryFull', 'corrupt'].includes(symptom))
+    .map((violation) => problemFinding({ ...violation, facts: { ...facts, ...violation.facts } }))
+  return [
+    ...(problems.some(({ step }) => step === 'quorum') ? [] : describeQuorum(health)),
+    ...(leader && health.hasQuorum ? [okFinding('leader', memberLabel(leader))] : []),
+    ...problems,
+  ]
+}
+
+function describeQuorum({ members, toleratedFailureCount }: ClusterHealth): Finding[] {
+  if (members.every(({ member }) => hasNoId(member)))
+    return [unmeasuredFinding('quorum', 'this server does not list its members')]
+  if (toleratedFailureCount === undefined)
+    return [unmeasuredFinding('quorum', 'a member has rejected the request for its status')]
+  const voters = members.filter(isVoter)
+  if (voters.some(({ state }) => state !== 'healthy')) return []
+  const responding = `${voters.length} of ${voters.length} voting members responding`
+  const tolerance = describeTolerance(toleratedFailureCount)
+  return [okFinding('quorum', `${responding}; the cluster ${tolerance}`)]
+}
+
+/**
+ * Assesses the cluster again with the hashes of its members. Unless the members are found to
+ * differ, `findings` says what was compared.
+ */
+export async function compareData(
+  health: ClusterHealth,
+  deps: StatusQueryDeps,
+): Promise<{ health: ClusterHealth; findings: Finding[] }> {
+  const { members } = health
+  // The finding about the quorum already says that a proxy or kine lists no members.
+  if (members.every(({ member }) => hasNoId(member))) return { health, findings: [] }
+  if (members.some(({ state }) => state === 'inconsistent')) return { health, findings: [] }
+  if (members.length === 1)
+    return { health, findings: [okFinding('consistency', 'there is only one member')] }
+  // etcd rejects the request on a learner.
+  const comparable = members.filter((view) => isVoter(view) && view.state === 'healthy')
+  const { revision, hashes, gaps } = await readMemberHashes(
+    comparable.length > 1 ? comparable : [],
+    deps,
+  )
+  const compared = assessCluster({ ...health.reports, hashes })
+  if (compared.members.some(({ state }) => state === 'inconsistent'))
+    return { health: compared, findings: [] }
+  const leftOut = members.filter((view) => !comparable.includes(view))
+  const reasons = [
+    ...leftOut.map((it) => `${memberLabel(it)} is ${isVoter(it) ? 'not healthy' : 'a learner'}`),
+    ...gaps,
+  ]
+  const agreement = `${hashes.size} members have the same hash at revision ${revision}`
+  const subject = hashes.size > 1 ? `${agreement}, but the others were` : "the members' data was"
+  const finding =
+    reasons.length === 0
+      ? okFinding('consistency', agreement)
+      : unmeasuredFinding('consistency', `${subject} not compared: ${reasons.join('; ')}`)
+  const listFindings = compared.uncompared.includes('member lists')
+    ? [unmeasuredFinding('consistency', 'a member did not return its member list')]
+    : []
+  return { health: compared, findings: [finding, ...listFindings] }
+}

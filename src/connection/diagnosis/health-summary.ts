@@ -1,0 +1,52 @@
+// This module describes the result of `assessCluster` in one line.
+import { formatCount } from '../../platform/plural.js'
+import type { ClusterHealth } from './cluster-health.js'
+import { hasNoId } from './cluster-view.js'
+import { memberLabel } from './member-status.js'
+
+/** Returns a summary such as `3 of 3 members healthy, tolerates 1 failure`. */
+export function summarizeCluster(health: ClusterHealth): string {
+  const { members, hasQuorum, toleratedFailureCount } = health
+  if (members.length === 0) return noMembersText
+  const count = `${members.filter(({ state }) => state === 'healthy').length} of ${members.length}`
+  const alarms = listAlarms(health)
+  const alarmSuffix = alarms === '' ? '' : `; alarm: ${alarms}`
+  if (members.every(({ member }) => hasNoId(member)))
+    return `${count} endpoints healthy (the server does not list its members)${alarmSuffix}`
+  const tolerance = !hasQuorum
+    ? 'no quorum: the cluster cannot accept writes'
+    : toleratedFailureCount === undefined
+      ? 'the others could not all be checked'
+      : describeTolerance(toleratedFailureCount)
+  return `${count} members healthy, ${tolerance}${alarmSuffix}`
+}
+
+/** Returns why the verdict is not `healthy`, for an error message. */
+export function describeProblems(health: ClusterHealth): string {
+  const { members, hasQuorum } = health
+  const alarms = listAlarms(health)
+  const unchecked = members.filter(({ state }) => state === 'unknown')
+  const unhealthy = members.filter(({ state }) => state !== 'healthy' && state !== 'unknown')
+  const describe = (subset: typeof members, adjective: string) =>
+    subset.length > 0 &&
+    `${subset.length} of ${members.length} members ${adjective}: ` +
+      subset.map(memberLabel).join(', ')
+  const problems = [
+    members.length === 0 && noMembersText,
+    !hasQuorum && 'the cluster has no quorum and cannot accept writes',
+    alarms !== '' && `the cluster has an active alarm: ${alarms}`,
+    describe(unhealthy, 'unhealthy'),
+    describe(unchecked, 'not checked'),
+  ]
+  return problems.filter(Boolean).join('; ')
+}
+
+const noMembersText = 'the server lists no members, so its cluster may not have formed yet'
+
+const listAlarms = ({ alarms }: ClusterHealth): string =>
+  [...new Set(alarms.map(({ type }) => type))].sort().join(', ')
+
+export function describeTolerance(failureCount: number): string {
+  if (failureCount === 0) return 'tolerates no failure'
+  return `tolerates ${formatCount(failureCount, 'failure')}`
+}

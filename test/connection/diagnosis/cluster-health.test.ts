@@ -1,0 +1,169 @@
+// Tests `assessCluster` on tables of reports, and the confirmation of what it suspects.
+import { describe, expect, test } from 'vitest'
+import {
+  assessCluster,
+  type ClusterHealth,
+} from '../../../src/connection/diagnosis/cluster-health.js'
+import { confirmHealth } from '../../../src/connection/diagnosis/confirm-health.js'
+import { summarizeCluster } from '../../../src/connection/diagnosis/health-summary.js'
+import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
+import { skippingClock } from '../../support/skipping-clock.js'
+import { type MemberReport, memberViews } from './member-reports.js'
+
+const ok = {}
+const down = { absence: 'down' } as const
+const leaderless = { leader: 0 }
+const diskFull = { errors: [new EtcdError('diskFull').message] }
+const alone = (id: number) => ({ leader: id, lists: [id], index: 4, revision: 1 })
+
+/** A violation is followed by its members, and by `?` if it needs a confirmation. */
+const violationsOf = ({ violations }: ClusterHealth): string =>
+  violations
+    .map(({ symptom, memberIds, confirmMs }) =>
+      [symptom, ...memberIds, ...(confirmMs ? ['?'] : [])].join(' '),
+    )
+    .join(', ')
+
+test.each<[string, MemberReport[], string, number | 'no quorum' | undefined]>([
+  ['three members', [ok, ok, ok], '', 1],
+  ['a learner, which does not vote', [ok, ok, { isLearner: true }], '', 0],
+  ['writes in flight', [{ index: 103, revision: 53 }, ok, { index: 90, revision: 47 }], '', 1],
+  ['a member that is down', [ok, ok, down], 'memberDown 3', 0],
+  ['a learner that is down', [ok, ok, ok, { ...down, isLearner: true }], 'memberDown 4', 1],
+  [
+    'a member that never started',
+    [ok, ok, ok, { absence: 'unstarted' }],
+    'memberNotStarted 4 ?',
+    0,
+  ],
+  ['a lost majority', [leaderless, down, down], 'noMajority', 'no quorum'],
+  ['a majority that was just lost', [ok, down, down], 'noMajority ?', 'no quorum'],
+  ['a dead leader that is still named', [down, ok, ok], 'noLeader ?', 'no quorum'],
+  ['a leader that has stepped down', [leaderless, ok, ok], 'noLeader ?', 'no quorum'],
+  ['a member that is cut off', [ok, ok, leaderless], 'memberCutOff 3 ?', 0],
+  ['two leaders', [ok, ok, { leader: 3 }], 'memberCutOff 3 ?', 0],
+  ['one of five that is cut off', [ok, ok, ok, ok, leaderless], 'memberCutOff 5 ?', 1],
+  ['no login without a leader', [{ absence: 'login without a leader' }], 'noLeader ?', 'no quorum'],
+  ['another cluster ID', [ok, ok, { ...alone(3), cluster: 8 }], 'separateCluster 3', 0],
+  ['a forced new cluster', [ok, ok, alone(3)], 'separateCluster 3 ?', 0],
+  [
+    'a tie',
+    [{ ...alone(1), cluster: 8 }, leaderless],
+    'noMajority, separateCluster 1',
+    'no quorum',
+  ],
+  ['another member list', [ok, ok, { lists: [1, 3] }], 'membershipDiffers 3 ?', 0],
+  ['a member that was just removed', [{ lists: [1, 2] }, { lists: [1, 2] }, down], '', 0],
+  ['a voter that is far behind', [{ index: 2000 }, { index: 2000 }, ok], 'memberStalled 3 ?', 0],
+  ['a learner that is behind', [ok, { isLearner: true, index: 99 }], 'memberStalled 2 ?', 0],
+  ['a lower revision', [ok, ok, { revision: 49 }], 'revisionsDiffer 3 ?', 0],
+  ['a higher revision', [ok, ok, { revision: 51 }], 'revisionsDiffer 3 ?', 0],
+  ['lost writes under load', [ok, ok, { index: 98, revision: 47 }], 'revisionsDiffer 3 ?', 0],
+  ['two revisions without a majority', [ok, { revision: 49 }], 'revisionsDiffer 1 2 ?', 0],
+  ['no applied indexes', [{ index: 0 }, { index: 0, revision: 49 }], '', 0],
+  ['an alarm of a removed member', [{ errors: ['memberID:9 alarm:NOSPACE '] }], 'noSpace', 0],
+  ['an alarm without a member', [{ errors: ['alarm:CORRUPT '] }], 'corrupt', 0],
+  ['an outdated alarm', [ok, ok, { leader: 0, errors: ['alarm:CORRUPT'] }], 'memberCutOff 3 ?', 0],
+  ['one full disk', [ok, ok, diskFull], 'diskFull 3', 0],
+  ['two full disks', [ok, diskFull, diskFull], 'diskFull 2, diskFull 3', 'no quorum'],
+  ['a status that is denied', [ok, ok, { absence: 'rejecting' }], '', undefined],
+])('assesses %s', (_name, reports, violations, tolerance) => {
+  const health = assessCluster({ members: memberViews(...reports) })
+  expect(violationsOf(health)).toBe(violations)
+  expect(health.hasQuorum ? health.toleratedFailureCount : 'no quorum').toBe(tolerance)
+  const verdict = tolerance === undefined ? 'unknown' : 'healthy'
+  expect(health.verdict).toBe(violations === '' ? verdict : 'unhealthy')
+})
+
+test('a server that lists no members is not called healthy', () => {
+  expect(assessCluster({ members: [] }).verdict).toBe('unknown')
+})
+
+test.each([
+  [[5, 5, 5], '', []],
+  [[5, 6, 5], 'hashesDiffer 2', []],
+  [[5, 6, 7], 'hashesDiffer 1 2 3', []],
+  [[5, 5], '', ['data']],
+  [[], '', ['data']],
+])('compares the hashes %j', (values, violations, uncompared) => {
+  const hashes = new Map(values.map((hash, index) => [String(index + 1), hash]))
+  const health = assessCluster({ members: memberViews(ok, ok, ok), hashes })
+  expect([violationsOf(health), health.uncompared]).toEqual([violations, uncompared])
+})
+
+test('says that the member lists were not compared if a member has returned none', () => {
+  const health = assessCluster({ members: memberViews(ok, { lists: [] }) })
+  expect([health.verdict, health.uncompared]).toEqual(['healthy', ['member lists', 'data']])
+})
+
+describe('confirmHealth', () => {
+  /** The members return each of `rounds` in turn, and then the last one forever. */
+  async function confirm(...rounds: MemberReport[][]) {
+    let count = 1
+    const health = await confirmHealth(memberViews(...(rounds[0] ?? [])), {
+      clock: skippingClock(),
+      signal: new AbortController().signal,
+      queryAgain: async () => memberViews(...(rounds[Math.min(count++, rounds.length - 1)] ?? [])),
+    })
+    return { violations: violationsOf(health), count, summary: summarizeCluster(health) }
+  }
+  const elected = { leader: 2 }
+  const learnerAt = (index: number) => ({ isLearner: true, index })
+
+  test.each<[string, MemberReport[][], string]>([
+    ['a healthy cluster', [[ok, ok, ok]], ''],
+    ['a member that is down', [[ok, ok, down]], 'memberDown 3'],
+    [
+      'a write that was being applied',
+      [
+        [ok, { revision: 51 }],
+        [ok, ok],
+      ],
+      '',
+    ],
+    [
+      'a learner that advances',
+      [
+        [ok, learnerAt(90)],
+        [ok, learnerAt(91)],
+      ],
+      '',
+    ],
+    [
+      'an election',
+      [
+        [down, ok, ok],
+        [down, leaderless, ok],
+        [down, elected, leaderless],
+        [down, elected, elected],
+      ],
+      'memberDown 1',
+    ],
+  ])('stops querying after %s', async (_name, rounds, violations) => {
+    expect(await confirm(...rounds)).toMatchObject({ violations, count: rounds.length })
+  })
+
+  test.each<[string, MemberReport[], string]>([
+    ['a member that stays cut off', [ok, ok, leaderless], 'memberCutOff 3 ?'],
+    ['a learner that does not advance', [ok, learnerAt(90)], 'memberStalled 2 ?'],
+    ['a leader that only the client cannot reach', [down, ok, ok], 'memberDown 1'],
+    ['members that only the client cannot reach', [ok, down, down], 'memberDown 2, memberDown 3'],
+    ['a leader that only a learner names', [down, learnerAt(100)], 'noMajority'],
+    [
+      'a lost quorum beside a forced cluster',
+      [down, leaderless, alone(3)],
+      'noMajority, separateCluster 3 ?',
+    ],
+  ])('reports %s', async (_name, reports, violations) => {
+    expect(await confirm(reports)).toMatchObject({ violations })
+  })
+
+  test('ends although one transient violation follows another', async () => {
+    const rounds = Array.from({ length: 100 }, (_, index) =>
+      index % 2 === 0 ? [ok, leaderless, ok] : [ok, ok, leaderless],
+    )
+    const { count, summary } = await confirm(...rounds)
+    expect(count).toBeLessThan(40)
+    expect(summary).toBe('2 of 3 members healthy, tolerates no failure')
+  })
+})

@@ -1,0 +1,154 @@
+// This module runs a cluster of real etcd members whose peer traffic passes through loopback
+// proxies, so that a test can cut a member off from its peers while it still serves clients.
+import { once } from 'node:events'
+import net from 'node:net'
+import type { Connection } from '../../../src/connection/connection.js'
+import {
+  type ClusterMember,
+  createProcessCluster,
+  eventually,
+  type ProcessCluster,
+  withMember,
+} from '../cluster.js'
+import { freePorts } from '../free-ports.js'
+
+export const callOptions = { deadlineMs: 5000 }
+
+export class PartitionableCluster implements AsyncDisposable {
+  readonly #cluster: ProcessCluster
+  readonly #proxies: net.Server[] = []
+  /** The port behind the proxy of each member. */
+  readonly #peerPorts = new Map<ClusterMember, number>()
+  /** The open peer connections, with the peer URLs of the members at their ends. */
+  readonly #links = new Map<net.Socket, Set<string>>()
+  readonly #isolatedUrls = new Set<string>()
+  /** The members that belong to the cluster now. */
+  members: readonly ClusterMember[]
+
+  private constructor(cluster: ProcessCluster) {
+    this.#cluster = cluster
+    this.members = [...cluster.members]
+  }
+
+  static async start(size: number, flags: readonly string[] = []): Promise<PartitionableCluster> {
+    const cluster = new PartitionableCluster(
+      await createProcessCluster({
+        programs: Array.from({ length: size }, () => 'etcd'),
+        // The check would refuse every change of the membership during the first five seconds.
+        flags: ['--unsafe-no-fsync', '--strict-reconfig-check=false', ...flags],
+      }),
+    )
+    try {
+      await Promise.all(cluster.members.map((member) => cluster.start(member)))
+    } catch (error) {
+      await cluster[Symbol.asyncDispose]()
+      throw error
+    }
+    return cluster
+  }
+
+  async start(member: ClusterMember, flags: readonly string[] = []): Promise<void> {
+    const port = this.#peerPorts.get(member) ?? (await this.#startProxy(member))
+    await member.start([
+      `--listen-peer-urls=http://127.0.0.1:${port}`,
+      `--initial-cluster=${this.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`)}`,
+      ...flags,
+    ])
+  }
+
+  /** Calls `work` on each running member in turn, until it succeeds. */
+  request<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
+    let attempt = 0
+    return eventually('a request', async () => {
+      const running = this.members.filter(({ isRunning }) => isRunning)
+      const member = running[attempt++ % running.length]
+      return member && withMember(member, work)
+    })
+  }
+
+  /** Returns the ID of a member, or undefined if it is not listed. */
+  async idOf({ peerUrl }: ClusterMember): Promise<string | undefined> {
+    const { members } = await this.request(({ cluster }) => cluster.memberList({}, callOptions))
+    return members.find(({ peerURLs }) => peerURLs.includes(peerUrl))?.ID
+  }
+
+  /** Returns a member that neither runs nor belongs to the cluster yet. */
+  newMember(): Promise<ClusterMember> {
+    return this.#cluster.newMember('etcd')
+  }
+
+  /** Adds a member without starting it. */
+  async add(options: { isLearner: boolean; member?: ClusterMember }): Promise<ClusterMember> {
+    const { isLearner, member = await this.newMember() } = options
+    const request = { peerURLs: [member.peerUrl], isLearner }
+    await this.request(({ cluster }) => cluster.memberAdd(request, callOptions))
+    this.members = [...this.members, member]
+    return member
+  }
+
+  /** Starts an added member. It exits if a peer has not yet applied the addition. */
+  async join(member: ClusterMember): Promise<void> {
+    await eventually('a new member', () =>
+      this.start(member, ['--initial-cluster-state=existing']).then(() => true),
+    )
+  }
+
+  async remove(member: ClusterMember): Promise<void> {
+    const ID = await this.idOf(member)
+    this.members = this.members.filter((other) => other !== member)
+    await eventually('a removal', async () => {
+      if ((await this.idOf(member)) === undefined) return true
+      await withMember(this.members[0] ?? member, ({ cluster }) =>
+        cluster.memberRemove({ ID: ID ?? '0' }, callOptions),
+      )
+      return true
+    })
+    await member.stop('SIGKILL')
+  }
+
+  isolate({ peerUrl }: ClusterMember): void {
+    this.#isolatedUrls.add(peerUrl)
+    this.#cutLinks()
+  }
+
+  #cutLinks(): void {
+    for (const [socket, urls] of this.#links) {
+      if ([...urls].some((url) => this.#isolatedUrls.has(url))) socket.destroy()
+    }
+  }
+
+  async #startProxy(member: ClusterMember): Promise<number> {
+    const [port = 0] = await freePorts(1)
+    this.#peerPorts.set(member, port)
+    const server = net.createServer({ noDelay: true }, (socket) => {
+      const upstream = net.connect({ host: '127.0.0.1', port, noDelay: true })
+      const urls = new Set([member.peerUrl])
+      this.#links.set(socket, urls)
+      for (const end of [socket, upstream]) {
+        end.on('error', () => {})
+        end.on('close', () => {
+          this.#links.delete(socket)
+          socket.destroy()
+          upstream.destroy()
+        })
+      }
+      socket.on('data', (chunk) => {
+        // Every request with Raft messages names the peer URL of its sender.
+        const [, sender] = /^X-PeerURLs: (\S+)/im.exec(chunk.toString('latin1')) ?? []
+        if (sender !== undefined) urls.add(sender)
+        this.#cutLinks()
+        if (!socket.destroyed) upstream.write(chunk)
+      })
+      upstream.pipe(socket)
+    })
+    this.#proxies.push(server)
+    await once(server.listen(Number(new URL(member.peerUrl).port), '127.0.0.1'), 'listening')
+    return port
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#cluster[Symbol.asyncDispose]()
+    for (const server of this.#proxies) server.close()
+    for (const socket of this.#links.keys()) socket.destroy()
+  }
+}
