@@ -19,6 +19,18 @@ export interface FileStat {
   /** The permission bits, such as 0o700. Windows has none. */
   mode: number | undefined
   inode: bigint
+  /** It is absent if the system has no owners, or the implementation no disk. */
+  posix?: { uid: number; gid: number; device: bigint; allocatedBytes: number }
+}
+
+export interface FileSystemStat {
+  /** The space that any user can allocate. */
+  availableBytes: number
+  /** The space that root can allocate, which includes the reserved blocks. */
+  freeBytes: number
+  /** It is undefined if the file system has no fixed number of inodes. */
+  freeInodes: number | undefined
+  isReadOnly: boolean
 }
 
 export interface Files {
@@ -47,6 +59,8 @@ export interface Files {
    * owners.
    */
   copyOwner?(from: string, to: string): Promise<void>
+  /** Describes the file system that holds `dir`. It is absent if the files are on no disk. */
+  statFileSystem?(dir: string): Promise<FileSystemStat>
   /** The system's file locks. They are absent if no other process can use these files. */
   readonly locks?: FileLocks
 }
@@ -73,6 +87,14 @@ export const systemFiles: Files = {
         size: Number(stats.size),
         mode: process.platform === 'win32' ? undefined : Number(stats.mode) & 0o7777,
         inode: stats.ino,
+        ...(process.platform !== 'win32' && {
+          posix: {
+            uid: Number(stats.uid),
+            gid: Number(stats.gid),
+            device: stats.dev,
+            allocatedBytes: Number(stats.blocks) * 512,
+          },
+        }),
       }
     } catch (error) {
       return (error as NodeJS.ErrnoException).code === 'ENOENT'
@@ -101,6 +123,15 @@ export const systemFiles: Files = {
   async copyOwner(from, to) {
     const { uid, gid } = await fs.stat(from)
     await fs.chown(to, uid, gid)
+  },
+  async statFileSystem(dir) {
+    const { bsize, bavail, bfree, files, ffree } = await fs.statfs(dir).catch(rethrowWithPath(dir))
+    const isReadOnly = await fs.access(dir, constants.W_OK).then(
+      () => false,
+      (error: NodeJS.ErrnoException) => error.code === 'EROFS',
+    )
+    const freeInodes = files === 0 ? undefined : ffree
+    return { availableBytes: bavail * bsize, freeBytes: bfree * bsize, freeInodes, isReadOnly }
   },
   locks: {
     hold: async (file) => (await loadLocks()).hold(file),

@@ -8,7 +8,8 @@
 //           /0/members/HEXID/attributes         {"name":"...","clientURLs":[...]}, once published
 //           /0/removed_members/HEXID            only if members were removed
 //           /0/version                          cluster version, once it is determined
-//           /1                                  always present and empty
+//           /1                                  always present; the keys of v2 clients
+//           /2/users, /2/roles                  only if the v2 API had users or roles
 //
 // etcd up to 3.5 loads its members from this file, 3.6 loads only the Raft configuration, and 3.7
 // loads nothing. Member IDs appear only in node names, as hexadecimal text, so `JSON.parse` does
@@ -38,6 +39,14 @@ interface SnapTree {
   removedIds: readonly bigint[]
   /** The cluster version, such as 3.4.0. It is absent until the cluster has determined it. */
   version?: string
+  /** What clients of the v2 API have stored. It is absent if empty, and is never written. */
+  v2Data?: V2Data
+}
+
+export interface V2Data {
+  /** The names of the top-level keys and directories. */
+  names: readonly string[]
+  hasAccounts: boolean
 }
 
 export interface SnapFile {
@@ -297,7 +306,10 @@ const encodeNode = (path: string, value: string, children: string): string =>
 
 function parseTree(text: Buffer): SnapTree {
   if (text.length === 0) return { members: [], removedIds: [] }
-  const cluster = childOf(getField(JSON.parse(text.toString()), 'Root'), '0')
+  const root = getField(JSON.parse(text.toString()), 'Root')
+  const cluster = childOf(root, '0')
+  const names = childrenOf(childOf(root, '1')).map(([name]) => name)
+  const hasAccounts = childrenOf(childOf(root, '2')).some(([, it]) => childrenOf(it).length > 0)
   const version = childOf(cluster, 'version')
   return {
     members: childrenOf(childOf(cluster, 'members')).map(parseMember).sort(compareById),
@@ -305,6 +317,7 @@ function parseTree(text: Buffer): SnapTree {
       .map(([name]) => parseId(name))
       .sort((a, b) => (a < b ? -1 : 1)),
     ...(version !== undefined && { version: nodeValue(version) }),
+    ...((names.length > 0 || hasAccounts) && { v2Data: { names, hasAccounts } }),
   }
 }
 

@@ -59,6 +59,13 @@ export function parseAttributesPath(path: string): bigint | undefined {
   return hex === undefined ? undefined : BigInt(`0x${hex}`)
 }
 
+/**
+ * Returns whether a member has made the request to publish its attributes or the cluster version.
+ * etcd 3.6 panics on every other v2 request in its log, including a read.
+ */
+export const isMemberRequest = ({ Method, Path }: Pick<Request, 'Method' | 'Path'>): boolean =>
+  Method === 'PUT' && (Path === clusterVersionPath || parseAttributesPath(Path) !== undefined)
+
 function toV3Fields(path: string, value: string): Partial<InternalRaftRequest> {
   if (path === clusterVersionPath) return { cluster_version_set: { ver: value } }
   const id = parseAttributesPath(path)

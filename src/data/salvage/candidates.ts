@@ -81,7 +81,7 @@ function checkEnd(
 }
 
 /** A commit rewrites whole leaves, so its lost writes can damage records of any age. */
-async function compareLastCommits(
+export async function compareLastCommits(
   [last, previous]: readonly Candidate[],
   { scan, store }: Evidence,
 ): Promise<void> {

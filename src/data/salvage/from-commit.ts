@@ -6,7 +6,7 @@ import { fillGaps, type KeyHistory } from './database/fill-gaps.js'
 import { findRevisionEnds, type KeyTree } from './database/key-tree.js'
 import { findObsoleteRecords, noObsoleteRecords } from './database/obsolete-records.js'
 import type { Evidence, Recovery } from './evidence.js'
-import { alignWithLog } from './replay/alignment.js'
+import { alignWithLog, type Section } from './replay/alignment.js'
 import { createCandidates } from './replay/key-candidates.js'
 import { LiveKeys } from './replay/live-keys.js'
 import { repairValues } from './replay/repair-values.js'
@@ -19,10 +19,20 @@ import {
 } from './report.js'
 import { readSettings } from './settings/stored-settings.js'
 
+/** A recovery, with what the log has shown about the records of its commit. */
+export interface CommitRecovery extends Recovery {
+  /** The revision from which on the log has the puts, or undefined if it has none of them. */
+  readonly loggedFrom: number | undefined
+  /** The revisions whose records contradict the log or earlier records, and were not repaired. */
+  readonly contradicted: readonly RevisionRange[]
+  /** The revision after which a replay of the last entries writes other records. */
+  readonly divergesAfter: number | undefined
+}
+
 export async function recoverFromCommit(
   { commit, tree }: { commit: Commit; tree: KeyTree },
   evidence: Evidence,
-): Promise<Recovery> {
+): Promise<CommitRecovery> {
   const { store, survey, endIndex } = evidence
   const { consistentIndex, compactRevision } = commit
   const deps = { ...evidence, consistentIndex, compactRevision }
@@ -30,11 +40,11 @@ export async function recoverFromCommit(
   const alignment = await alignWithLog(filled, deps)
   const history = await repairValues(filled, [alignment.head, ...alignment.sections], deps)
   const stored = await readSettings(commit, evidence)
+  const isLogged = ({ start, end }: Section): boolean =>
+    survey.log.covers({ after: start.index, through: end?.index ?? consistentIndex })
   // The state before a compacted revision is unknown, so no replay can start there.
   const sections = alignment.sections.filter(
-    ({ start, end }) =>
-      start.revision >= compactRevision &&
-      survey.log.covers({ after: start.index, through: end?.index ?? consistentIndex }),
+    (section) => section.start.revision >= compactRevision && isLogged(section),
   )
   const candidates = await createCandidates(survey.log, [
     ...sections.map(({ start, end }) => ({
@@ -58,8 +68,16 @@ export async function recoverFromCommit(
   const { repairedCount, damaged } = history
   const repairs =
     repairedCount > 0 ? [`damaged values that were repaired from the WAL: ${repairedCount}`] : []
+  const misfit = keys.firstContradiction
   return {
     ...recovery,
+    loggedFrom: (alignment.sections.findLast((it) => !isLogged(it)) ?? alignment.head).end
+      ?.revision,
+    contradicted: [
+      ...history.contradicted,
+      ...(misfit === undefined ? [] : [{ from: misfit, to: misfit }]),
+    ],
+    divergesAfter: assembly.divergesAfter,
     damagedValues: damaged.filter((it) => containsRevision(recovery.losses.revisions, it.revision)),
     notices: [...recovery.notices, ...repairs],
   }
@@ -84,7 +102,8 @@ async function fillFromOtherPages(
   return fillGaps(tree, { ...fillDeps, obsolete })
 }
 
-const gapRanges = ({ leaves, gaps }: KeyTree): RevisionRange[] =>
+/** Returns the revisions around each gap of the tree. */
+export const gapRanges = ({ leaves, gaps }: KeyTree): RevisionRange[] =>
   mergeRanges(
     gaps.map(({ position }) => ({
       from: leaves[position - 1]?.lastMain ?? 1,

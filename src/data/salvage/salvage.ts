@@ -14,19 +14,12 @@
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
-import { metaKey } from '../../storage/schema.js'
 import { SnapshotError } from '../snapshot/errors.js'
 import { unpackSnapshot } from '../snapshot/file/compressed.js'
 import { findStoppedDatabase } from '../snapshot/wal/member-records.js'
-import { findCommits, findValue } from './database/commits.js'
-import { compareLeaves } from './database/key-leaf.js'
-import { LeafStore, storeBytesMax } from './database/leaf-store.js'
-import { scanPages } from './database/page-scan.js'
-import { splitDamagedLeaves } from './database/partial-leaves.js'
-import type { Evidence } from './evidence.js'
-import { surveyLog } from './log/survey.js'
+import { storeBytesMax } from './database/leaf-store.js'
+import { gatherEvidence } from './gather-evidence.js'
 import { recoverFile, recoverMember } from './recover.js'
-import { ApplyRules } from './replay/apply-rules.js'
 import { isExact, type SalvageReport } from './report.js'
 import { checkPaths, type SalvageSource } from './source-paths.js'
 import { makeRestorable, writeRecovery } from './write-snapshot.js'
@@ -46,7 +39,7 @@ export async function salvage(
   const { random, signal } = deps
   const files = cancelable(deps)
   const isMember = await checkPaths(target, source, files)
-  const file = isMember ? await findStoppedDatabase(source.path, files) : source.path
+  const file = isMember ? await findStoppedDatabase(source.path, files, source.walDir) : source.path
   const walDir = isMember ? (source.walDir ?? `${source.path}/member/wal`) : undefined
   await using unpacked = await unpackSnapshot(file, { files, signal })
   await using temp = await createTempFile(`${target}.records.part`, files)
@@ -57,22 +50,10 @@ export async function salvage(
     throw new SnapshotError(`cannot salvage ${file}: it is larger than 32 GiB`)
   }
   // The temporary file is still empty, and stands in for a database that is missing.
-  const scan = await scanPages(database ?? temp)
-  const commits = await findCommits(scan)
-  const survey = await surveyLog(walDir, files)
-  const store = new LeafStore(scan, temp)
-  const intactLeaves = scan.keyLeaves.filter((leaf) => leaf !== undefined)
-  const evidence: Evidence = {
-    scan,
-    store,
-    commits,
-    allLeaves: intactLeaves.concat(await splitDamagedLeaves(scan, store)).sort(compareLeaves),
-    survey,
-    rules: new ApplyRules({ isRecent: isRecent({ commits, survey }), isLenient: false }),
-    endIndex: 0,
-    startsEmpty: false,
-    random,
-  }
+  const evidence = await gatherEvidence(
+    { database: database ?? temp, walDir },
+    { files, random, scratch: temp },
+  )
   const { recovery: found, member } =
     walDir === undefined
       ? { recovery: await recoverFile(file, evidence), member: undefined }
@@ -98,16 +79,6 @@ export async function salvage(
     member,
     notices,
   }
-}
-
-/** Returns whether the files name no version before 3.7. Every new cluster begins with 3.0. */
-function isRecent({ commits, survey }: Pick<Evidence, 'commits' | 'survey'>): boolean {
-  const stored = commits
-    .slice(0, 1)
-    .map((it) => `${findValue(it.metaItems, metaKey.storageVersion)}`)
-  const logged = survey.events.flatMap((event) => (event.kind === 'version' ? [event.version] : []))
-  const minors = [...stored, ...logged].map((it) => Number(it.split('.')[1])).filter((it) => it > 0)
-  return minors.length > 0 && minors.every((minor) => minor >= 7)
 }
 
 /** The file holds secrets. Without a name, it disappears however this process ends. */

@@ -17,6 +17,8 @@ import { listSegments, type Segment, type WalOptions } from './segment.js'
 export type { SnapshotPosition, WalMetadata } from './record.js'
 export type { WalOptions } from './segment.js'
 
+type EntryFilter = (entry: Entry) => boolean
+
 /** The contents of a WAL up to its last valid record. */
 export interface WalContents {
   metadata: WalMetadata
@@ -52,15 +54,16 @@ export async function readWalSnapshots(
 
 /**
  * Reads the WAL after the snapshot `from`. If `from` is undefined, it verifies all remaining
- * segments and returns no entries.
+ * segments and returns no entries. The entries that `keepsData` rejects are returned without their
+ * data, so that a large log does not have to fit in memory.
  */
 export async function readWal(
   dir: string,
   from: SnapshotPosition | undefined,
-  options: WalOptions,
+  options: WalOptions & { keepsData?: EntryFilter },
 ): Promise<WalContents> {
   const segments = await listSegments(dir, options)
-  const replayer = new WalReplayer(from)
+  const replayer = new WalReplayer(from, options.keepsData)
   let end: SegmentEnd = { offset: 0, torn: undefined, crc: 0 }
   let last: Segment | undefined
   for (const segment of segmentsFrom(dir, segments, from)) {
@@ -123,6 +126,7 @@ interface RecordLocation {
 /** Accumulates the contents of a WAL from its records, which must be applied in file order. */
 class WalReplayer {
   readonly #startSnapshot: SnapshotPosition | undefined
+  readonly #keepsData: EntryFilter | undefined
   readonly #entries: Entry[] = []
   readonly #snapshots: SnapshotPosition[] = []
   #metadata: { data: Buffer; value: WalMetadata } | undefined
@@ -132,7 +136,8 @@ class WalReplayer {
   /** The index of the last entry read, including entries that are not retained. */
   #lastIndex = 0
 
-  constructor(from: SnapshotPosition | undefined) {
+  constructor(from: SnapshotPosition | undefined, keepsData: EntryFilter | undefined) {
+    this.#keepsData = keepsData
     this.#startSnapshot = from
   }
 
@@ -212,7 +217,13 @@ class WalReplayer {
     if (entry.Term < previousTerm)
       throw corruptionError(location, `term ${entry.Term}`, `at least ${previousTerm}`)
     this.#entries.length = position
-    this.#entries.push(entry)
+    this.#entries.push(this.#reduce(entry))
+  }
+
+  #reduce(entry: Entry): Entry {
+    if (this.#keepsData === undefined || entry.Data === undefined) return entry
+    // `Data` is a view of a whole read buffer, which a copy lets the garbage collector free.
+    return { ...entry, Data: this.#keepsData(entry) ? Buffer.from(entry.Data) : undefined }
   }
 
   #applySnapshot(

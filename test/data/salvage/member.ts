@@ -14,6 +14,7 @@ import { systemFiles as files } from '../../../src/platform/files.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_internal.js'
+import { Request as V2Request } from '../../../src/protocol/etcd/gen/v2.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { createDatabase, type Item } from '../../../src/storage/bbolt/writer.js'
 import { encodeAuthBuckets, encodeLeaseBucket } from '../../../src/storage/bucket-items.js'
@@ -79,9 +80,7 @@ export async function createMember(requests: readonly object[], options: MemberO
   for (const [i, request] of requests.entries()) {
     const Index = voters + i + 1
     if (i < (purged ?? 0)) continue
-    const Data = Buffer.from(
-      InternalRaftRequest.encode(InternalRaftRequest.fromPartial(request)).finish(),
-    )
+    const Data = encodeRequest(request)
     log.addEntry({ Type: 0, Term: 2, Index, Data })
     if (i < committed) log.addState({ term: 2, vote: 0xa1n, commit: Index })
     if (i + 1 === options.snapshot) log.addSnapshot({ index: Index, term: 2 })
@@ -104,6 +103,15 @@ export async function createMember(requests: readonly object[], options: MemberO
 }
 
 export type Member = Awaited<ReturnType<typeof createMember>>
+
+/** Encodes a request. One with the field `v2` becomes a bare request of the v2 API. */
+function encodeRequest(request: { v2?: object }): Buffer {
+  const writer =
+    request.v2 === undefined
+      ? InternalRaftRequest.encode(InternalRaftRequest.fromPartial(request as object))
+      : V2Request.encode(V2Request.fromPartial(request.v2))
+  return Buffer.from(writer.finish())
+}
 
 function apply(requests: readonly object[]) {
   const state = createReplayState(random)

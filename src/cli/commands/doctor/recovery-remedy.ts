@@ -1,8 +1,8 @@
 // This module chooses how to recover damaged files: replace the member, restore, or salvage.
 import { resolve, sep } from 'node:path'
-import { findCluster } from '../../../data/salvage/log/cluster.js'
+import { findCluster, type MemberCluster } from '../../../data/salvage/log/cluster.js'
 import { surveyLog } from '../../../data/salvage/log/survey.js'
-import type { SnapshotInspection } from '../../../data/snapshot/checks/examine.js'
+import type { DatabaseInfo, SnapshotInspection } from '../../../data/snapshot/checks/examine.js'
 import type { CommandContext } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { formatRestoreCommand } from '../snapshot/restore-command.js'
@@ -25,15 +25,9 @@ export async function chooseRemedy(
   const salvage = formatSuggestedCommand(args)
   if (wal === undefined)
     return `use another snapshot; if there is none, save what is readable: ${salvage}`
-  const survey = await surveyLog(walDir ?? `${path}/member/wal`, ctx.files)
-  const stored = { members: database?.members ?? [], index: database?.consistentIndex ?? 0 }
-  const { members, local: member } = await findCluster(
-    survey,
-    { snapDir: `${path}/member/snap`, stored },
-    ctx.files,
-  )
+  const cluster = await readCluster(ctx, { path, walDir }, database)
+  const { members, local: member } = cluster
   const voterCount = members.filter(({ isLearner }) => !isLearner).length
-  const others = members.filter(({ id, isLearner }) => id !== member?.id && !isLearner)
   const backup = ctx.settings.context?.backupLocation
   const alternatives: string[] = []
   if (members.length === 0) {
@@ -46,13 +40,8 @@ export async function chooseRemedy(
         'and add this one again',
     )
   } else if (voterCount > 2 || member?.isLearner) {
-    const endpoints = others.flatMap(({ clientUrls }) => clientUrls)
     const replaceArgs = ['member', 'replace', member?.id.toString(16) ?? 'NAME']
-    const hasContext = ctx.settings.context !== undefined
-    const replace =
-      hasContext || endpoints.length > 0
-        ? formatSuggestedCommand(replaceArgs, ctx, hasContext ? undefined : { endpoints })
-        : `run \`${replaceArgs.join(' ')}\` with their client URLs as --endpoints`
+    const replace = formatCommandOfOthers(replaceArgs, cluster, ctx)
     alternatives.push(`if the other members have a quorum, replace this one: ${replace}`)
   }
   if (backup !== undefined) {
@@ -67,4 +56,30 @@ export async function chooseRemedy(
   }
   alternatives.push(`save the member's data to a file, and restore that file: ${salvage}`)
   return alternatives.join('\notherwise, ')
+}
+
+/** Reads the member's cluster from whatever is left of its files. */
+export async function readCluster(
+  { files }: CommandContext,
+  { path, walDir = `${path}/member/wal` }: CheckedPaths,
+  database: DatabaseInfo | undefined,
+): Promise<MemberCluster> {
+  const stored = { members: database?.members ?? [], index: database?.consistentIndex ?? 0 }
+  const survey = await surveyLog(walDir, files)
+  return findCluster(survey, { snapDir: `${path}/member/snap`, stored }, files)
+}
+
+/** Formats a command for the context, or else for the other voters of the cluster. */
+export function formatCommandOfOthers(
+  args: readonly string[],
+  { members, local }: MemberCluster,
+  ctx: CommandContext,
+): string {
+  if (ctx.settings.context !== undefined) return formatSuggestedCommand(args, ctx)
+  const endpoints = members
+    .filter(({ id, isLearner }) => id !== local?.id && !isLearner)
+    .flatMap(({ clientUrls }) => clientUrls)
+  return endpoints.length > 0
+    ? formatSuggestedCommand(args, ctx, { endpoints })
+    : `run \`${args.join(' ')}\` with the client URLs of the other members as --endpoints`
 }

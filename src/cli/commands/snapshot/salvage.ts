@@ -1,12 +1,12 @@
 // This module implements `snapshot save --salvage`. It prints what was recovered and what is lost.
-
-import { isExact, type RevisionRange, type SalvageReport } from '../../../data/salvage/report.js'
+import { isExact, type SalvageReport } from '../../../data/salvage/report.js'
 import { salvage } from '../../../data/salvage/salvage.js'
 import type { SalvageSource } from '../../../data/salvage/source-paths.js'
 import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { formatRestoreCommand } from './restore-command.js'
+import { formatRanges } from './revision-ranges.js'
 import { parseObjectLocation, uploadViaTempFile } from './upload.js'
 
 /** @throws CommandError with exit code 7 after it has saved a snapshot that is not exact. */
@@ -82,19 +82,4 @@ export function describeSalvage(report: SalvageReport): string[] {
     ...report.notices.map((notice) => `Note: ${notice}.`),
   ]
   return lines.filter((line) => typeof line === 'string')
-}
-
-/** With more ranges than this, the last one that is printed spans all the remaining ones. */
-const rangesMax = 20
-
-function formatRanges(ranges: readonly RevisionRange[]): string {
-  const format = ({ from, to }: RevisionRange): string => {
-    if (to === Number.POSITIVE_INFINITY) return `${from} and later`
-    return from === to ? `${from}` : `${from} to ${to}`
-  }
-  const texts = ranges.slice(0, rangesMax).map(format)
-  const from = ranges[rangesMax]?.from
-  if (from !== undefined)
-    texts.push(`and parts of ${format({ from, to: ranges.at(-1)?.to ?? from })}`)
-  return texts.join(', ')
 }

@@ -90,11 +90,13 @@ Prints the hash, revision, key count and size of a snapshot file, and checks its
 < tsctl put a 1
 < tsctl snapshot save backup.db
 $ tsctl snapshot status backup.db -w table
-* The exit code is 1 if the file is corrupt.
+* The exit code is 1 if a page or the digest is wrong. A copy of member/snap/db has no digest, so
+damage inside its values goes unnoticed.
 
 # snapshot verify
-Reads every page and record of a snapshot file and reports any problems. A snapshot that passes can
-be restored.
+Reads every page and record of a snapshot file and reports any problems. Only the digest verifies
+the values. With "digest missing", as for a copy of member/snap/db, only the structure was checked,
+and a restore needs --skip-hash-check.
 - verify a snapshot
 < tsctl snapshot save backup.db
 $ tsctl snapshot verify backup.db

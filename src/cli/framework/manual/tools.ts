@@ -85,11 +85,13 @@ It changes nothing. The test write is a transaction whose condition is always fa
 to the log of a majority of the members, but uses no quota, creates no key or revision, and works
 even if the database is full.
 
-With --from, it examines a snapshot or the data directory of a stopped member, without a server. It
-reports whether the files are intact, which etcd versions can open them, and known upgrade problems:
-members that reappear or lose their vote in etcd 3.6, log entries that etcd 3.7.0 to 3.7.3 cannot
-read, and Kubernetes objects that are malformed or stored in an API version that a later Kubernetes
-has removed. If etcd would not start on the directory, it prints how to recover the member.
+With --from, it checks without a server whether etcd will start on the data directory of a stopped
+member, and with the right data. It checks the structure of the database and the WAL, compares the
+values with the WAL, and checks the free space, the owners of the files, and whether the member was
+removed. It says which values are too old to verify. It also reports which etcd versions can open
+the files, and what would break an upgrade: members that reappear or lose their vote, data and
+requests of the v2 API, and Kubernetes objects that are malformed or stored in a removed API
+version. For a snapshot or backup, it verifies the checksums, and runs the checks that need no WAL.
 - diagnose the cluster
 $ tsctl doctor
 ! prints times and sizes that vary

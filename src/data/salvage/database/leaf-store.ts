@@ -1,5 +1,5 @@
 // `LeafStore` holds the records from which a snapshot is assembled: the leaves of the damaged
-// database, followed by new leaves in a temporary file. The two files share one range of offsets.
+// database, followed by new leaves in a `Scratch`. The two share one range of offsets.
 import assert from 'node:assert'
 import { countWhile } from '../../../platform/count-while.js'
 import type { FileHandle } from '../../../platform/files.js'
@@ -19,6 +19,7 @@ import { SnapshotError } from '../../snapshot/errors.js'
 import type { RevisionRange } from '../report.js'
 import { describeKeyLeaf, type KeyLeaf, tryParseLeaf } from './key-leaf.js'
 import type { PageScan } from './page-scan.js'
+import type { Scratch } from './scratch.js'
 
 /** An item of the `key` bucket, with its decoded revision. */
 export interface KeyRecord extends RevisionKey {
@@ -62,11 +63,11 @@ const newLeafBytes = 32 * 1024
 
 export class LeafStore {
   readonly #database: FileHandle
-  readonly #temp: FileHandle
+  readonly #temp: Scratch
   readonly #tempOffset: number
   #end: number
 
-  constructor({ handle, pageCount, pageSizeBytes }: PageScan, temp: FileHandle) {
+  constructor({ handle, pageCount, pageSizeBytes }: PageScan, temp: Scratch) {
     this.#database = handle
     this.#temp = temp
     // The unused page keeps `scan` from merging reads of the two files.

@@ -21,6 +21,7 @@ const zeroBytesMin = 16
 export class SuspectValues {
   /** The checksums of the suspect records of each revision. Other copies may be intact. */
   readonly #checksums = new Map<number, number[]>()
+  readonly #tornRevisions: number[] = []
 
   /** Adds the records of a valid leaf that have a sector of zeros, but are not zeros throughout. */
   addZeroed(leaf: Leaf): void {
@@ -37,9 +38,19 @@ export class SuspectValues {
     }
   }
 
-  /** Adds two copies of one record if they differ, unless one of them is suspect already. */
+  /** The revisions in which the newer copy shows both signs, and the older copy has no zeros. */
+  get tornRevisions(): readonly number[] {
+    return this.#tornRevisions
+  }
+
+  /**
+   * Adds the newer copy `a` and the older copy `b` of one record if they differ, unless one of them
+   * is suspect already.
+   */
   addIfDifferent(a: RecordBytes, b: RecordBytes): void {
-    if (a.value.equals(b.value) || this.has(a) || this.has(b)) return
+    if (a.value.equals(b.value)) return
+    if (this.has(a) && !this.has(b)) this.#tornRevisions.push(a.main)
+    if (this.has(a) || this.has(b)) return
     this.add(a)
     this.add(b)
   }

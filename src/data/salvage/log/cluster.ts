@@ -13,6 +13,8 @@ export interface MemberCluster {
   readonly members: readonly MemberRecord[]
   /** The member to which the files belong, if it is known. */
   readonly local: MemberRecord | undefined
+  /** The last known record of that member, even if it was removed. */
+  readonly localRecord: MemberRecord | undefined
 }
 
 /** The members after the entry at `index`. */
@@ -55,7 +57,10 @@ export async function findCluster(
     }
   })
   const isOnly = memberId === undefined && members.length === 1
-  return { members, local: members.find(({ id }) => isOnly || id === memberId) }
+  const local = members.find(({ id }) => isOnly || id === memberId)
+  const ownRecords = records.filter(({ id }) => id === memberId)
+  const localRecord = local ?? ownRecords.find(({ name }) => name !== '') ?? ownRecords[0]
+  return { members, local, localRecord }
 }
 
 async function readNewestMembers(snapDir: string, files: Files): Promise<MemberList | undefined> {

@@ -59,15 +59,24 @@ export async function findLogEnd(
     voterCount > 1 &&
       `the cluster has ${voterCount} voting members; the others may have newer data`,
   ]
-  // Only a restore writes a snapshot in term 1, because the first election begins term 2.
-  const isRestored = positions.some(({ index, term }) => index > 0 && term === 1)
   return {
     endIndex,
     reachedIndex,
-    startsEmpty: log.firstIndex === 1 && !isRestored,
+    startsEmpty: await logStartsEmpty(survey, facts.snapDir, files),
     problem: problems.find((it) => it !== false),
     notices: notices.filter((it) => it !== false),
   }
+}
+
+/** Returns whether the log begins with the first entry of a cluster that was not restored. */
+export async function logStartsEmpty(
+  { log, snapshots }: LogSurvey,
+  snapDir: string,
+  files: Files,
+): Promise<boolean> {
+  const positions = [...snapshots, ...(await listSnapPositions(snapDir, files))]
+  // Only a restore writes a snapshot in term 1, because the first election begins term 2.
+  return log.firstIndex === 1 && !positions.some(({ index, term }) => index > 0 && term === 1)
 }
 
 /** Returns the positions in the names of the .snap files, which even a damaged file keeps. */

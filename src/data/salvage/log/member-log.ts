@@ -54,6 +54,11 @@ export class MemberLog {
     return this.#runs.at(-1)?.through ?? 0
   }
 
+  /** The size of the frames that hold the entries. */
+  get sizeBytes(): number {
+    return this.#chunks.reduce((sum, { start, end }) => sum + end - start, 0)
+  }
+
   /** Returns the highest index such that no entry between `index` and it is missing. */
   contiguousThrough(index: number): number {
     return this.#runs.find((run) => run.after <= index && index < run.through)?.through ?? index

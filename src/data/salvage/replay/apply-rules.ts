@@ -27,6 +27,11 @@ export class ApplyRules {
     this.#options = options
   }
 
+  /** Whether a disputed request has been applied. */
+  get hasDispute(): boolean {
+    return this.#hasDispute
+  }
+
   /** Returns the other rules, if they could have led to another result so far. */
   alternative(): ApplyRules | undefined {
     return this.#hasDispute ? new ApplyRules({ ...this.#options, isLenient: true }) : undefined

@@ -9,7 +9,7 @@ import { type KeyRecord, type LeafStore, viewOf, withValue } from '../database/l
 import type { PageScan } from '../database/page-scan.js'
 import type { IndexRange, MemberLog } from '../log/member-log.js'
 import type { LogSurvey } from '../log/survey.js'
-import { type DamagedValue, mergeRanges, overlapsRanges } from '../report.js'
+import { type DamagedValue, mergeRanges, overlapsRanges, type RevisionRange } from '../report.js'
 import type { Section } from './alignment.js'
 
 interface RepairDeps {
@@ -28,17 +28,25 @@ const repairsMax = 100
 /** Further damaged values are reported only by their revisions. */
 const namedKeysMax = 20
 
+export interface RepairedHistory extends KeyHistory {
+  readonly repairedCount: number
+  readonly damaged: readonly DamagedValue[]
+  /** The gaps whose records the log contradicts. The other damaged values are only suspect. */
+  readonly contradicted: readonly RevisionRange[]
+}
+
 /** Returns the repaired history. A revision that cannot be repaired becomes a gap. */
 export async function repairValues(
   history: KeyHistory,
   sections: readonly Section[],
   { scan, store, survey: { log, puts }, consistentIndex }: RepairDeps,
-): Promise<KeyHistory & { repairedCount: number; damaged: readonly DamagedValue[] }> {
+): Promise<RepairedHistory> {
   const leaves = [...history.leaves]
   const gaps = [...history.gaps]
   let repairedCount = 0
 
   const damaged: DamagedValue[] = []
+  const contradicted: RevisionRange[] = []
 
   function addDamaged(record: KeyRecord): void {
     gaps.push({ from: record.main, to: record.main })
@@ -61,6 +69,7 @@ export async function repairValues(
     // Without this evidence, the record's entry may just be missing from the log.
     const isSolePut = logged !== undefined && typeof puts.find(key, logged) === 'number'
     if (isSolePut || support > 0) addDamaged(record)
+    if (support > 0) contradicted.push({ from: record.main, to: record.main })
     return record
   }
 
@@ -69,7 +78,7 @@ export async function repairValues(
     const range = { after: start.index, through: end ? end.index - 1 : consistentIndex }
     if (unlogged.length > repairsMax) {
       const isCovered = start.support > 0 && log.covers(range) && !puts.hasKeptValues
-      if (isCovered) for (const main of unlogged) gaps.push({ from: main, to: main })
+      if (isCovered) for (const main of unlogged) contradicted.push({ from: main, to: main })
       continue
     }
     for (const main of unlogged) {
@@ -93,7 +102,13 @@ export async function repairValues(
       if (scan.suspects.has(record) && puts.find(key, value) === 'absent') addDamaged(record)
     }
   }
-  return { leaves, gaps: mergeRanges(gaps), repairedCount, damaged }
+  return {
+    leaves,
+    gaps: mergeRanges(gaps.concat(contradicted)),
+    repairedCount,
+    damaged,
+    contradicted: mergeRanges(contradicted),
+  }
 }
 
 /**

@@ -5,24 +5,20 @@
 import type { Files } from '../../../platform/files.js'
 import { silentLog } from '../../../platform/log.js'
 import { type Entry, EntryType } from '../../../protocol/etcd/gen/raft.js'
+import type { Request } from '../../../protocol/etcd/gen/v2.js'
 import { decodeBucket } from '../../../storage/apply/restore.js'
 import type { Database } from '../../../storage/bbolt/reader.js'
 import { segmentPaths } from '../../../storage/data-dir.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import * as schema from '../../../storage/schema.js'
-import { snapFileName } from '../../../storage/snap-file.js'
+import { type SnapFile, snapFileName } from '../../../storage/snap-file.js'
 import { decodeV2Request } from '../../../storage/v2-request.js'
-import { readWal, readWalSnapshots, type SnapshotPosition } from '../../../storage/wal/reader.js'
+import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
 import { unpackSnapshot } from '../file/compressed.js'
 import { openSnapshot } from '../keys/key-bucket.js'
 import type { Progress } from '../progress.js'
 import { findStoppedDatabase } from '../wal/member-records.js'
-import {
-  applyConfChanges,
-  membersAtSnapshot,
-  readSnapFile,
-  type WalMember,
-} from '../wal/wal-members.js'
+import { membersAtSnapshot, readSnapFile, type WalMember } from '../wal/wal-members.js'
 import { type SnapshotReport, verifySnapshot } from './verify.js'
 
 export interface SnapshotInspection {
@@ -52,6 +48,7 @@ export interface DatabaseInfo {
   /** Undefined for etcd 3.4 and earlier, or if the members have not agreed on a version yet. */
   readonly clusterVersion: string | undefined
   readonly members: readonly schema.MemberRecord[]
+  readonly removedIds: readonly bigint[]
 }
 
 export interface WalInfo {
@@ -65,13 +62,15 @@ export interface WalInfo {
   readonly isTorn: boolean
   /** Whether that write claims 10 MiB or more. etcd 3.4 does not truncate such a write. */
   readonly endsInInvalidLength: boolean
-  /**
-   * The members according to the WAL, as etcd 3.5 and earlier see them, or undefined if they cannot
-   * be determined.
-   */
-  readonly members: ReadonlyMap<bigint, WalMember> | undefined
-  /** The number of v2 API requests that the member replays at startup. */
-  readonly v2RequestCount: number
+  readonly memberId: bigint
+  /** The members at the newest Raft snapshot, or undefined if they cannot be determined. */
+  readonly snapshotMembers: readonly WalMember[] | undefined
+  /** The newest intact .snap file, from which etcd up to 3.6 starts. */
+  readonly snapFile: SnapFile | undefined
+  /** The configuration changes after the newest Raft snapshot, committed or not. */
+  readonly confChanges: readonly Entry[]
+  /** The v2 API requests that the member replays at startup, without their values. */
+  readonly v2Requests: readonly Pick<Request, 'Method' | 'Path'>[]
 }
 
 /**
@@ -84,7 +83,7 @@ export async function inspectSnapshot(
 ): Promise<SnapshotInspection> {
   const { files, walDir = `${path}/member/wal` } = options
   const isDirectory = (await files.stat(path))?.isDirectory === true
-  const file = isDirectory ? await findStoppedDatabase(path, files) : path
+  const file = isDirectory ? await findStoppedDatabase(path, files, walDir) : path
   await using unpacked = await unpackSnapshot(file, options)
   const isMissing = isDirectory && !(await files.exists(file))
   const report = isMissing
@@ -100,7 +99,7 @@ export async function inspectSnapshot(
   }
   try {
     const dirs = { snapDir: `${path}/member/snap`, walDir }
-    return { ...inspection, wal: await readWalInfo(dirs, database?.consistentIndex, files) }
+    return { ...inspection, wal: await readWalInfo(dirs, files) }
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error
     return { ...inspection, wal: { problem: error.message } }
@@ -124,6 +123,9 @@ async function readDatabaseInfo(file: string, files: Files): Promise<DatabaseInf
     storageVersion: (await database.get('meta', schema.metaKey.storageVersion))?.toString(),
     clusterVersion: (await database.get('cluster', schema.clusterKey.clusterVersion))?.toString(),
     members: await readMembers(database),
+    removedIds: await decodeBucket(database, 'members_removed', ({ key }) =>
+      schema.parseMemberHex(key.toString()),
+    ),
   }
 }
 
@@ -132,37 +134,38 @@ const readMembers = (database: Database): Promise<schema.MemberRecord[]> =>
 
 async function readWalInfo(
   { snapDir, walDir }: { snapDir: string; walDir: string },
-  consistentIndex = 0,
   files: Files,
 ): Promise<WalInfo> {
-  const options = { files, log: silentLog }
+  const keepsData = (entry: Entry): boolean => isConfChange(entry) || !!v2RequestOf(entry)
+  const options = { files, log: silentLog, keepsData }
   const records = await readWalSnapshots(walDir, options)
   const newest = records.at(-1) ?? { index: 0, term: 0 }
-  const snapshotMembers = await membersAtSnapshot(snapDir, newest, files)
-  const { entries, hardState, lastIndex, end } = await readWal(walDir, newest, options)
+  const wal = await readWal(walDir, newest, options)
   // Up to etcd 3.6, a member starts from the newest snapshot whose .snap file is intact.
-  let start: SnapshotPosition = { index: 0, term: 0 }
-  for (const record of records) if (await readSnapFile(snapDir, record, files)) start = record
-  const canStart =
-    start.index === newest.index || (await unlessDamaged(() => readWal(walDir, start, options)))
+  let snapFile: SnapFile | undefined
+  for (const record of records) snapFile = (await readSnapFile(snapDir, record, files)) ?? snapFile
+  const start = snapFile ?? { index: 0, term: 0 }
+  const replayed =
+    start.index === newest.index ? wal : await unlessDamaged(() => readWal(walDir, start, options))
   return {
     snapshotIndex: newest.index,
-    unusableSnapFile: canStart ? undefined : `${snapDir}/${snapFileName(newest)}`,
-    lastIndex,
-    commitIndex: hardState.commit,
-    endsInInvalidLength: (end.claimedBytes ?? 0) >= 10 * 1024 * 1024,
-    isTorn: end.torn !== undefined,
-    // Ignore the entries after the consistent index, so that the result can be compared with the
-    // members in the database.
-    members:
-      snapshotMembers &&
-      applyConfChanges(
-        snapshotMembers,
-        entries.filter(({ Index }) => Index <= consistentIndex),
-      ),
-    v2RequestCount: entries.filter(isV2Request).length,
+    unusableSnapFile: replayed ? undefined : `${snapDir}/${snapFileName(newest)}`,
+    lastIndex: wal.lastIndex,
+    commitIndex: wal.hardState.commit,
+    endsInInvalidLength: (wal.end.claimedBytes ?? 0) >= 10 * 1024 * 1024,
+    isTorn: wal.end.torn !== undefined,
+    memberId: wal.metadata.nodeId,
+    snapshotMembers: await membersAtSnapshot(snapDir, newest, files),
+    snapFile,
+    confChanges: wal.entries.filter(isConfChange),
+    v2Requests: (replayed ?? wal).entries.flatMap((entry) => {
+      const request = v2RequestOf(entry)
+      return request === undefined ? [] : [{ Method: request.Method, Path: request.Path }]
+    }),
   }
 }
 
-const isV2Request = ({ Type, Data }: Entry): boolean =>
-  Type === EntryType.EntryNormal && Data !== undefined && decodeV2Request(Data) !== undefined
+const isConfChange = ({ Type }: Entry): boolean => Type === EntryType.EntryConfChange
+
+const v2RequestOf = ({ Type, Data }: Entry): Request | undefined =>
+  Type === EntryType.EntryNormal && Data !== undefined ? decodeV2Request(Data) : undefined

@@ -50,12 +50,16 @@ export async function openMemberRecords(
  * Returns the path of a stopped member's database. Throws SnapshotError if there is none or the
  * member is running.
  */
-export async function findStoppedDatabase(dataDir: string, files: Files): Promise<string> {
+export async function findStoppedDatabase(
+  dataDir: string,
+  files: Files,
+  walDir = `${dataDir}/member/wal`,
+): Promise<string> {
   if (!(await files.exists(`${dataDir}/member`))) {
     throw new SnapshotError(`${dataDir} is not an etcd data directory: it has no "member" folder`)
   }
   const file = await findNewestDatabase(`${dataDir}/member/snap`, files)
-  await checkStopped(dataDir, file, files)
+  await checkStopped({ dataDir, file, walDir }, files)
   return file
 }
 
@@ -91,7 +95,10 @@ async function readConsistentIndex(database: Database): Promise<number> {
 }
 
 /** Throws if the member is running, because its database would change while it is read. */
-async function checkStopped(dataDir: string, file: string, files: Files): Promise<void> {
+async function checkStopped(
+  { dataDir, file, walDir }: { dataDir: string; file: string; walDir: string },
+  files: Files,
+): Promise<void> {
   const inUseError = (holder: string): SnapshotError =>
     new SnapshotError(`${dataDir} is in use by ${holder}: stop it, or read from its endpoint`)
   const lockFile = `${dataDir}/member/tsctl.lock`
@@ -99,7 +106,7 @@ async function checkStopped(dataDir: string, file: string, files: Files): Promis
   if (owner !== '' && (await (await currentProcessOwner(files)).isAlive(owner, lockFile))) {
     throw inUseError(`process ${pidFromIdentity(owner)}`)
   }
-  const segments = await segmentPaths(`${dataDir}/member/wal`, files)
+  const segments = await segmentPaths(walDir, files)
   // On Windows an open file counts as locked, and other readers keep the database open.
   const skipsDatabase = process.platform === 'win32' && segments.length > 0
   const locked = await findFileLockedByEtcd(skipsDatabase ? segments : [file, ...segments], files)
@@ -128,7 +135,10 @@ export async function readUnappliedRequests(
   const from = (await readWalSnapshots(walDir, options)).findLast(
     (snapshot) => snapshot.index <= index,
   )
-  const { entries, hardState } = await readWal(walDir, from ?? { index: 0, term: 0 }, options)
+  const { entries, hardState } = await readWal(walDir, from ?? { index: 0, term: 0 }, {
+    ...options,
+    keepsData: ({ Index }) => Index > index,
+  })
   const unapplied = entries.filter(({ Index }) => Index > index)
   // The only voter of a cluster commits its whole log at startup. With several voters, entries
   // after the commit index are excluded, because the others may have committed different ones.

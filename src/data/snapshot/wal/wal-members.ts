@@ -50,6 +50,16 @@ export async function membersAtSnapshot(
   return [...confState.voters.map(toMember(false)), ...confState.learners.map(toMember(true))]
 }
 
+/** Returns the configuration changes among `entries`, each with the member that it concerns. */
+export const listConfChanges = (
+  entries: readonly Entry[],
+): { index: number; id: bigint; isRemoval: boolean }[] =>
+  entries.flatMap(({ Type, Data, Index: index }) => {
+    if (Type !== EntryType.EntryConfChange || Data === undefined) return []
+    const { type, node_id: id } = ConfChange.decode(Data)
+    return [{ index, id, isRemoval: type === ConfChangeType.ConfChangeRemoveNode }]
+  })
+
 /**
  * Applies the configuration changes in `entries`, the log entries after the snapshot in order, to
  * the members at the snapshot.
@@ -71,7 +81,14 @@ export function applyConfChanges(
     if (change?.promote && existing) members.set(id, { ...existing, isLearner: false })
     else if (type === ConfChangeType.ConfChangeUpdateNode && existing) {
       members.set(id, { ...existing, peerUrls: change?.peerUrls ?? existing.peerUrls })
-    } else members.set(id, { id, peerUrls: change?.peerUrls ?? [], isLearner })
+    } else {
+      const peerUrls = change?.peerUrls ?? []
+      // etcd logs a change before it rejects it, as when `member add` is repeated.
+      const isRejected = [...members.values()].some(
+        (other) => other.id !== id && other.peerUrls.some((url) => peerUrls.includes(url)),
+      )
+      if (!isRejected) members.set(id, { id, peerUrls, isLearner })
+    }
   }
   return members
 }

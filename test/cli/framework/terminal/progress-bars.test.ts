@@ -53,6 +53,7 @@ const terminal = { columns: 200 }
 test.each([
   ['snapshot save DIR/second.db', /Saving a snapshot \[={20}\] \d+ kB of \d+ kB/],
   ['snapshot restore DIR/first.db --data-dir DIR/data', /Restoring \S+ \[[=> ]+\] .* of \d+ kB/],
+  ['doctor --from DIR/data', /Checking \S+ \[[=> ]+\] [1-9].* of \d+ MB/],
   ['import DIR/first --to-prefix imported', /Applying \[={20}\] 2 of 2 keys/],
   ['copy app copied', /Planning: 2 changes.*Applying \[={20}\] 2 of 2 keys/s],
   ['export app --to-dir DIR/second', /Exporting \[={20}\] 2 of 2 keys/],

@@ -1,0 +1,128 @@
+// This module reports for `doctor --from` what keeps etcd from starting on undamaged files: a full
+// disk, the owners and modes of the files, and the removal of the member.
+import path from 'node:path'
+import type { MemberExamination } from '../../../data/examination/examine-member.js'
+import type { FileAccess } from '../../../data/examination/file-access.js'
+import type { VolumeSpace } from '../../../data/examination/free-space.js'
+import type { CommandContext } from '../../framework/command.js'
+import { quoteForLocalShell as quote } from '../../framework/hints/suggested-command.js'
+import { humanSize } from '../../output/numbers.js'
+import { type FileFinding, okFileFinding } from './finding.js'
+import { type CheckedPaths, formatCommandOfOthers, readCluster } from './recovery-remedy.js'
+
+export function* checkStartConditions(
+  paths: CheckedPaths,
+  { volumes, access, hasProxyDir }: MemberExamination,
+): Iterable<FileFinding> {
+  yield* volumes.length === 0 ? [unchecked('space')] : volumes.map(checkSpace)
+  yield access === undefined ? unchecked('access') : checkAccess(access)
+  if (!hasProxyDir) return
+  const proxyDir = path.join(paths.path, 'proxy')
+  yield {
+    step: 'access',
+    result: 'failure',
+    problem: 'proxyDirectory',
+    seen: `${proxyDir} exists, so etcd fails with "both member and proxy directories exist"`,
+    remedy: `rename it: mv ${quote(proxyDir)} ${quote(`${proxyDir}.old`)}`,
+  }
+}
+
+const unchecked = (step: FileFinding['step']): FileFinding => ({
+  ...okFileFinding(step, 'it cannot be checked on this system'),
+  isIncomplete: true,
+})
+
+function checkSpace(volume: VolumeSpace): FileFinding {
+  const { mountPoint, freeBytes, neededBytes } = volume
+  const failure = (problem: string, state: string, remedy: string): FileFinding => {
+    const seen = `the file system at ${mountPoint} ${state}`
+    return { step: 'space', result: 'failure', problem, seen, remedy }
+  }
+  const enlarge = "or enlarge the file system; do not delete any of the member's files"
+  if (volume.isReadOnly) {
+    return failure(
+      'readOnlyDisk',
+      'is read-only, so etcd cannot start there',
+      'if the kernel log shows no disk errors, make it writable: ' +
+        `mount -o remount,rw ${quote(mountPoint)}`,
+    )
+  }
+  if (volume.lacksInodes) {
+    return failure(
+      'noInodes',
+      'has no free inodes, so etcd fails with "no space left on device"',
+      `delete some other files, ${enlarge}`,
+    )
+  }
+  if (freeBytes < neededBytes) {
+    return failure(
+      'fullDisk',
+      `has ${humanSize(freeBytes)} free, but etcd needs ${humanSize(neededBytes)}; ` +
+        'it fails with "no space left on device" when it starts, or at a later write',
+      `free more than ${humanSize(neededBytes - freeBytes)}, ${enlarge}`,
+    )
+  }
+  return okFileFinding('space', `${humanSize(freeBytes)} free at ${mountPoint}`)
+}
+
+function checkAccess({ user: { uid, gid }, denied }: FileAccess): FileFinding {
+  const [first] = denied
+  if (first === undefined) {
+    const seen =
+      uid === 0
+        ? 'all files belong to root, so etcd must run as root'
+        : `etcd can use the files if it runs as user ${uid}`
+    return okFileFinding('access', seen)
+  }
+  // The commands are recursive, so they name only the outermost paths.
+  const outermost = denied
+    .map(({ file }) => file)
+    .filter((file, _, all) => !all.some((other) => file.startsWith(other + path.sep)))
+    .map(quote)
+    .join(' ')
+  const hasOtherOwner = denied.some((it) => it.uid !== uid)
+  const hasWrongMode = denied.some(({ mode, needs }) => ((mode >> 6) & needs) !== needs)
+  const commands = [
+    hasOtherOwner && `chown -R ${uid}:${gid} ${outermost}`,
+    hasWrongMode && `chmod -R u+rwX ${outermost}`,
+  ]
+  return {
+    step: 'access',
+    result: 'failure',
+    problem: hasOtherOwner ? 'wrongOwner' : 'wrongMode',
+    seen:
+      `${first.file} is owned by user ${first.uid} and has mode ${first.mode.toString(8)}, ` +
+      `so etcd fails with "permission denied" if it runs as user ${uid}, ` +
+      'who owns files of this member',
+    remedy: `give that user access: ${commands.filter(Boolean).join(' && ')}`,
+  }
+}
+
+/** Returns a finding if the member was removed from its cluster, or may have been. */
+export async function checkRemoval(
+  ctx: CommandContext,
+  paths: CheckedPaths,
+  { membership, database }: MemberExamination,
+): Promise<FileFinding[]> {
+  if (membership?.removal === undefined) return []
+  const cluster = await readCluster(ctx, paths, database)
+  const { name, peerUrls = [] } = cluster.localRecord ?? {}
+  const addArgs = ['member', 'add', name || 'NAME', '--peer-urls', peerUrls.join(',') || 'URL']
+  const dirs = [path.join(paths.path, 'member'), paths.walDir].filter((it) => it !== undefined)
+  const steps = [
+    'set its files aside, add it again, and start etcd with the settings that this prints:',
+    ...dirs.map((dir) => `  mv ${quote(dir)} ${quote(`${path.resolve(dir)}.removed`)}`),
+    `  ${formatCommandOfOthers(addArgs, cluster, ctx)}`,
+  ].join('\n')
+  if (membership.removal === 'committed') {
+    const seen = 'this member was removed from its cluster, so etcd exits at every start'
+    const remedy = `if it should be a member, ${steps}`
+    return [{ step: 'members', result: 'failure', problem: 'removedMember', seen, remedy }]
+  }
+  const seen =
+    "the WAL ends before this member's removal is committed; " +
+    'if the other members have committed it, etcd exits at every start'
+  const list = formatCommandOfOthers(['member', 'list'], cluster, ctx)
+  const remedy = `check whether it is a member: ${list}\nif it is not, but should be, ${steps}`
+  return [{ step: 'members', result: 'failure', problem: 'removedMember', seen, remedy }]
+}

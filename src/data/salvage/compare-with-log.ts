@@ -1,0 +1,205 @@
+// This module finds out whether the last commit of a database, from which etcd starts, has the
+// records that its WAL implies. It recovers that commit as a salvage does, up to the commit's
+// consistent index, and reports every difference. It writes no file.
+//
+// A salvage gives up whatever it cannot verify. Here, a revision counts as wrong only on positive
+// evidence, because a healthy member must pass.
+import path from 'node:path'
+import type { Files } from '../../platform/files.js'
+import type { Random } from '../../platform/random.js'
+import { type Candidate, compareLastCommits } from './candidates.js'
+import { compareRecords } from './database/compare-records.js'
+import type { KeyLeaf } from './database/key-leaf.js'
+import { readKeyTree } from './database/key-tree.js'
+import { type KeyRecord, viewOf } from './database/leaf-store.js'
+import { MemoryScratch, scratchIsFull } from './database/scratch.js'
+import type { Evidence, Recovery } from './evidence.js'
+import { gapRanges, recoverFromCommit } from './from-commit.js'
+import { recoverFromLog } from './from-log.js'
+import { gatherEvidence } from './gather-evidence.js'
+import { logStartsEmpty } from './log/log-end.js'
+import {
+  clipRanges,
+  containsRevision,
+  type DamagedValue,
+  mergeRanges,
+  type RevisionRange,
+  rangeAfter,
+} from './report.js'
+
+export interface RecordComparison {
+  /** The revisions whose records are missing, or contradict the WAL or another copy. */
+  readonly wrong: readonly RevisionRange[]
+  /** The first few wrong records. */
+  readonly examples: readonly DamagedValue[]
+  /** The revisions that show a sign of damage, which a healthy member can show too. */
+  readonly doubtful: readonly RevisionRange[]
+  /** The revision from which on the WAL has the values, or undefined if it has none of them. */
+  readonly loggedFrom: number | undefined
+  /** The newest revision of the database. */
+  readonly revision: number
+}
+
+export interface LogComparison {
+  /** The highest commit index in the WAL, including the records that follow damage. */
+  readonly commitIndex: number
+  /** Undefined if the last commit is unreadable, or the replay needs too much memory. */
+  readonly records: RecordComparison | undefined
+}
+
+export interface ComparisonDeps {
+  readonly files: Files
+  readonly random: Random
+  /** The memory for replayed records. */
+  readonly scratchBytes?: number
+}
+
+/** A healthy member needs only the few records that follow its last unique put. */
+const defaultScratchBytes = 128 * 1024 * 1024
+
+/**
+ * A replay of the whole log also verifies deletions, versions and leases. It stores each record up
+ * to twice, so it is tried only if the log takes at most this share of the scratch.
+ */
+const wholeLogShareMax = 1 / 4
+
+const examplesMax = 3
+
+export async function compareWithLog(
+  { file, walDir }: { file: string; walDir: string },
+  { files, random, scratchBytes = defaultScratchBytes }: ComparisonDeps,
+): Promise<LogComparison> {
+  await using database = await files.open(file, 'read')
+  const scratch = new MemoryScratch(scratchBytes)
+  let commitIndex = 0
+  try {
+    const gathered = await gatherEvidence({ database, walDir }, { files, random, scratch })
+    const { survey, commits } = gathered
+    commitIndex = survey.commitIndex
+    const candidates: Candidate[] = []
+    for (const commit of commits.filter(({ base }) => base !== 'pages'))
+      candidates.push({ commit, tree: await readKeyTree(commit, gathered) })
+    const [last] = candidates
+    if (last?.commit.base !== 'lastCommit') return { commitIndex, records: undefined }
+    await compareLastCommits(candidates, gathered)
+    const evidence = {
+      ...gathered,
+      endIndex: last.commit.consistentIndex,
+      startsEmpty: await logStartsEmpty(survey, path.dirname(file), files),
+    }
+    const replaysAll = survey.log.sizeBytes <= scratchBytes * wholeLogShareMax
+    return { commitIndex, records: await compareCommit(last, evidence, { replaysAll }) }
+  } catch (error) {
+    if (error === scratchIsFull) return { commitIndex, records: undefined }
+    throw error
+  }
+}
+
+/** The differences that have been found so far. */
+class Differences {
+  readonly wrong: RevisionRange[] = []
+  readonly doubtful: RevisionRange[] = []
+  readonly examples: DamagedValue[] = []
+
+  addRecord(record: KeyRecord): void {
+    this.wrong.push({ from: record.main, to: record.main })
+    this.addExample({ key: Buffer.from(viewOf(record).key), revision: record.main })
+  }
+
+  addExample(example: DamagedValue): void {
+    const isListed = this.examples.some(({ revision }) => revision === example.revision)
+    if (!isListed && this.examples.length < examplesMax) this.examples.push(example)
+  }
+}
+
+async function compareCommit(
+  last: Candidate,
+  evidence: Evidence,
+  { replaysAll }: { replaysAll: boolean },
+): Promise<RecordComparison> {
+  const { commit, tree } = last
+  const { survey, startsEmpty, endIndex } = evidence
+  const revision = Math.max(tree.leaves.at(-1)?.lastMain ?? 1, commit.compactRevision)
+  const found = new Differences()
+  const result = (loggedFrom: number | undefined): RecordComparison => ({
+    wrong: mergeRanges(found.wrong),
+    examples: found.examples,
+    doubtful: mergeRanges(found.doubtful),
+    loggedFrom,
+    revision,
+  })
+  if (tree.gaps.length > 0) {
+    for (const range of gapRanges(tree)) found.wrong.push(range)
+    return result(undefined)
+  }
+
+  const canReplayAll =
+    replaysAll && startsEmpty && survey.log.covers({ after: 0, through: endIndex })
+  const replayed = canReplayAll ? await recoverFromLog(tree.leaves, evidence) : undefined
+  if (replayed?.revision === revision) {
+    await addChangedRecords(found, { stored: tree.leaves, recovery: replayed }, evidence)
+    await addMissingRecords(found, { last, replayed }, evidence)
+    return result(1)
+  }
+
+  const recovery = await recoverFromCommit(last, evidence)
+  await addChangedRecords(found, { stored: tree.leaves, recovery }, evidence)
+  const torn = evidence.scan.suspects.tornRevisions.map((main) => ({ from: main, to: main }))
+  const contradicted = mergeRanges([...recovery.contradicted, ...torn])
+  for (const range of contradicted) found.wrong.push(range)
+  for (const damaged of recovery.damagedValues) {
+    if (containsRevision(contradicted, damaged.revision)) found.addExample(damaged)
+  }
+  for (const range of clipRanges(recovery.losses.revisions, { from: 2, to: revision }))
+    found.doubtful.push(range)
+
+  const lacksRecords = recovery.isConfirmed && recovery.revision > revision
+  const divergesAfter =
+    recovery.divergesAfter ?? (lacksRecords ? revision : canReplayAll ? 1 : undefined)
+  if (divergesAfter !== undefined && found.wrong.length === 0) {
+    const list = mayReplayDifferently(recovery, evidence) ? found.doubtful : found.wrong
+    list.push(rangeAfter(divergesAfter))
+  }
+  return result(recovery.loggedFrom)
+}
+
+/** Adds the stored records that the recovery has replaced. */
+async function addChangedRecords(
+  found: Differences,
+  { stored, recovery }: { stored: readonly KeyLeaf[]; recovery: Recovery },
+  { store }: Evidence,
+): Promise<void> {
+  const kept = new Set(recovery.leaves)
+  const replaced = stored.filter((leaf) => !kept.has(leaf))
+  await compareRecords({ stored: replaced, others: recovery.leaves }, store, (record, other) => {
+    if (other !== undefined && !other.value.equals(record.value)) found.addRecord(other)
+    return true
+  })
+}
+
+/** Adds the values that a compaction has to keep, but that the database lacks. */
+async function addMissingRecords(
+  found: Differences,
+  { last: { commit, tree }, replayed }: { last: Candidate; replayed: Recovery },
+  { store, rules }: Evidence,
+): Promise<void> {
+  // etcd 3.4 stores a compaction without its index, and a disputed replay is not compacted.
+  if (commit.compactRevision !== replayed.compactRevision || rules.hasDispute) return
+  const old = await store.slice(replayed.leaves, { from: 0, to: commit.compactRevision - 1 })
+  await compareRecords({ stored: old, others: tree.leaves }, store, (record, other) => {
+    if (other === undefined) found.addRecord(record)
+    return true
+  })
+}
+
+/**
+ * Returns whether a healthy member can have applied a request differently than the replay. Patch
+ * releases disagree about permissions and alarms. etcd 3.4 also stores changes of these and of
+ * leases without their index, so after a restart it can accept a request that it had rejected.
+ */
+function mayReplayDifferently({ settings }: Recovery, { survey, endIndex }: Evidence): boolean {
+  if (settings.auth.enabled !== undefined || settings.alarms.length > 0) return true
+  return survey.events.some(
+    ({ kind, index }) => kind === 'alarm' || (kind === 'revoke' && index > endIndex),
+  )
+}
