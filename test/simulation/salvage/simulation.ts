@@ -62,7 +62,8 @@ export async function simulateSalvage(
     const failures = [...verdict.failures]
     if (options.checksDoctor) {
       const copy = { program, dataDir: path.join(dir, 'copy') }
-      const check = checkDoctor(scenario, damagedDir, copy)
+      const exactState = verdict.outcome === 'exact' ? verdict.state : undefined
+      const check = checkDoctor(scenario, { damagedDir, exactState }, copy)
       failures.push(...(await check.catch((error: Error) => [`doctor: ${error.stack}`])))
     }
     if (options.checksRestore && verdict.state !== undefined) {

@@ -3,6 +3,7 @@ import { setPassword } from '../../../../src/data/snapshot/member/set-password.j
 import { systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
+import type { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import { run } from '../../../cli/framework/run.js'
 import type { Scenario } from '../damage/scenario.js'
 import { writeDirectory } from '../directory.js'
@@ -16,10 +17,13 @@ import {
 import { passwords, type State, toKeyState } from '../model.js'
 import { differingEntries } from './differences.js'
 
-/** If `doctor` accepts the directory `damagedDir`, etcd must start on a copy of it. */
+/**
+ * If `doctor` accepts the directory `damagedDir`, etcd must start on a copy of it. It must also
+ * serve the keys of `exactState`, which is the result of the salvage if that is exact.
+ */
 export async function checkDoctor(
   scenario: Scenario,
-  damagedDir: string,
+  { damagedDir, exactState }: { damagedDir: string; exactState: State | undefined },
   copy: EtcdOptions,
 ): Promise<string[]> {
   const { code, shown } = await run(['doctor', '--from', damagedDir])
@@ -28,13 +32,22 @@ export async function checkDoctor(
   }
   writeDirectory(copy.dataDir, scenario.files)
   try {
-    await using _etcd = await startEtcd(copy)
-    return []
+    await using etcd = await startEtcd(copy)
+    if (exactState === undefined) return []
+    const user = exactState.settings.has('authentication') ? 'root' : undefined
+    await using client = await etcd.connect(user)
+    const { kvs } = await client.kv.range(allKeys, { deadlineMs: 60_000 })
+    return differingEntries(exactState.keys, toKeyStates(kvs)).map(
+      (it) => `doctor: it exits with 0, but etcd serves another key: ${JSON.stringify(it)}`,
+    )
   } catch (error) {
     if (!(error instanceof EtcdStartError)) throw error
     return [`doctor: it exits with 0, but etcd does not start: ${error.message}`]
   }
 }
+
+const toKeyStates = (kvs: readonly KeyValue[]) =>
+  new Map(kvs.map((record) => [record.key.toString(), toKeyState(record)]))
 
 /** etcd must start from the restored snapshot `file`, serve its keys and accept a write. */
 export async function checkRestore(
@@ -57,8 +70,7 @@ export async function checkRestore(
   const callOptions = { deadlineMs: 60_000 }
   const { kvs, header } = await client.kv.range(allKeys, callOptions)
   await client.kv.put({ key: Buffer.from('/probe') }, callOptions)
-  const served = new Map(kvs.map((record) => [record.key.toString(), toKeyState(record)]))
-  const failures = differingEntries(state.keys, served).map(
+  const failures = differingEntries(state.keys, toKeyStates(kvs)).map(
     (difference) => `restore: etcd serves another key: ${JSON.stringify(difference)}`,
   )
   if (bumpRevision === 0 && Number(header?.revision) !== state.revision) {

@@ -1,0 +1,303 @@
+// This module lists the faults of a stopped member, each with the way to follow its remedy.
+import assert from 'node:assert'
+import { chmodSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { eventually } from '../../support/cluster.js'
+import { bytes, callOptions, type Drill, retry } from './drill.js'
+import { listSegments, startWithPurgedWal, startWithTwoSegments } from './healthy-kinds.js'
+import type { Kind } from './kind.js'
+import type { Member } from './member.js'
+
+/** Returns the commands in a text, each of which ends its line. */
+const commandsIn = (text: string): string[] =>
+  text.match(/(?<=: |^ {2})(tsctl|mv|chown|chmod|mount|ETCDCTL_API=2) .*/gm) ?? []
+
+async function pasteCommands(drill: Drill, _subject: Member, remedy: string): Promise<void> {
+  assert(commandsIn(remedy).length > 0, 'the remedy has a command')
+  for (const command of commandsIn(remedy)) await drill.shell(command)
+}
+
+/** Runs the printed salvage, and the restore that it prints. */
+async function salvage(drill: Drill, subject: Member, remedy: string): Promise<void> {
+  const report = await drill.shell(`${commandsIn(remedy).at(-1)} || [ $? = 7 ]`)
+  await pasteCommands(drill, subject, report)
+  subject.dataDir += '.new'
+  subject.walDir &&= `${subject.walDir}.new`
+  // A salvage that says what it has lost is followed by a comparison with its own result.
+  if (report.includes('Nothing is missing')) return
+  await subject.start()
+  await drill.stop(subject)
+}
+
+const marker = 'marked-value'
+
+/** Stops a member whose last writes include a value that starts with `marker`. */
+async function stopWithMarker(drill: Drill, started?: Member): Promise<Member> {
+  const subject = started ?? (await drill.start())
+  await drill.put(subject, '/app/marked', marker.padEnd(1500, 'x'))
+  for (let i = drill.choices.below(4); i > 0; i--)
+    await drill.put(subject, `/app/last-${i}`, `${i}`)
+  return drill.stop(subject)
+}
+
+/** Calls `edit` for each place at which the file has `text`. */
+function editAt(file: string, text: string, edit: (content: Buffer, at: number) => void): void {
+  const content = readFileSync(file)
+  assert(content.includes(text), `${file} has ${text}`)
+  for (let at = content.indexOf(text); at >= 0; at = content.indexOf(text, at + 1))
+    edit(content, at)
+  writeFileSync(file, content)
+}
+
+const fillNextSector = (fill: number | string) => (content: Buffer, at: number) => {
+  const start = Math.ceil((at + marker.length) / 512) * 512
+  content.fill(fill, start, start + 512)
+}
+
+function damaged(
+  name: string,
+  problem: string,
+  damage: (subject: Member, drill: Drill) => unknown,
+  start?: (drill: Drill) => Promise<Member>,
+): Kind {
+  return {
+    name,
+    problem,
+    async create(drill) {
+      const subject = await stopWithMarker(drill, await start?.(drill))
+      await damage(subject, drill)
+      return subject
+    },
+    repair: salvage,
+  }
+}
+
+const tearValue = ({ database }: Member) => editAt(database, marker, fillNextSector(0))
+const lastSegment = (subject: Member): string => listSegments(subject).at(-1) ?? ''
+const startWithSnapshots = (drill: Drill) => drill.start({ flags: ['--snapshot-count=10'] })
+
+/** Keeps a copy of the database as `old.db`, and then writes past several Raft snapshots. */
+async function startWithOldCopy(drill: Drill): Promise<Member> {
+  const subject = await drill.stop(await startWithSnapshots(drill))
+  await drill.shell(`cp ${subject.database} old.db`)
+  await subject.start()
+  await drill.write(subject)
+  return subject
+}
+
+const damageKinds: readonly Kind[] = [
+  damaged('zeroed sector in a value', 'wrongValues', tearValue),
+  damaged('changed bytes in a value', 'wrongValues', ({ database }) =>
+    editAt(database, marker, fillNextSector('y')),
+  ),
+  damaged('changed key', 'wrongValues', ({ database }) =>
+    editAt(database, '/app/marked', (content, at) => content.write('/app/masked', at)),
+  ),
+  damaged('changed version of a key', 'wrongValues', ({ database }) =>
+    // The version is followed by the tag and the two-byte length of the value.
+    editAt(database, marker, (content, at) => content.writeUInt8(9, at - 4)),
+  ),
+  damaged('torn value with a purged WAL', 'wrongValues', tearValue, startWithPurgedWal),
+  damaged('torn value with --wal-dir', 'wrongValues', tearValue, (drill) =>
+    drill.start({ prepare: (subject) => Object.assign(subject, { walDir: `${drill.dir}/wal` }) }),
+  ),
+  damaged(
+    'database of another cluster',
+    'wrongValues',
+    async (subject, drill) => {
+      const other = await drill.addMember()
+      await other.start()
+      await drill.write(other, 20)
+      await other.stop()
+      await drill.shell(`cp ${other.database} ${subject.database}`)
+    },
+    (drill) => drill.start({ flags: ['--snapshot-count=10000'] }),
+  ),
+  damaged('lost meta pages', 'damagedDatabase', ({ database }) =>
+    writeFileSync(database, readFileSync(database).fill(0, 0, 8192)),
+  ),
+  damaged('truncated database', 'damagedDatabase', ({ database }) =>
+    truncateSync(database, 12_288),
+  ),
+  damaged('missing database', 'missingDatabase', (it) => rmSync(it.database), startWithSnapshots),
+  damaged(
+    'database older than the Raft snapshot',
+    'outdatedDatabase',
+    ({ database }, drill) => drill.shell(`cp old.db ${database}`),
+    startWithOldCopy,
+  ),
+  damaged('changed bytes in the WAL', 'damagedLog', (subject) =>
+    editAt(lastSegment(subject), marker, fillNextSector('y')),
+  ),
+  damaged(
+    'missing last WAL segment',
+    'shortLog',
+    (subject) => rmSync(lastSegment(subject)),
+    startWithTwoSegments,
+  ),
+  damaged(
+    'missing .snap files',
+    'damagedSnapFile',
+    ({ dataDir }, drill) => drill.shell(`rm ${dataDir}/member/snap/*.snap`),
+    startWithPurgedWal,
+  ),
+  {
+    name: 'hole in the WAL',
+    problem: 'damagedLog',
+    async create(drill) {
+      const flags = ['--snapshot-count=10000', '--backend-batch-interval=1h']
+      const subject = await drill.start({ flags })
+      await drill.put(subject, '/app/marked', marker.padEnd(1500, 'x'))
+      await drill.write(subject)
+      await drill.stop(subject, { signal: 'SIGKILL' })
+      editAt(lastSegment(subject), marker, fillNextSector(0))
+      return subject
+    },
+    repair: salvage,
+  },
+]
+
+const nobody = 65_534
+
+function unusable(name: string, problem: string, command: string): Kind {
+  return {
+    name,
+    problem,
+    requires: 'root',
+    async create(drill) {
+      const prepare = async (subject: Member): Promise<void> => {
+        chmodSync(drill.dir, 0o755)
+        await drill.shell(`install -d -o ${nobody} -g ${nobody} -m 700 ${subject.dataDir}`)
+        subject.uid = nobody
+      }
+      const subject = await drill.stop(await drill.start({ prepare }))
+      await drill.shell(`cd ${subject.dataDir} && ${command}`)
+      return subject
+    },
+    repair: pasteCommands,
+  }
+}
+
+/** `command` runs on a small file system that holds the member. Its own files go to other/. */
+function onSmallDisk(name: string, problem: string, command: string): Kind {
+  return {
+    name,
+    problem,
+    requires: 'mounts',
+    async create(drill) {
+      await drill.shell('mkdir disk && mount -t tmpfs -o size=150m,nr_inodes=50 none disk')
+      drill.cleanups.push(() => drill.shell('umount -l disk'))
+      const prepare = (it: Member) => Object.assign(it, { dataDir: `${drill.dir}/disk/etcd` })
+      const subject = await drill.stop(await drill.start({ prepare }))
+      await drill.shell(`cd disk && mkdir other && { ${command}; true; }`)
+      return subject
+    },
+    repair: (drill, subject, remedy) =>
+      problem === 'readOnlyDisk'
+        ? pasteCommands(drill, subject, remedy)
+        : drill.shell('rm -r disk/other'),
+  }
+}
+
+const removed = (name: string, { isLeader }: { isLeader: boolean }): Kind => ({
+  name,
+  problem: 'removedMember',
+  async create(drill) {
+    const subject = await drill.start({ size: 3 })
+    const [, other = subject] = drill.members
+    const idOf = async (member: Member) =>
+      (await member.call(({ maintenance }) => maintenance.status())).header?.member_id ?? ''
+    const ID = await idOf(subject)
+    const leader = BigInt(isLeader ? ID : await idOf(other)).toString(16)
+    const endpoints = drill.members.map(({ clientUrl }) => clientUrl)
+    await retry(() => drill.shell(`tsctl --endpoints ${endpoints} move-leader ${leader}`))
+    await other.call(({ cluster }) =>
+      eventually('the removal', async () => {
+        await cluster.memberRemove({ ID }, callOptions).catch(() => {})
+        return (await cluster.memberList({})).members.length === 2 || undefined
+      }),
+    )
+    await eventually('the exit', async () => !subject.isRunning || undefined)
+    return drill.stop(subject, { source: other })
+  },
+  async repair(drill, subject, remedy) {
+    let output = ''
+    for (const command of commandsIn(remedy)) output = await retry(() => drill.shell(command))
+    const cluster = /ETCD_INITIAL_CLUSTER="(.*)"/.exec(output)?.[1]
+    const settings = [`--initial-cluster=${cluster}`, '--initial-cluster-state=existing']
+    subject.flags = [...subject.flags, ...settings]
+    await subject.start()
+    await drill.stop(subject)
+  },
+})
+
+async function takeRaftSnapshot(drill: Drill, subject: Member): Promise<void> {
+  await subject.start(['--snapshot-count=1'])
+  await drill.stop(subject)
+}
+
+function v2Client(name: string, problem: string, request: { path: string; method: string }): Kind {
+  return {
+    name,
+    problem,
+    requires: 'v2',
+    async create(drill) {
+      const subject = await drill.stop(await drill.start({ flags: ['--snapshot-count=10000'] }))
+      await subject.start(['--enable-v2'])
+      const response = await fetch(`${subject.clientUrl}${request.path}`, request)
+      assert(response.ok, await response.text())
+      await drill.stop(subject)
+      if (problem === 'v2Keys') await takeRaftSnapshot(drill, subject)
+      subject.program = drill.programs.upgrade ?? subject.program
+      return subject
+    },
+    async repair(drill, subject, remedy) {
+      const upgrade = subject.program
+      subject.program = drill.programs.server
+      if (commandsIn(remedy).length > 0) {
+        await subject.start(['--enable-v2'])
+        await pasteCommands(drill, subject, remedy)
+        await subject.stop()
+      }
+      await takeRaftSnapshot(drill, subject)
+      subject.program = upgrade
+    },
+  }
+}
+
+const v2Write = { method: 'PUT', path: '/v2/keys/network/config?value=1' }
+
+export const faultKinds: readonly Kind[] = [
+  ...damageKinds,
+  unusable('files of root', 'wrongOwner', 'chown -R 0:0 member'),
+  unusable('data directory of root', 'wrongOwner', 'chown 0:0 . && chmod 755 .'),
+  unusable('read-only database', 'wrongMode', 'chmod 400 member/snap/db'),
+  {
+    ...onSmallDisk('full disk', 'fullDisk', 'cat /dev/zero >other/log'),
+    async observe(_drill, subject) {
+      subject.spawn()
+      if (!(await subject.waitUntilServing())) return subject.exitReason
+      // The database has free pages for a few writes.
+      const put = { key: bytes('/load'), value: Buffer.alloc(500_000) }
+      await subject.call(({ kv }) => kv.put(put, callOptions)).catch(() => {})
+      await eventually('the exit', async () => !subject.isRunning || undefined)
+      return subject.exitReason
+    },
+  },
+  onSmallDisk('no free inodes', 'noInodes', 'touch $(seq -f other/%g 60)'),
+  onSmallDisk('read-only file system', 'readOnlyDisk', 'mount -o remount,ro .'),
+  {
+    name: 'proxy directory',
+    problem: 'proxyDirectory',
+    async create(drill) {
+      const subject = await drill.stop(await drill.start())
+      await drill.shell(`mkdir ${subject.dataDir}/proxy`)
+      return subject
+    },
+    repair: pasteCommands,
+  },
+  removed('removed leader', { isLeader: true }),
+  removed('removed follower', { isLeader: false }),
+  v2Client('v2 keys', 'v2Keys', v2Write),
+  v2Client('v2 write in the WAL', 'v2Writes', v2Write),
+  v2Client('/health with --enable-v2', 'v2Reads', { method: 'GET', path: '/health' }),
+]
