@@ -71,7 +71,9 @@ async function runDoctor({ dataDir, walDir }: Member): Promise<Row[]> {
 /** Starts the member, and returns why it does not accept a write or lacks the expected keys. */
 async function observeMember(drill: Drill, subject: Member): Promise<string | undefined> {
   subject.spawn()
-  if (!(await subject.waitUntilServing())) return `it does not start: ${subject.exitReason}`
+  // Some damage leaves etcd running without ever serving clients.
+  const serves = await subject.waitUntilServing().catch(() => false)
+  if (!serves) return `it does not start: ${subject.exitReason}`
   const put = () => subject.call(({ kv }) => kv.put({ key: Buffer.from('/probe') }, callOptions))
   try {
     await (drill.members.filter(({ isRunning }) => isRunning).length > 1 ? retry(put) : put())
