@@ -11,6 +11,7 @@ import {
 } from 'etcd3/lib/rpc.js'
 import { errorMessage } from '../platform/error-message.js'
 import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
+import { createAbilities } from './abilities.js'
 import { type CallDeps, type CallOptions, type Calls, createCalls } from './calls.js'
 import { createChannel, type OpenedChannel } from './channel.js'
 import { encodeRangeRequest } from './codecs/kv.js'
@@ -100,6 +101,7 @@ function createConnection(
     tls,
     guard,
     userName,
+    abilities: createAbilities(channel, calls),
     get kv() {
       return client(KVClient)
     },

@@ -14,6 +14,7 @@ import type {
 } from '../protocol/etcd/gen/rpc.js'
 import type { Change } from '../protocol/etcd/key-value-view.js'
 import type { Channel } from '../protocol/grpc/client/channel.js'
+import type { Abilities } from './abilities.js'
 import type { CallOptions, RecoveredFailure } from './calls.js'
 import type {
   AuthClient,
@@ -176,6 +177,12 @@ export interface Connection {
   readonly cluster: ClusterClient
   readonly maintenance: MaintenanceClient
   readonly auth: AuthClient
+  /**
+   * What the server supports. A single request needs no check, because it is adapted or refused by
+   * itself. An operation of several requests checks before its first write.
+   * @internal
+   */
+  readonly abilities: Abilities
   /**
    * Logs in now, unless there is no user or already a token. Calls do this by themselves. Throws a
    * ConnectionError if it fails.

@@ -73,6 +73,13 @@ export class CompactedError extends EtcdError {
   }
 }
 
+/** Thrown for a request that the server cannot execute because it is kine. It had no effect. */
+export class UnsupportedError extends EtcdError {
+  constructor(message: string) {
+    super('unsupported', { message })
+  }
+}
+
 /** Describes a problem with the file given for --cert, --key or --cacert. */
 export class FileError extends OperatingError {
   override readonly name = 'FileError'

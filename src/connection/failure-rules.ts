@@ -129,6 +129,13 @@ const rejectionCodes: ReadonlySet<number> = new Set([
   Status.unauthenticated,
 ])
 
+/** Returns whether a server has declined a request with an error for which etcd has no name. */
+export const isUnnamedRejection = (error: unknown): boolean =>
+  error instanceof RpcError &&
+  [Status.unimplemented, Status.invalidArgument, Status.unknown].some((it) => it === error.code) &&
+  etcdErrorCode(error.details) === undefined &&
+  classifyFailure(error) === 'final'
+
 /** Returns the gRPC status behind an error, whether or not the error has been converted. */
 export function statusOf(error: unknown): RpcError | undefined {
   const status = error instanceof EtcdError ? error.cause : error

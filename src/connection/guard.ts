@@ -6,7 +6,7 @@ import { ExitCode } from '../platform/exit-codes.js'
 import { OperatingError } from '../platform/operating-error.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import type { CallEffect, Calls } from './calls.js'
-import { type KeyRange, openEnd } from './key-range.js'
+import { type KeyRange, openEnd, rangesOverlap } from './key-range.js'
 
 export interface GuardRules {
   /** The name of the context, for messages. */
@@ -84,15 +84,6 @@ export function createGuard({
       return new GuardError(`${problem}: nothing was deleted`, { hint, prefixes })
     },
   }
-}
-
-/** Returns whether a key could lie in both ranges. */
-export const rangesOverlap = (first: KeyRange, second: KeyRange): boolean =>
-  isBeforeEnd(first.key, second) && isBeforeEnd(second.key, first)
-
-function isBeforeEnd(key: Buffer, { key: start, range_end: end }: KeyRange): boolean {
-  if (end.length === 0) return key.compare(start) <= 0
-  return end.equals(openEnd) || key.compare(end) < 0
 }
 
 /** The streaming RPCs that only read. */

@@ -33,3 +33,12 @@ export function prefixRange(prefix: Buffer): KeyRange {
 export function fromKeyRange(key: Buffer): KeyRange {
   return { key: key.length === 0 ? openEnd : key, range_end: openEnd }
 }
+
+/** Returns whether a key could lie in both ranges. */
+export const rangesOverlap = (first: KeyRange, second: KeyRange): boolean =>
+  isBeforeEnd(first.key, second) && isBeforeEnd(second.key, first)
+
+function isBeforeEnd(key: Buffer, { key: start, range_end: end }: KeyRange): boolean {
+  if (end.length === 0) return key.compare(start) <= 0
+  return end.equals(openEnd) || key.compare(end) < 0
+}

@@ -3,27 +3,21 @@
 
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
+import { UnsupportedError } from './errors.js'
 
-const codesByWireText = new Map<string, 'noPasswordUser' | 'permissionDenied' | 'unsupported'>([
+const codesByWireText = new Map<string, 'noPasswordUser' | 'permissionDenied'>([
   ['auth: authentication failed, password was given for no password user', 'noPasswordUser'],
   // Before 3.6, etcd sends this for maintenance calls such as Defragment and Snapshot.
   ['auth: permission denied', 'permissionDenied'],
-  // Kine, which emulates etcd for Kubernetes, sends these for requests that Kubernetes never makes.
-  ['alarm is not supported', 'unsupported'],
-  ['etcdserver: unsupported operations in txn request', 'unsupported'],
 ])
 
 export const unnamedErrorCode = (error: unknown) =>
   error instanceof RpcError ? codesByWireText.get(error.details) : undefined
 
-/** Older releases of kine put the request or its field into the text, with the status Unknown. */
-const olderKinePattern = /^unsupported transaction: |^\w+ is unsupported$/
-
 /** Returns whether the server does not implement the request. */
 export const isUnsupported = (error: unknown): boolean =>
-  (error instanceof RpcError &&
-    (error.code === Status.unimplemented || olderKinePattern.test(error.details))) ||
-  unnamedErrorCode(error) === 'unsupported'
+  error instanceof UnsupportedError ||
+  (error instanceof RpcError && error.code === Status.unimplemented)
 
 /** Returns whether a login failed because the user does not exist or has another or no password. */
 export const isPasswordRejected = (error: unknown): boolean =>

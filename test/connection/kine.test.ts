@@ -1,42 +1,95 @@
-// Tests tsctl against a fake of kine, the etcd replacement in k3s. Read commands must find every
-// key, and features that kine lacks must not be reported as failures.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+// Tests what needs more than one command on a real kine: moving all keys to etcd, following
+// changes, and the client library. test/conformance/kine-commands.test.ts runs each command.
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { Etcd, EtcdError } from '../../src/sdk/client/client.js'
+import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
-import { startKine } from '../support/kine.js'
-import type { FakeServer } from './fake-server.js'
+import { eventually } from '../support/cluster.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { describeWithKine, type RealKine, startKine } from '../support/real-kine.js'
+import { connected } from './connecting.js'
 
-let kine: FakeServer
-beforeAll(async () => {
-  kine = await startKine({ '/a/x': '1', '/registry/health': 'well', last: 'z' })
-})
-afterAll(() => kine?.[Symbol.asyncDispose]())
+describeWithKine('kine', () => {
+  let kine: RealKine
+  let etcd: EmbeddedServer
+  /** The prefix of all keys. An older release of kine can list only those that begin with /. */
+  let root: string
 
-const tsctl = async (...args: string[]) => {
-  const { code, stdout, stderr } = await run([...args, `--endpoints=${kine.endpoint}`], {
-    connection: 'real',
+  async function tsctl(server: { endpoint: string }, args: readonly string[], stdin?: string) {
+    const argv = [`--endpoints=${server.endpoint}`, ...args]
+    const { code, stdout, stderr } = await run(argv, { connection: 'real', stdin: stdin ?? '' })
+    expect(code, stderr).toBe(0)
+    return `${stdout}`
+  }
+
+  /** Returns each key in etcd with its value and the TTL of its lease. */
+  async function readEtcd(): Promise<string[]> {
+    await using connection = await connected(etcd.endpoint)
+    const { kvs } = await connection.kv.range({ key: Buffer.of(0), range_end: Buffer.of(0) })
+    const lines = kvs.map(async ({ key, value, lease: ID }) => {
+      const ttl = ID === '0' ? '' : (await connection.lease.leaseTimeToLive({ ID })).grantedTTL
+      return `${key} ${value} ${ttl}`.trim()
+    })
+    return (await Promise.all(lines)).filter((line) => !line.startsWith('/.tsctl/'))
+  }
+
+  const allKeys = () => [
+    '/registry/events/e event 3600',
+    '/registry/health {"health":"true"}',
+    '/registry/pods/p 2',
+    ...(root === '' ? ['zebra z'] : []),
+  ]
+
+  beforeEach(async () => {
+    kine = await startKine()
+    etcd = await startEmbedded({ storage: 'memory' })
+    await using connection = await connected(kine.endpoint)
+    root = (await connection.abilities.has('keyRanges')) ? '' : '/'
+    await tsctl(kine, ['put', '/registry/events/e', 'event', '--ttl=1h'])
+    await tsctl(kine, ['put', '/registry/pods/p', '1'])
+    await tsctl(kine, ['put', '/registry/pods/p', '2'])
+    await tsctl(kine, ['put', 'zebra', 'z'])
+    // The API server records a compaction in this way, after which kine lists the key twice.
+    const record = 'version("compact_rev_key") = "0"\n\nput compact_rev_key 3\n\n'
+    await tsctl(kine, ['txn'], `${record}get compact_rev_key\n\n`)
   })
-  return { code, stdout: `${stdout}`, stderr }
-}
+  afterEach(() => Promise.all([kine, etcd].map((server) => server[Symbol.asyncDispose]())))
 
-test('find lists all keys, and export reads the keys under a prefix', async () => {
-  expect(await tsctl('find')).toEqual({
-    code: 0,
-    stdout: '/a/x\n/registry/health\nlast\n',
-    stderr: '',
+  test('export and import move all keys to etcd', async () => {
+    const exported = await tsctl(kine, ['export', root])
+    await tsctl(etcd, ['import', '-', '--leases=renew'], exported)
+    expect(await readEtcd()).toEqual(allKeys())
   })
-  const { code, stdout } = await tsctl('export', '/a')
-  expect([code, stdout.split('\n').slice(1, 3)]).toEqual([
-    0,
-    ['{"key":"/a/x","value":"1"}', '{"end":1}'],
-  ])
-})
 
-test('doctor and status report healthy although kine has no leader, alarms or transactions', async () => {
-  expect(await tsctl('doctor')).toMatchObject({
-    code: 0,
-    stderr: expect.stringMatching(/^not measured: disk, .*\n(not measured: .*\n)*$/),
+  test('copy moves all keys to etcd', async () => {
+    await tsctl(etcd, ['copy', root, `--from=http://${kine.endpoint}`, '--leases=renew'])
+    expect(await readEtcd()).toEqual(allKeys())
   })
-  const { code, stdout } = await tsctl('status')
-  expect(code).toBe(0)
-  expect(stdout).toMatch(/^kine +leader +healthy /m)
+
+  test('a mirror copies the existing keys and later changes', async () => {
+    const clusters = [`--endpoints=${kine.endpoint}`, `--to=http://${etcd.endpoint}`]
+    const agent = liveRun(['mirror', 'follow', root, ...clusters])
+    await agent.waitForOutput(/following the source/)
+    expect(await readEtcd()).toEqual(allKeys().slice(1))
+    await tsctl(kine, ['del', '/registry/pods/p'])
+    await eventually('the deletion is mirrored', async () =>
+      (await readEtcd()).includes('/registry/pods/p 2') ? undefined : true,
+    )
+    agent.interrupt()
+    expect(await agent.code).toBe(0)
+  })
+
+  test('the client library works, or refuses with the code unsupported', async () => {
+    await using client = new Etcd({ endpoints: [kine.endpoint], timeout: 60_000 })
+    expect(await client.update('/registry/pods/p', (value) => `${value}!`)).toBe('2!')
+    expect(await client.put('/registry/pods/p', '3', { ifAbsent: true })).toBe(false)
+    expect(await client.delete('/registry/pods/p')).toBeTruthy()
+    expect(await client.get('/registry/pods/p')).toBeUndefined()
+    for (const call of [() => client.lock('name'), () => client.lease('1m')]) {
+      const error = await call().catch((thrown: unknown) => thrown)
+      expect(error).toBeInstanceOf(EtcdError)
+      expect(error).toMatchObject({ code: 'unsupported', isOutcomeUnknown: false })
+      expect(String(error)).toContain('is kine, which does not support')
+    }
+  })
 })

@@ -5,6 +5,7 @@ import { openSession } from '../../src/connection/concurrency/session.js'
 import type { Connection } from '../../src/connection/connect.js'
 import { LeaseExpiry, readClocks } from '../../src/connection/lease-expiry.js'
 import { LeaseKeepAliveResponse } from '../../src/protocol/etcd/gen/rpc.js'
+import { allAbilities } from '../support/all-abilities.js'
 import { createManualClock } from '../support/manual-clock.js'
 
 /** Returns a clock whose time the test sets and whose timers never fire. */
@@ -64,6 +65,7 @@ test.for(['aborted', 'reason', 'throwIfAborted', 'AbortSignal.any'])(
     skip(accessor === 'AbortSignal.any' && !doesAnyReadAborted(), 'this Node bypasses the getter')
     const { clock, time } = stoppedTimers()
     const connection = {
+      abilities: allAbilities,
       clock,
       lease: { leaseGrant: async () => ({ ID: '7', TTL: '10' }) },
       async *keepAlive(_id: string, { signal }: { signal: AbortSignal }) {

@@ -13,6 +13,7 @@ import {
   type Session,
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
+import { UnsupportedError } from '../../connection/errors.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import {
   argToBytes,
@@ -110,6 +111,7 @@ async function runListen(ctx: CommandContext, connection: Connection, name: Buff
     }
   } catch (cause) {
     if (interrupts.signal.aborted) return
+    if (cause instanceof UnsupportedError) throw cause
     throw new CommandError('elect: observer lost', { cause })
   } finally {
     interrupts.stop()

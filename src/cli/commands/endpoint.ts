@@ -2,7 +2,7 @@
 // together.
 
 import type { Connection } from '../../connection/connect.js'
-import { ConnectionError } from '../../connection/errors.js'
+import { ConnectionError, UnsupportedError } from '../../connection/errors.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import type {
@@ -120,8 +120,8 @@ async function describeAlarms({ maintenance }: Connection, budget: Budget): Prom
     if (alarms.length === 0) return ''
     const names = alarms.map(({ alarm }) => `${alarmNames.get(alarm) ?? 'UNKNOWN'} `)
     return `Active Alarm(s): ${names.join('')}`
-  } catch {
-    return 'Unable to fetch the alarm list'
+  } catch (error) {
+    return error instanceof UnsupportedError ? '' : 'Unable to fetch the alarm list'
   }
 }
 

@@ -151,6 +151,10 @@ export const findCommand = defineCommand({
           'failure',
         )
       }
+      if (order === 'version') {
+        const call = ctx.startCommandTimeout()()
+        await source.liveCluster?.connection.abilities.require('keyVersions', call)
+      }
       if (options.deleted === undefined) {
         return printKeys(ctx, source, { ...listing, detail, keepsValues: decoding !== undefined })
       }

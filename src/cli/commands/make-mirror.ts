@@ -169,6 +169,7 @@ async function runMirror(
     await destination.kv.txn({ success }, { signal })
     report(success.length)
   }
+  await destination.abilities.require('transactions', { signal })
   let startRevision = options.fromRevision
   if (startRevision === 0n) {
     const deps = { connection: source, clock, call: { signal } }

@@ -54,7 +54,10 @@ class KeyExistsError extends OperatingError {
   readonly code = 'keyExists'
 }
 
-type RegistrationConnection = Pick<Connection, 'kv' | 'watch' | 'lease' | 'keepAlive' | 'clock'>
+type RegistrationConnection = Pick<
+  Connection,
+  'abilities' | 'kv' | 'watch' | 'lease' | 'keepAlive' | 'clock'
+>
 
 /** Writes the key and starts maintaining it. Throws if the initial write fails. */
 export async function register(

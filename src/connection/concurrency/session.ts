@@ -63,12 +63,19 @@ class SessionExpiry extends LeaseExpiry {
 
 /** Grants a lease and starts keeping it alive. */
 export async function openSession(
-  { lease, keepAlive, clock }: Pick<Connection, 'lease' | 'keepAlive' | 'clock'>,
+  {
+    lease,
+    keepAlive,
+    clock,
+    abilities,
+  }: Pick<Connection, 'lease' | 'keepAlive' | 'clock' | 'abilities'>,
   ttlSeconds: number,
   { onError, ...grantOptions }: CallOptions & { onError?: SessionErrorListener } = {},
 ): Promise<TimedSession> {
   const sentAt = readClocks(clock)
   const { ID: leaseId, TTL } = await lease.leaseGrant({ TTL: String(ttlSeconds) }, grantOptions)
+  // The check comes second because etcd's response has then settled it. kine stores no leases.
+  await abilities.require('leases', grantOptions)
   const ttlMs = Number(TTL) * 1000
   const expiry = new SessionExpiry(clock, ttlMs, sentAt)
   const lostController = new AbortController()

@@ -11,8 +11,10 @@
 //
 // The reports are not simultaneous, so a healthy cluster can appear to violate some invariants for
 // a moment. Such a violation has a `confirmMs`, and `confirmHealth` queries the members again.
+
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
+import { isKineHeader } from '../abilities.js'
 import { type EndpointView, hasNoId, type MemberView, type StatusResult } from './cluster-view.js'
 import type { Observation, Symptom } from './diagnosis.js'
 import { type Alarm, alarmsIn, isVoter, memberLabel, shortageOf } from './member-status.js'
@@ -334,7 +336,7 @@ function assessUnlisted(reports: ClusterReports): ClusterHealth {
   const members = reports.members.map((view): AssessedMember => {
     const status = view.result?.status
     // Kine is not a Raft member and never has a leader.
-    const isKine = status?.header?.member_id === '0'
+    const isKine = isKineHeader(status?.header)
     const leadership = status?.leader === '0' && !isKine ? 'noLeader' : 'healthy'
     const state = status === undefined ? 'down' : (shortageOf(status) ?? leadership)
     return { ...view, state, isLeader: isKine }

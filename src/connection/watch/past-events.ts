@@ -251,7 +251,9 @@ class SpanTracker {
       this.#isRevisionComplete = false
     }
     this.#duplicateCount = this.#deliveredCount
-    startWatch(stream, { ...this.#span.range, fragment }, this.#nextRevision)
+    // kine responds to progress requests only for watches that have `progress_notify`.
+    const request = { ...this.#span.range, fragment, progress_notify: true }
+    startWatch(stream, request, this.#nextRevision)
   }
 
   /** Sends a progress request or starts a probe. Call it when the stream is idle. */

@@ -14,12 +14,14 @@ import { type ResponseHeader, WatchResponse } from '../../protocol/etcd/gen/rpc.
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
+import { isKineHeader } from '../abilities.js'
 import type { KvClient } from '../codecs.js'
 import type { Watch, WatchCreate, WatchOptions } from '../connection.js'
 import { CompactedError, cancellationError } from '../errors.js'
 import { classifyFailure } from '../failure-rules.js'
 import { attemptTimeoutMs, pause, waitAtMost } from '../retry.js'
 import { throwIfCompacted } from './compaction-check.js'
+import { correctKineEvents } from './kine-events.js'
 import type { ServerBugs } from './server-bugs.js'
 import { type SharedStream, StreamFailure } from './shared-stream.js'
 import { markCausedBySlowReader } from './slow-reader.js'
@@ -312,6 +314,8 @@ export class WatchSession implements Watch {
         event instanceof LazyEvent ? event.decode() : event,
       )
     this.#recordResponse(response)
+    if (isKineHeader(response.header))
+      response.events = correctKineEvents(response.events, this.#createRequest)
     return response.events.length > 0 ? response : undefined
   }
 

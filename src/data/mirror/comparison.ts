@@ -162,11 +162,14 @@ export async function isUnchanged(
   const count = await countKeysAt(mirror, side, from)
   if (count === undefined) return undefined
   if (count !== (await countKeysAt(mirror, side, to))) return false
-  const search = { revision: String(to), min_mod_revision: String(from + 1), keys_only: true }
+  const filter = (await side.connection.abilities.has('rangeFilters', mirror.call))
+    ? { min_mod_revision: String(from + 1), limit: String(maxModifiedKeys) }
+    : {}
   for (const range of side.ranges) {
-    const request = { ...range, ...search, limit: String(maxModifiedKeys) }
+    const request = { ...range, ...filter, revision: String(to), keys_only: true }
     const { kvs, more } = await side.connection.kv.range(request, scanOptions(mirror.call))
-    const hasPut = kvs.some((kv) => side.includes(kv.key) || Number(kv.create_revision) > from)
+    const modified = kvs.filter((kv) => Number(kv.mod_revision) > from)
+    const hasPut = modified.some((kv) => side.includes(kv.key) || Number(kv.create_revision) > from)
     if (more || hasPut) return false
   }
   return true

@@ -23,7 +23,10 @@ export interface MirrorSettings {
   readonly leases: 'skip' | 'drop'
 }
 
-export type MirrorConnection = Pick<Connection, 'kv' | 'rangeRaw' | 'maintenance' | 'watch'>
+export type MirrorConnection = Pick<
+  Connection,
+  'kv' | 'rangeRaw' | 'maintenance' | 'watch' | 'abilities'
+>
 
 /** What is needed to read and write a position. */
 export interface PositionDeps {
@@ -78,9 +81,10 @@ export class Side {
     )
   }
 
-  /** Returns whether the key is at or below the prefix, and is not a position. */
+  /** Returns whether the key is at or below the prefix, and is data rather than a position. */
   includes(key: Buffer): boolean {
     const isBelowPrefix = startsWith(key, this.#childPrefix) || key.equals(this.prefix)
+    if (this.connection.abilities.internalKey?.equals(key)) return false
     return isBelowPrefix && !startsWith(key, positionDirectory) && !this.#positionKey?.equals(key)
   }
 

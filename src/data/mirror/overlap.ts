@@ -1,7 +1,6 @@
 // This module keeps two mirrors from writing to the same keys of a destination.
 import { isTransientFailure } from '../../connection/failure-rules.js'
-import { rangesOverlap } from '../../connection/guard.js'
-import { prefixRange } from '../../connection/key-range.js'
+import { prefixRange, rangesOverlap } from '../../connection/key-range.js'
 import { hasErrorCode, type Mirror, MirrorError, positionDirectory, Side } from './mirror.js'
 import { type Position, PositionFormatError, parsePosition } from './position.js'
 

@@ -24,6 +24,7 @@ export interface Commit extends StoredPosition {
 export async function readPosition(deps: PositionDeps): Promise<StoredPosition | undefined> {
   const { destination, positionKey: key, call } = deps
   const { kvs, header } = await destination.connection.kv.range({ key }, call)
+  await destination.connection.abilities.require('transactions', call)
   const [kv] = kvs
   if (kv === undefined) return undefined
   return {

@@ -2,7 +2,7 @@
 // describes. It uses the same evidence as the backup agent: the cluster ID, the revision and the
 // applied Raft index. A mirror records them continuously and stops for good on a mismatch, so it
 // records only lower bounds, and believes only a member that is known to be up to date.
-import { rangesOverlap } from '../../connection/guard.js'
+import { rangesOverlap } from '../../connection/key-range.js'
 import { pause } from '../../connection/retry.js'
 import { fetchHeader } from './comparison.js'
 import {

@@ -3,7 +3,7 @@
 // looks up the name by the message. Other code can therefore test `EtcdError.code` instead of
 // matching error text.
 //
-// The table has the errors that etcd's own clients recognize, and four of tsctl's own. Each status
+// The table has the errors that etcd's own clients recognize, and five of tsctl's own. Each status
 // code is the one that etcd sends on the wire. For three errors, that differs from the code in
 // etcd's own list of errors.
 
@@ -15,7 +15,7 @@ const messagePrefix = 'etcdserver: '
  * Maps each error name to its gRPC status code and to its message without the "etcdserver: "
  * prefix. The status codes used here are 1 Canceled, 2 Unknown, 3 InvalidArgument, 4
  * DeadlineExceeded, 5 NotFound, 7 PermissionDenied, 8 ResourceExhausted, 9 FailedPrecondition, 11
- * OutOfRange, 14 Unavailable, 15 DataLoss and 16 Unauthenticated.
+ * OutOfRange, 12 Unimplemented, 14 Unavailable, 15 DataLoss and 16 Unauthenticated.
  */
 const errorTable = {
   emptyKey: [3, 'key is not provided'],
@@ -89,6 +89,8 @@ const errorTable = {
   historyChanged: [9, 'history has changed: the cluster was restored or replaced'],
   /** No server sends this: the client refuses a revision that a number cannot hold. */
   revisionTooLarge: [11, 'revision is too large for this client'],
+  /** No server sends this: the client refuses a request that kine cannot execute. */
+  unsupported: [12, 'request is not supported by this server'],
   /** The fallback for messages that are not in this table. */
   unknown: [2, 'unknown error'],
 } as const satisfies Record<string, readonly [code: number, text: string]>

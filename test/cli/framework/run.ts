@@ -13,6 +13,7 @@ import {
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { type Files, systemFiles } from '../../../src/platform/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
+import { allAbilities } from '../../support/all-abilities.js'
 
 export interface Run {
   readonly code: number
@@ -89,7 +90,8 @@ export async function run(argv: readonly string[], runOptions: RunOptions = {}):
       }
       // The stub has only the members that the command uses; any other member is undefined and
       // fails.
-      return { close, ...(await runOptions.connection(options, deps)) } as Connection
+      const stub = await runOptions.connection(options, deps)
+      return { close, abilities: allAbilities, ...stub } as Connection
     },
   }
   const code = await main(argv, io)

@@ -13,6 +13,7 @@ import { openSession, type Session } from '../../../src/connection/concurrency/s
 import type { Connection } from '../../../src/connection/connect.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { LeaseKeepAliveResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { allAbilities } from '../../support/all-abilities.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
@@ -46,6 +47,7 @@ test('a binary queue name is preserved in the prefix', () => {
 function stubConnection(ttls: readonly string[], ending: () => Promise<void>) {
   const grantRequests: unknown[] = []
   const connection = {
+    abilities: allAbilities,
     clock: systemClock,
     lease: {
       leaseGrant: async (request: unknown) => {

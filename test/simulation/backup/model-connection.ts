@@ -13,6 +13,7 @@ import type { Item } from '../../../src/storage/bbolt/writer.js'
 import { crc32c } from '../../../src/storage/crc32c.js'
 import * as schema from '../../../src/storage/schema.js'
 import { blobsOf, snapshotOf } from '../../data/snapshot/snapshot-files.js'
+import { allAbilities } from '../../support/all-abilities.js'
 import { liveWrites, type ModelCluster, type Write } from './model-cluster.js'
 import type { SimulatedProcess } from './process.js'
 
@@ -36,6 +37,7 @@ export function connectToModel(
   const sometimesWait = () => process.sleep(random(3) === 0 ? random(1500) : 0)
   const header = () => ({ cluster_id: `${cluster.id}`, revision: `${cluster.position.revision}` })
   const connection = {
+    abilities: allAbilities,
     async rangeRaw({ revision }: { revision?: string }) {
       await call()
       if (Number(revision) < cluster.compactRevision) throw new EtcdError('compacted')

@@ -1,6 +1,7 @@
 // This module connects a simulated process to a `ModelCluster`. Requests and responses are delayed
 // or lost, a request can arrive long after its sender has given up, and the process can be killed
 // at any request.
+
 import type { CallOptions } from '../../../src/connection/calls.js'
 import type { WatchCreate, WatchOptions } from '../../../src/connection/connection.js'
 import { ContextError } from '../../../src/connection/errors.js'
@@ -11,6 +12,7 @@ import {
   TxnRequest,
   WatchResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
+import { allAbilities } from '../../support/all-abilities.js'
 import type { Machine, SimulatedProcess } from '../backup/process.js'
 import { isInRange, type ModelCluster } from './model-cluster.js'
 
@@ -27,6 +29,7 @@ export interface Link {
 export function connectToModel(link: Link): MirrorConnection {
   const { cluster } = link
   const connection = {
+    abilities: allAbilities,
     kv: {
       range: (request: RangeRequest, options: CallOptions) =>
         call(link, 'read', () => cluster.range(RangeRequest.create(request)), options),

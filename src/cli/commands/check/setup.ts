@@ -35,6 +35,8 @@ export async function setUpCheck(
   if (guardError !== undefined) throw guardError
   const request = { ...prefixRange(argToBytes(prefix)), limit: '1', keys_only: true }
   const responses = await Promise.all(connections.map(({ kv }) => kv.range(request)))
+  // The check ends by deleting its keys.
+  await connections[0]?.abilities.require('rangeDeletion')
   if (responses.some(({ kvs }) => kvs.length > 0)) {
     throw new UsageError(
       `prefix ${goQuote(prefix)} has keys. Delete with ${hint} first`,

@@ -6,7 +6,6 @@ import type { Connection } from '../../../connection/connect.js'
 import { assessCluster, type ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { listAlarms } from '../../../connection/diagnosis/list-alarms.js'
-import { serverMessageOf } from '../../../connection/errors.js'
 import { GuardError } from '../../../connection/guard.js'
 import { isUnsupported } from '../../../connection/unnamed-errors.js'
 import { formatCount } from '../../../platform/plural.js'
@@ -132,12 +131,7 @@ export async function checkLatency(
     // An unsupported request is not a problem. A request that fails with "permission denied" is
     // timed like a successful one, because it went through consensus before it was rejected.
     if (isUnsupported(error))
-      return [
-        unmeasuredFinding(
-          operation,
-          `this server does not support the test request: ${serverMessageOf(error)}`,
-        ),
-      ]
+      return [unmeasuredFinding(operation, 'this server does not support the test request')]
     if (!isDenied(error)) throw error
   }
   const ms = (ctx.clock.now() - startMs).toFixed(1)

@@ -42,7 +42,8 @@ export async function loadAuthorLookup(
   const authorOf = ({ kv }: EventRow): string | undefined => {
     if (kv === undefined) return undefined
     const user = users.userOf(Number(kv.modRevision))
-    const lacksPrevious = Number(kv.version) > 1 && !managers.hasVersionOf(kv.key)
+    const isUpdate = kv.createRevision > 0 && kv.createRevision < kv.modRevision
+    const lacksPrevious = isUpdate && !managers.hasVersionOf(kv.key)
     const manager = managers.attribute(kv.key, decoder?.decode(kv.value, kv.key))
     if (manager !== undefined && lacksPrevious && !hasWarned) {
       hasWarned = true

@@ -26,6 +26,7 @@ const statusTimeoutMs = 2000
 export async function replaceMember(ctx: CommandContext, options: ReplaceOptions): Promise<void> {
   const { memberId } = options
   const views = await surveyMembers(ctx, { timeoutMs: statusTimeoutMs })
+  await (await ctx.connect()).abilities.require('administration', ctx.startCommandTimeout()())
   const otherMembers = views.filter(({ member }) => member.ID !== memberId)
   const oldMember = views.find(({ member }) => member.ID === memberId)?.member
   if (oldMember === undefined) throw new EtcdError('memberNotFound')

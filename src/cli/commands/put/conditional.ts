@@ -43,9 +43,11 @@ export async function putConditionally(
       ? undefined
       : (await lease.leaseGrant({ TTL: String(ttlSeconds) }, budget())).ID
   const put = { ...request, ...(leaseId !== undefined && { lease: leaseId }) }
+  const compare = buildCompares(argToBytes(key), condition)
+  if (compare.length === 0) return kv.put(put, budget())
   const response = await kv.txn(
     {
-      compare: buildCompares(argToBytes(key), condition),
+      compare,
       success: [{ request_put: put }],
       failure: [{ request_range: { key: argToBytes(key) } }],
     },

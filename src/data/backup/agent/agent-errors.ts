@@ -1,5 +1,6 @@
 // This module decides which errors end the backup agent: those that a retry cannot fix. An operator
 // then has to intervene, for example by granting permissions or stopping a second agent.
+import { UnsupportedError } from '../../../connection/errors.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { BucketError } from '../../s3/errors.js'
 import type { BackupConnection } from '../cluster/cluster-queries.js'
@@ -40,7 +41,7 @@ export async function throwIfFatal(
   error: unknown,
   { connection, signal }: { connection: Pick<BackupConnection, 'auth'>; signal: AbortSignal },
 ): Promise<void> {
-  if (isFatalStoreError(error)) throw error
+  if (isFatalStoreError(error) || error instanceof UnsupportedError) throw error
   if (!isAccessError(error)) return
   try {
     await connection.auth.roleList({ signal, deadlineMs: accessTestTimeoutMs })

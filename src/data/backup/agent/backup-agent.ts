@@ -9,6 +9,7 @@ import { pause } from '../../../connection/retry.js'
 import { LargeAnswerError } from '../../../connection/watch/change-stream.js'
 import { backoffMs } from '../../../platform/backoff.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { requestTimeoutMs } from '../cluster/cluster-queries.js'
 import { throwIfFatal } from './agent-errors.js'
 import { BackupSession, RestartSession, type SessionDeps } from './backup-session.js'
 import { HistoryVerifier } from './history-verifier.js'
@@ -62,6 +63,7 @@ async function runSessions(deps: BackupAgentDeps, journal: Journal): Promise<voi
   while (!signal.aborted) {
     const startPosition = journal.position
     try {
+      await deps.connection.abilities.require('snapshots', { signal, deadlineMs: requestTimeoutMs })
       await new BackupSession({ ...deps, journal, verifier, leases, isFragmented }).run()
     } catch (error) {
       if (signal.aborted) return

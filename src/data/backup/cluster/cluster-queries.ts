@@ -12,7 +12,14 @@ import type { AuthState } from '../format/segment-header.js'
 /** The parts of a connection that the backup agent uses. */
 export type BackupConnection = Pick<
   Connection,
-  'changeStream' | 'snapshot' | 'rangeRaw' | 'maintenance' | 'auth' | 'lease' | 'watch'
+  | 'changeStream'
+  | 'snapshot'
+  | 'rangeRaw'
+  | 'maintenance'
+  | 'auth'
+  | 'lease'
+  | 'watch'
+  | 'abilities'
 >
 
 /** A working cluster responds within this time, even if it has to elect a leader first. */

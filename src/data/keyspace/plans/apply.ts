@@ -78,7 +78,7 @@ const attemptsMax = 5
  * Even if it fails, every transaction has ended and been reported to `options` by then.
  */
 export async function applyChanges(
-  connection: Pick<Connection, 'kv'>,
+  connection: Pick<Connection, 'kv' | 'abilities'>,
   changes: AsyncIterable<readonly PlannedChange[]>,
   options: ApplyOptions,
 ): Promise<ApplyResult> {
@@ -89,10 +89,13 @@ export async function applyChanges(
     deniedKeys: [],
   }
   const writer = new ChangeWriter(connection, options, result)
+  const countMax = (await connection.abilities.has('transactions', options.call))
+    ? operationsMax
+    : 1
   const inFlight = new Set<Promise<void>>()
   let failure: { error: unknown } | undefined
   try {
-    for await (const txnBatch of splitIntoTransactions(changes)) {
+    for await (const txnBatch of splitIntoTransactions(changes, countMax)) {
       options.signal?.throwIfAborted()
       const writing = writer.write(txnBatch).then(
         () => void inFlight.delete(writing),
@@ -118,10 +121,17 @@ export async function applyChanges(
  * always false therefore tests the permissions without changing anything.
  */
 export async function findDeniedKey(
-  connection: Pick<Connection, 'kv'>,
+  connection: Pick<Connection, 'kv' | 'abilities'>,
   changes: AsyncIterable<readonly PlannedChange[]>,
   call: CallOptions,
 ): Promise<Buffer | undefined> {
+  const { abilities } = connection
+  if (!(await abilities.has('auth', call))) {
+    // Such a server denies no key, but it may lack the transaction that a move needs.
+    for await (const batch of changes)
+      if (batch.some(({ movedFrom }) => movedFrom)) await abilities.require('transactions', call)
+    return undefined
+  }
   const findDeniedIn = async (batch: readonly PlannedChange[]): Promise<Buffer | undefined> => {
     const [first] = batch
     if (first === undefined) return undefined

@@ -5,7 +5,7 @@
 import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
 import { CompactedError } from '../../../connection/errors.js'
-import { type KeyRange, openEnd } from '../../../connection/key-range.js'
+import { type KeyRange, openEnd, prefixEnd, rangesOverlap } from '../../../connection/key-range.js'
 import type { PastSpan } from '../../../connection/watch/past-events.js'
 import { readRangePages, readWholeRange } from '../../../connection/whole-range.js'
 import type { Clock } from '../../../platform/clock.js'
@@ -90,21 +90,12 @@ const watchDeadlineMs = 2000
  * always works. A member may allow fewer operations per transaction than the default, and some etcd
  * versions reject all transactions when the database is full.
  */
-const txnRejectionCodes: ReadonlySet<string> = new Set(['tooManyOps', 'noSpace', 'requestTooLarge'])
-
-/**
- * The smallest key that Kine (the etcd substitute of k3s) can hold. Kine stores keys as SQL text,
- * so a key cannot start with a NUL byte.
- */
-const kineFirstKey = Buffer.of(1)
-/**
- * A range end that is greater than every key that Kine can hold. It replaces an open range end,
- * which Kine does not support.
- */
-const kineRangeEnd = Buffer.of(0xff)
-
-const isOpenEnded = ({ range_end: end }: DeepPartial<RangeRequest>): boolean =>
-  end !== undefined && openEnd.equals(Buffer.from(end))
+const txnRejectionCodes: ReadonlySet<string> = new Set([
+  'tooManyOps',
+  'noSpace',
+  'requestTooLarge',
+  'unsupported',
+])
 
 /** Creates a source that reads from a running cluster. No request is sent until the first read. */
 export const createClusterSource = (
@@ -122,13 +113,8 @@ class ClusterSource implements Source {
   readonly #backup: BackupReader | undefined
   #revision: number | undefined
   #supportsRangeTxn = true
-  /**
-   * Whether the server is Kine, the etcd substitute of k3s. Kine returns nothing for an open-ended
-   * range and supports only a few kinds of transaction.
-   */
-  #isKine: boolean | undefined
   /** The newest revision of the store, according to the first response. */
-  #newestRevision = 0
+  #newestRevision: number | undefined
   /** The first request, while it is in flight. Other requests wait for it to pin the revision. */
   #pinning: Promise<void> | undefined
 
@@ -207,7 +193,7 @@ class ClusterSource implements Source {
     options: ReadOptions = {},
   ): AsyncGenerator<readonly KeyValueView[]> {
     for await (const { message } of this.#rangeResponses(range, options)) {
-      yield* decodeKeyValues(message, options.isWanted)
+      yield* decodeKeyValues(message, this.#filterOf(options))
     }
   }
 
@@ -216,8 +202,13 @@ class ClusterSource implements Source {
     options: ReadOptions = {},
   ): AsyncGenerator<Iterable<KeyValueView>> {
     for await (const { message } of this.#rangeResponses(range, options)) {
-      yield decodeTransientKeyValues(message, options.isWanted)
+      yield decodeTransientKeyValues(message, this.#filterOf(options))
     }
+  }
+
+  #filterOf({ isWanted }: ReadOptions): ReadOptions['isWanted'] {
+    const { internalKey } = this.connection.abilities
+    return internalKey ? (kv) => !kv.key.equals(internalKey) && (isWanted?.(kv) ?? true) : isWanted
   }
 
   #rangeResponses(
@@ -246,9 +237,12 @@ class ClusterSource implements Source {
 
   async firstKeys(ranges: readonly KeyRange[], max: number): Promise<FirstKeys[]> {
     const limits = { keys_only: true, limit: String(max) }
-    return (await this.#rangeMany(ranges.map((range) => ({ ...range, ...limits })))).map(
-      decodeFirstKeys,
-    )
+    const responses = await this.#rangeMany(ranges.map((range) => ({ ...range, ...limits })))
+    const { internalKey } = this.connection.abilities
+    return responses.map(decodeFirstKeys).map(({ keys, hasMore }) => ({
+      keys: keys.filter((key) => !internalKey?.equals(key)),
+      hasMore,
+    }))
   }
 
   get hasChangeTimes(): boolean {
@@ -315,7 +309,18 @@ class ClusterSource implements Source {
     const responses = isMany
       ? this.#rangeMany(requests)
       : this.#mapConcurrently(requests, this.#rangeIfPermitted)
-    return (await responses).map((message) => Number(summarizeRange(message).metadata.count))
+    const counts = (await responses).map((it) => Number(summarizeRange(it).metadata.count))
+    const internalCounts = await Promise.all(ranges.map((range) => this.#countInternalKeys(range)))
+    return counts.map((count, index) => count - (internalCounts[index] ?? 0))
+  }
+
+  /** Returns how often the server counts its `internalKey` in a range. */
+  async #countInternalKeys(range: KeyRange): Promise<number> {
+    const { internalKey: key } = this.connection.abilities
+    if (key === undefined || !rangesOverlap(range, { key, range_end: Buffer.alloc(0) })) return 0
+    const end = range.range_end.length === 0 ? range.range_end : prefixEnd(key)
+    const { keys } = decodeFirstKeys(await this.#range({ key, range_end: end, keys_only: true }))
+    return keys.filter((it) => it.equals(key)).length
   }
 
   async findChangedKeys(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined> {
@@ -330,11 +335,11 @@ class ClusterSource implements Source {
     const [first, last] = [Math.min(...revisions) + 1, Math.max(...revisions)]
     if (first > last) return []
     const count = Math.max(...counts.flat())
-    if (this.#isKine || count < watchKeysMin) return undefined
+    if (count < watchKeysMin) return undefined
     const { connection } = this.#deps
     const readChanges = (span: PastSpan) =>
       connection.pastEvents(span, { deadlineMs: watchDeadlineMs })
-    const newest = this.#newestRevision
+    const newest = this.#newestRevision ?? 0
     const limits = {
       newestRevision: newest,
       changesMax: watchChangesMax,
@@ -352,6 +357,8 @@ class ClusterSource implements Source {
    */
   async ttlOf(lease: bigint): Promise<number | undefined> {
     const { connection, call } = this.#deps
+    // kine stores no leases: the ID that it gives a lease is the TTL.
+    if (!(await connection.abilities.has('leases', call))) return Number(lease)
     const { grantedTTL } = await connection.lease.leaseTimeToLive({ ID: String(lease) }, call)
     return Number(grantedTTL) > 0 ? Number(grantedTTL) : undefined
   }
@@ -381,7 +388,7 @@ class ClusterSource implements Source {
         ).flat()
       } catch (error) {
         const isRejected = error instanceof EtcdError && txnRejectionCodes.has(error.code)
-        if (!isRejected && !this.#isKine) throw await this.#explainError(error)
+        if (!isRejected) throw await this.#explainError(error)
         this.#supportsRangeTxn = false
       }
     }
@@ -406,7 +413,7 @@ class ClusterSource implements Source {
     while (this.#revision === undefined && this.#pinning !== undefined) await this.#pinning
     const { connection } = this.#deps
     const revision = String(this.#revision ?? 0)
-    const response = connection.rangeRaw({ ...this.#boundForKine(request), revision }, options)
+    const response = connection.rangeRaw({ ...request, revision }, options)
     if (this.#revision === undefined) {
       const pinRevision = (message: Buffer): void => {
         this.#revision = toRevisionNumber(summarizeRange(message).metadata.header?.revision)
@@ -419,13 +426,7 @@ class ClusterSource implements Source {
     }
     try {
       const message = await response
-      if (this.#isKine === undefined) {
-        const { header } = summarizeRange(message).metadata
-        this.#newestRevision = Number(header?.revision)
-        // A real etcd member reports its ID and Raft term; Kine reports 0 for both.
-        this.#isKine = header?.member_id === '0' && header.raft_term === '0'
-        if (this.#isKine && isOpenEnded(request)) return this.#range(request, options)
-      }
+      this.#newestRevision ??= Number(summarizeRange(message).metadata.header?.revision)
       return message
     } catch (error) {
       throw await this.#explainError(error)
@@ -452,17 +453,11 @@ class ClusterSource implements Source {
     }
   }
 
-  #boundForKine(request: DeepPartial<RangeRequest>): DeepPartial<RangeRequest> {
-    if (!this.#isKine || !isOpenEnded(request)) return request
-    const { key = openEnd } = request
-    return { ...request, key: openEnd.equals(key) ? kineFirstKey : key, range_end: kineRangeEnd }
-  }
-
   async *#stream(request: DeepPartial<RangeRequest>): AsyncGenerator<Buffer, void, undefined> {
     const { connection, call } = this.#deps
     const revision = String(await this.revision())
     try {
-      yield* connection.rangeStream({ ...this.#boundForKine(request), revision }, call)
+      yield* connection.rangeStream({ ...request, revision }, call)
     } catch (error) {
       throw await this.#explainError(error)
     }

@@ -71,7 +71,9 @@ export class WriteCounter {
     }
     hash.compute(pair.bytes, pair.valueFrom, pair.valueTo)
     const { version, sizeBytes } = pair
-    if (version === 1) {
+    // kine reports no versions.
+    const isCreation = version === 0 ? pair.createRevision === revision : version === 1
+    if (isCreation) {
       counts.createdKeys++
       counts.createdBytes += sizeBytes
     } else counts.resizedBytes += sizeBytes - (previousBytes ?? sizeBytes)
@@ -81,7 +83,7 @@ export class WriteCounter {
     }
     // The version shows that the slot has the value just before this one, even if events were lost.
     const hasPrevious = slots[slot] === keyHash && slots[slot + 2] === (version - 1) >>> 0
-    if (hasPrevious || version === 1) counts.compared++
+    if (hasPrevious || isCreation) counts.compared++
     if (hasPrevious && slots[slot + 1] === hash.high) counts.unchanged++
     slots[slot] = keyHash
     slots[slot + 1] = hash.high

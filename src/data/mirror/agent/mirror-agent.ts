@@ -2,7 +2,7 @@
 // and then runs sessions until it is stopped or the mirror ends. Ownership only keeps two agents
 // from interrupting each other: the safety of the copy does not depend on it, or on any clock.
 
-import { ContextError } from '../../../connection/errors.js'
+import { ContextError, UnsupportedError } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
 import { pause } from '../../../connection/retry.js'
@@ -152,7 +152,7 @@ class MirrorAgent {
   /** Waits before the next session, or throws `error` if a retry cannot fix it. */
   async #backOff(error: unknown): Promise<void> {
     const { mirror, log } = this.#deps
-    const isFatal = [MirrorError, GuardError, PositionFormatError].some(
+    const isFatal = [MirrorError, GuardError, PositionFormatError, UnsupportedError].some(
       (type) => error instanceof type,
     )
     if (isFatal || mirror.call.signal?.aborted) throw error

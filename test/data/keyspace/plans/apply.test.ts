@@ -4,8 +4,12 @@ import { expect, test } from 'vitest'
 import type { Connection } from '../../../../src/connection/connect.js'
 import { applyChanges, findDeniedKey } from '../../../../src/data/keyspace/plans/apply.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
+import { allAbilities } from '../../../support/all-abilities.js'
 
 const keys = Array.from({ length: 3000 }, (_, at) => Buffer.from(`${at}`))
+
+const stubConnection = (txn: Connection['kv']['txn']) =>
+  ({ kv: { txn }, abilities: allAbilities }) as Pick<Connection, 'kv' | 'abilities'>
 
 async function* plan() {
   yield keys.map((key) => ({
@@ -25,7 +29,7 @@ test.each([[[]], [['0']], [['300', '700']], [['1100', '2999']], [['2999']]])(
       if (isDenied) throw new EtcdError('permissionDenied')
       return { header: undefined, succeeded: false, responses: [] }
     }
-    const connection = { kv: { txn } } as Pick<Connection, 'kv'>
+    const connection = stubConnection(txn)
     expect((await findDeniedKey(connection, plan(), {}))?.toString()).toBe(denied[0])
   },
 )
@@ -48,7 +52,7 @@ test.each(['source fails', 'signal aborts'])(
       return { header: undefined, succeeded: true, responses: [] }
     }
     const written: number[] = []
-    const applying = applyChanges({ kv: { txn } } as Pick<Connection, 'kv'>, stoppingPlan(), {
+    const applying = applyChanges(stubConnection(txn), stoppingPlan(), {
       call: {},
       signal: interruption.signal,
       leaseFor: async () => '0',

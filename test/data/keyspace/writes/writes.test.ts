@@ -36,6 +36,7 @@ describe('the counter', () => {
 
   test.each([
     ['new keys', [change('/a/1', 'xx'), change('/a/2', 'xx')], 12],
+    ['a new key without a version, as on kine', [change('/a/1', 'xx', 0)], 6],
     ['rewrites', [change('/a/1', 'xx', 7), change('/a/1', 'yy', 8)], 0],
     ['a value that grows', [change('/a/1', 'x', 7), change('/a/1', 'xxxx', 8)], 3],
     ['a key that is deleted again', [change('/a/1', 'xx'), change('/a/1')], 0],

@@ -103,7 +103,7 @@ export async function loadKeyHistory(
   for await (const batch of source.changes({ key, range_end: Buffer.alloc(0) })) {
     for (const { revision, isDeletion, pair: kv, time } of batch) {
       const after = isDeletion ? undefined : Buffer.from(kv.value)
-      if (count++ === 0) isCompacted = !isDeletion && kv.version > 1
+      if (count++ === 0) isCompacted = !isDeletion && kv.createRevision < kv.modRevision
       const summary = summarize({ key, before, after })
       changes.push({ revision, ...timeFields(time), isDeletion, summary })
       if (changes.length > 2 * maxChanges) changes.splice(0, maxChanges)

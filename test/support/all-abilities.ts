@@ -1,0 +1,8 @@
+// This module has the abilities of etcd, for a stub of a connection.
+import type { Abilities } from '../../src/connection/abilities.js'
+
+export const allAbilities: Abilities = {
+  has: async () => true,
+  require: async () => undefined,
+  internalKey: undefined,
+}

@@ -1,0 +1,58 @@
+// This module starts a real kine, the SQL-backed etcd substitute of k3s, on a temporary SQLite
+// database. The program is the one that KINE names, or else `kine` on the PATH. If it is missing,
+// the suites that need it are skipped with that reason.
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { createInterface } from 'node:readline'
+import { describe } from 'vitest'
+import { freePorts } from './free-ports.js'
+
+const program = process.env.KINE ?? 'kine'
+const isInstalled = spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined
+
+/** Declares a suite that needs a real kine. If KINE is set, the suite is never skipped. */
+export function describeWithKine(name: string, suite: () => void): void {
+  if (isInstalled || process.env.KINE !== undefined) describe(name, suite)
+  else describe.skip(`${name} (SKIPPED: kine is not installed; see CONTRIBUTING.md)`, suite)
+}
+
+export interface RealKine extends AsyncDisposable {
+  /** 127.0.0.1:PORT */
+  readonly endpoint: string
+}
+
+/** Starts kine, which writes its own two keys at the revisions 1 and 2. */
+export async function startKine(): Promise<RealKine> {
+  const dir = await mkdtemp(path.join(tmpdir(), 'real-kine-'))
+  const [port] = await freePorts(1)
+  const endpoint = `127.0.0.1:${port}`
+  const args = [
+    `--listen-address=${endpoint}`,
+    `--endpoint=sqlite://${path.join(dir, 'kine.db')}`,
+    '--metrics-bind-address=0',
+    // Otherwise a compaction leaves the last 1,000 revisions.
+    '--compact-min-retain=0',
+  ]
+  const child = spawn(program, args, { cwd: dir, env: { PATH: process.env.PATH } })
+  const log: string[] = []
+  await new Promise<void>((resolve, reject) => {
+    createInterface({ input: child.stderr }).on('line', (line) => {
+      log.push(line)
+      if (line.includes('Kine available at')) resolve()
+    })
+    child.on('error', reject)
+    child.on('close', (code) => reject(new Error(`kine ended with ${code}:\n${log.join('\n')}`)))
+  })
+  const closed = once(child, 'close')
+  return {
+    endpoint,
+    async [Symbol.asyncDispose]() {
+      child.kill('SIGKILL')
+      await closed
+      await rm(dir, { recursive: true, force: true })
+    },
+  }
+}
