@@ -11,7 +11,7 @@ import { type Candidate, compareLastCommits } from './candidates.js'
 import { compareRecords } from './database/compare-records.js'
 import type { KeyLeaf } from './database/key-leaf.js'
 import { readKeyTree } from './database/key-tree.js'
-import { type KeyRecord, viewOf } from './database/leaf-store.js'
+import { type KeyRecord, storeBytesMax, viewOf } from './database/leaf-store.js'
 import { MemoryScratch, scratchIsFull } from './database/scratch.js'
 import type { Evidence, Recovery } from './evidence.js'
 import { gapRanges, recoverFromCommit } from './from-commit.js'
@@ -43,7 +43,7 @@ export interface RecordComparison {
 export interface LogComparison {
   /** The highest commit index in the WAL, including the records that follow damage. */
   readonly commitIndex: number
-  /** Undefined if the last commit is unreadable, or the replay needs too much memory. */
+  /** Undefined if the last commit is unreadable, or the database or its replay is too large. */
   readonly records: RecordComparison | undefined
 }
 
@@ -70,6 +70,7 @@ export async function compareWithLog(
   { files, random, scratchBytes = defaultScratchBytes }: ComparisonDeps,
 ): Promise<LogComparison> {
   await using database = await files.open(file, 'read')
+  if ((await database.size()) > storeBytesMax / 2) return { commitIndex: 0, records: undefined }
   const scratch = new MemoryScratch(scratchBytes)
   let commitIndex = 0
   try {

@@ -55,7 +55,7 @@ test('a value with a sector of zeros is only doubtful if the WAL no longer has i
   expect(await compare(purged)).toMatchObject({ wrong: [], doubtful: only(2) })
 })
 
-test('a failed transaction at the start of the WAL does not contradict an older value', async () => {
+test('a failed transaction at the start of the WAL contradicts no older value', async () => {
   const failed = {
     txn: {
       compare: [{ key: Buffer.from('k'), version: '9' }],
