@@ -3,6 +3,7 @@
 
 import type { Clock } from '../platform/clock.js'
 import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
+import { replaceCalls } from './replace-calls.js'
 
 export type { Channel }
 
@@ -47,14 +48,7 @@ export function createObservedChannel(
       },
     }
   }
-  return {
-    ...channel,
-    get lastConnectError() {
-      return channel.lastConnectError
-    },
-    get disconnectCount() {
-      return channel.disconnectCount
-    },
+  return replaceCalls(channel, {
     async unary(path, request, options = {}) {
       const { onPeer, end: finish } = startAttempt(path, options.attempt ?? 1)
       const sent = { request, sentBytes: request.length }
@@ -74,7 +68,7 @@ export function createObservedChannel(
         finish(traffic, options.signal?.aborted ? undefined : error),
       )
     },
-  }
+  })
 }
 
 class ObservedStream implements ClientStream {

@@ -1,7 +1,9 @@
 // This module fails a call whose response comes from another cluster than the earlier responses.
 // If the endpoints of a connection belong to two clusters, a failover would otherwise join pages of
 // both into one result. Every response header has the cluster ID, so this needs no extra request.
+
 import type { CallOptions, Channel } from '../protocol/grpc/client/channel.js'
+import { replaceCalls } from './replace-calls.js'
 
 /** An endpoint, with the cluster ID in decimal that its response had. */
 export interface EndpointCluster {
@@ -33,36 +35,29 @@ export function createSingleClusterCheck(
     return { options: { ...options, onPeer }, check }
   }
 
-  const wrap = (channel: Channel): Channel => ({
-    unary(path, request, callOptions) {
-      const { options, check } = startCall(callOptions)
-      return channel.unary(path, request, options).then(check)
-    },
-    stream(path, callOptions) {
-      const { options, check } = startCall(callOptions)
-      const stream = channel.stream(path, options)
-      if (isStopped) return stream
-      const iterate = stream[Symbol.asyncIterator].bind(stream)
-      stream[Symbol.asyncIterator] = () => {
-        const responses = iterate()
-        const next = async () => {
-          const result = await responses.next()
-          if (!result.done) await check(result.value)
-          return result
+  const wrap = (channel: Channel): Channel =>
+    replaceCalls(channel, {
+      unary(path, request, callOptions) {
+        const { options, check } = startCall(callOptions)
+        return channel.unary(path, request, options).then(check)
+      },
+      stream(path, callOptions) {
+        const { options, check } = startCall(callOptions)
+        const stream = channel.stream(path, options)
+        if (isStopped) return stream
+        const iterate = stream[Symbol.asyncIterator].bind(stream)
+        stream[Symbol.asyncIterator] = () => {
+          const responses = iterate()
+          const next = async () => {
+            const result = await responses.next()
+            if (!result.done) await check(result.value)
+            return result
+          }
+          return { next, ...(responses.return && { return: responses.return.bind(responses) }) }
         }
-        return { next, ...(responses.return && { return: responses.return.bind(responses) }) }
-      }
-      return stream
-    },
-    get lastConnectError() {
-      return channel.lastConnectError
-    },
-    get disconnectCount() {
-      return channel.disconnectCount
-    },
-    switchAddress: (failure, options) => channel.switchAddress(failure, options),
-    close: () => channel.close(),
-  })
+        return stream
+      },
+    })
   const stop = (): void => {
     isStopped = true
   }

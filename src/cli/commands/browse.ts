@@ -2,26 +2,17 @@
 // history. Every change is previewed first and can be undone.
 
 import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
-import { fromFlagHelp, parseSourceFlag } from '../framework/sources/sources.js'
+import { fromFlag } from '../framework/sources/sources.js'
 import { UndoSummary } from '../ui/model/editing/undo-summary.js'
 import { screenDeps } from '../ui/terminal/screen-deps.js'
 import { withDistinctMessages } from './ui/distinct-messages.js'
-import {
-  type FromFlag,
-  openSessions,
-  uiEncryptionConfigFlag,
-  uiManagedFieldsFlag,
-} from './ui/sessions.js'
+import { openSessions, uiEncryptionConfigFlag, uiManagedFieldsFlag } from './ui/sessions.js'
 
 export const browseCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('[key|prefix]')
-      .option(
-        '--from <source>',
-        fromFlagHelp,
-        (text): FromFlag => ({ spec: parseSourceFlag(text), text }),
-      )
+      .option(...fromFlag)
       .option(...uiEncryptionConfigFlag)
       .option(...uiManagedFieldsFlag),
   options(flags, args) {

@@ -32,7 +32,7 @@ import {
 import { type Destination, openDestination } from '../framework/sources/destination.js'
 import { type Location, resolveLocation } from '../framework/sources/location.js'
 import {
-  fromFlagHelp,
+  fromFlag,
   parseSeparator,
   parseSourceFlag,
   withSource,
@@ -67,7 +67,7 @@ export const copyCommand = defineCommand({
       command
         .argument('<prefix>')
         .argument('[new-prefix]')
-        .option('--from <source>', fromFlagHelp, parseSourceFlag)
+        .option(...fromFlag)
         .option('--to <cluster>', 'copy into this cluster (URL or context)', parseSourceFlag)
         .option('--move', 'rename the keys: delete each one as its copy is written', false)
         .option('--if-absent', 'skip keys that already exist', false)

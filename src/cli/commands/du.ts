@@ -5,13 +5,7 @@
 import { type EntryUsage, measureDirectory } from '../../data/keyspace/listing/directory-usage.js'
 import { parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
-import {
-  fromFlagHelp,
-  parseSeparator,
-  parseSourceFlag,
-  reportNoKeys,
-  withSource,
-} from '../framework/sources/sources.js'
+import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
 import type { Column } from '../output/column.js'
 import { humanSize } from '../output/numbers.js'
@@ -21,7 +15,7 @@ export const duCommand = defineCommand({
     command
       .argument('[prefix]')
       .option('--depth <int>', 'number of levels to print', parseWholeNumber, 1)
-      .option('--from <source>', fromFlagHelp, parseSourceFlag)
+      .option(...fromFlag)
       .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {
     const [prefix = '', ...rest] = args

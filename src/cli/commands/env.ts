@@ -7,19 +7,14 @@ import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
 import { throwIfFailed } from '../framework/process/child-process.js'
 import { supervise } from '../framework/process/supervisor.js'
-import {
-  fromFlagHelp,
-  parseSeparator,
-  parseSourceFlag,
-  withSource,
-} from '../framework/sources/sources.js'
+import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
 
 export const envCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('<prefix>')
       .argument('[-- command…]')
-      .option('--from <source>', fromFlagHelp, parseSourceFlag)
+      .option(...fromFlag)
       .option('--only <names>', 'set only these variables, separated by commas', appendNames)
       .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {

@@ -13,30 +13,28 @@ import {
 import { fetchTtls, type LeaseTtls } from '../../data/keyspace/export/lease-ttls.js'
 import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-directory.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
-import { parseLocalPath, ValueError } from '../framework/arguments/flag-values.js'
+import { parseChoice, parseLocalPath } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/flags/deleted-flags.js'
 import type { SupportedFormats } from '../framework/flags/supported-formats.js'
 import { resolveLocation } from '../framework/sources/location.js'
-import {
-  fromFlagHelp,
-  parseSeparator,
-  parseSourceFlag,
-  withSource,
-} from '../framework/sources/sources.js'
+import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
 import { besideOutput, startProgressBar } from '../framework/terminal/progress-line.js'
 import { displayText, escapeForTerminal } from '../output/display-text.js'
 import { formatJson, type Value } from '../output/value.js'
+
+const formats = ['jsonl', 'yaml', 'env'] as const
+type ExportFormat = (typeof formats)[number]
 
 export const exportCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('[prefix]')
-      .option('--from <source>', fromFlagHelp, parseSourceFlag)
+      .option(...fromFlag)
       .option(
         '--format <format>',
         'export format: jsonl (default, one line per key), yaml, or env (NAME=value)',
-        parseExportFormat,
+        parseChoice(formats),
       )
       .option('--nested', 'write nested YAML for editing and `import --to-prefix`', false)
       .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
@@ -212,15 +210,6 @@ export const exportCommand = defineCommand({
     })
   },
 })
-
-const formats = ['jsonl', 'yaml', 'env'] as const
-type ExportFormat = (typeof formats)[number]
-
-function parseExportFormat(text: string): ExportFormat {
-  const format = formats.find((candidate) => candidate === text)
-  if (format !== undefined) return format
-  throw new ValueError(`must be one of ${formats.join(', ')}`)
-}
 
 interface ManifestFlags {
   readonly namespace: string | undefined

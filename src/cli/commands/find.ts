@@ -8,16 +8,11 @@ import {
   requiredDetail,
   type Search,
 } from '../../data/keyspace/search/search-filter.js'
-import {
-  type FoundKey,
-  type SortOrder,
-  sortOrders,
-  sortResults,
-} from '../../data/keyspace/search/sort-results.js'
+import { type FoundKey, sortOrders, sortResults } from '../../data/keyspace/search/sort-results.js'
 import type { ReadDetail, Source } from '../../data/keyspace/sources/source.js'
 import { formatCount } from '../../platform/plural.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
-import { parseWholeNumber, ValueError } from '../framework/arguments/flag-values.js'
+import { parseChoice, parseWholeNumber, ValueError } from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
   type CommandContext,
@@ -33,13 +28,7 @@ import {
 } from '../framework/flags/decode-flags.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
 import { parseSizeBytes } from '../framework/flags/size-flag.js'
-import {
-  fromFlagHelp,
-  parseSeparator,
-  parseSourceFlag,
-  reportNoKeys,
-  withSource,
-} from '../framework/sources/sources.js'
+import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
 import type { Column } from '../output/column.js'
 import type { ValueDecoder } from '../output/decode.js'
@@ -76,13 +65,13 @@ export const findCommand = defineCommand({
         '--sort-by <order>',
         'sort by size (largest first), revision (newest first) or version (most writes first); ' +
           'reads all keys before it prints',
-        parseSortOrder,
+        parseChoice(sortOrders),
       )
       .option('-0, --null', 'end each key with a NUL byte, for xargs -0', false)
       .option('--decode', 'print decoded values, and search them with --value', false)
       .option(...encryptionConfigFlag)
       .option(...managedFieldsFlag)
-      .option('--from <source>', fromFlagHelp, parseSourceFlag)
+      .option(...fromFlag)
       .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {
     const [prefix = '', ...rest] = args
@@ -212,12 +201,6 @@ function compilePattern(compile: (text: string) => Pattern, text: string): Patte
       throw new ValueError(error.message.replace(/: \/.*\/\w*:/s, ':'))
     throw error
   }
-}
-
-function parseSortOrder(text: string): SortOrder {
-  const order = sortOrders.find((candidate) => candidate === text)
-  if (order !== undefined) return order
-  throw new ValueError(`must be one of ${sortOrders.join(', ')}`)
 }
 
 const columns: readonly Column<FoundKey>[] = [

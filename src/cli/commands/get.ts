@@ -24,7 +24,7 @@ import {
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
 import { checkRangeFlags, keyRangeFromArgs } from '../framework/flags/range-flags.js'
-import { fromFlagHelp, parseSourceFlag } from '../framework/flags/source-flag.js'
+import { fromFlag } from '../framework/flags/source-flag.js'
 import { showsHints } from '../framework/hints/shows-hints.js'
 import { beginsWithHeader, isRowFormat } from '../output/result.js'
 import { checkRawFlags, printRawValue } from './get/raw.js'
@@ -85,7 +85,7 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--decode', decodeFlagHelp, false)
     .option(...encryptionConfigFlag)
     .option(...managedFieldsFlag)
-    .option('--from <source>', fromFlagHelp, parseSourceFlag)
+    .option(...fromFlag)
     .option('--snapshot <file>', 'read from this snapshot file or backup instead of a server', '')
 
 export const getCommand = defineCommand({

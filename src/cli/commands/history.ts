@@ -22,9 +22,8 @@ import { parsePeriodBound } from '../framework/flags/deleted-flags.js'
 import { describeKeysBelow } from '../framework/hints/keys-below.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import {
-  fromFlagHelp,
+  fromFlag,
   parseSeparator,
-  parseSourceFlag,
   printNotices,
   reportNoKeys,
   withSource,
@@ -49,7 +48,7 @@ export const historyCommand = defineCommand({
       .option('--decode', decodeFlagHelp, false)
       .option(...encryptionConfigFlag)
       .option(...managedFieldsFlag)
-      .option('--from <source>', fromFlagHelp, parseSourceFlag)
+      .option(...fromFlag)
       .option(
         '--since <moment>',
         'only changes since this revision (1800) or time (2h, 14:05)',

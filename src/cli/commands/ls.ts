@@ -6,13 +6,7 @@ import type { Source } from '../../data/keyspace/sources/source.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
-import {
-  fromFlagHelp,
-  parseSeparator,
-  parseSourceFlag,
-  reportNoKeys,
-  withSource,
-} from '../framework/sources/sources.js'
+import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
 import type { Column } from '../output/column.js'
 import { displayText } from '../output/display-text.js'
@@ -27,7 +21,7 @@ export const lsCommand = defineCommand({
       .argument('[prefix]')
       .option('-l, --long', 'also print the number of keys under each entry', false)
       .option('--depth <int>', 'number of levels to print, as a tree', parseWholeNumber, 1)
-      .option('--from <source>', fromFlagHelp, parseSourceFlag)
+      .option(...fromFlag)
       .option('--separator <string>', 'separator between path segments', '/'),
   options(flags, args) {
     const [prefix = '', ...rest] = args

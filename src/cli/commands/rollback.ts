@@ -24,6 +24,7 @@ import {
 import { requireIntendedSource, type Source } from '../../data/keyspace/sources/source.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import { onceForEach } from '../framework/command-run/once.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
 import {
   declarePlanFlags,
@@ -35,11 +36,9 @@ import { parseRevisionRanges, undoLocation } from '../framework/plans/undo.js'
 import { type Destination, openDestination } from '../framework/sources/destination.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import {
-  fromFlagHelp,
+  fromFlag,
   openCommandSource,
   parseSeparator,
-  parseSourceFlag,
-  printNotices,
   withSource,
 } from '../framework/sources/sources.js'
 import { hexId } from '../output/numbers.js'
@@ -49,7 +48,7 @@ export const rollbackCommand = defineCommand({
     declarePlanFlags(
       command
         .argument('[prefix]')
-        .option('--from <source>', fromFlagHelp, parseSourceFlag)
+        .option(...fromFlag)
         .option(
           '--changes <revisions>',
           'undo these revisions, e.g. 1835-1841',
@@ -192,16 +191,14 @@ function readChanges(
   { leases, dryRun }: PlanFlags,
 ): Promise<RecordedChanges> {
   const { ctx } = destination
-  const printed = new Set<string>()
-  const openAt = async (revision: number): Promise<Source> => {
+  const warn = onceForEach((notice: string) => ctx.warning(notice))
+  const openAt = onceForEach(async (revision: number): Promise<Source> => {
     const source = await openCommandSource(ctx, { kind: 'cluster', revision })
-    const notices = source.notices?.filter((notice) => !printed.has(notice)) ?? []
-    for (const notice of notices) printed.add(notice)
-    printNotices(ctx, notices)
+    for (const notice of source.notices ?? []) warn(notice)
     if (!dryRun) requireIntendedSource(source)
     if (leases === 'keep') await requireSameCluster(source, destination)
     return source
-  }
+  })
   return readRecordedChanges({ ...destination, openAt }, request)
 }
 

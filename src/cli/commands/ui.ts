@@ -4,26 +4,17 @@
 
 import { parseSafeInt, ValueError } from '../framework/arguments/flag-values.js'
 import { defineCommand, UsageError } from '../framework/command.js'
-import { fromFlagHelp, parseSourceFlag } from '../framework/sources/sources.js'
+import { fromFlag } from '../framework/sources/sources.js'
 import { openBrowser } from './ui/browser.js'
 import { withDistinctMessages } from './ui/distinct-messages.js'
 import { serveWebUi } from './ui/http.js'
-import {
-  type FromFlag,
-  openSessions,
-  uiEncryptionConfigFlag,
-  uiManagedFieldsFlag,
-} from './ui/sessions.js'
+import { openSessions, uiEncryptionConfigFlag, uiManagedFieldsFlag } from './ui/sessions.js'
 
 export const uiCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('[key|prefix]')
-      .option(
-        '--from <source>',
-        fromFlagHelp,
-        (text): FromFlag => ({ spec: parseSourceFlag(text), text }),
-      )
+      .option(...fromFlag)
       .option('--write', 'allow editing keys in the web UI, always with a preview', false)
       .option('--port <int>', 'port to listen on at 127.0.0.1; 0 picks a free port', parsePort, 0)
       .option('--no-open', 'print the URL without opening a browser')

@@ -5,10 +5,10 @@
 import type { LookupFunction } from 'node:net'
 import type { Readable } from 'node:stream'
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
-import type { OtherCluster } from '../../data/keyspace/sources/source-spec.js'
 import type { Bucket } from '../../data/s3/bucket.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
+import type { ClusterName } from '../../platform/operating-error.js'
 import type { Random } from '../../platform/random.js'
 import type { Paint, StyledText } from '../output/colors.js'
 import type { Column } from '../output/column.js'
@@ -366,5 +366,5 @@ export function parseHex(text: string): bigint {
 
 /** A cluster besides the command's own. That of `make-mirror` has flags for its `access`. */
 export type SecondCluster =
-  | OtherCluster
+  | ClusterName
   | { readonly endpoints: readonly string[]; readonly access: Pick<ConnectOptions, 'tls' | 'user'> }

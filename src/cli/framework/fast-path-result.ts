@@ -3,6 +3,7 @@
 // cannot finish the command, usually because the server returned an error. The full CLI then runs
 // the command, but receives the fast path's result instead of sending the request again. Retries,
 // error messages and exit codes therefore have one implementation, and no write is sent twice.
+import { replaceCalls } from '../../connection/replace-calls.js'
 import type { Channel } from '../../protocol/grpc/client/channel.js'
 import { type ErrorOrigin, RpcError, type StatusCode } from '../../protocol/grpc/status.js'
 
@@ -26,7 +27,7 @@ export type FastPathResult = { readonly path: string } & (
 /** Wraps `channel` so that its first call to `result.path` ends with `result` and is not sent. */
 export function withFastPathResult(channel: Channel, result: FastPathResult): Channel {
   let isConsumed = false
-  return {
+  return replaceCalls(channel, {
     unary(path, request, options) {
       if (isConsumed || path !== result.path) return channel.unary(path, request, options)
       isConsumed = true
@@ -35,13 +36,5 @@ export function withFastPathResult(channel: Channel, result: FastPathResult): Ch
       return Promise.reject(new RpcError(code, details, { origin, httpStatus }))
     },
     stream: (path, options) => channel.stream(path, options),
-    get lastConnectError() {
-      return channel.lastConnectError
-    },
-    get disconnectCount() {
-      return channel.disconnectCount
-    },
-    switchAddress: (failure, options) => channel.switchAddress(failure, options),
-    close: () => channel.close(),
-  }
+  })
 }

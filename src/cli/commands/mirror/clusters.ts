@@ -13,6 +13,7 @@ import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { clusterName } from '../../framework/cluster/cluster-context.js'
 import { requireSingleCluster } from '../../framework/cluster/single-cluster.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
+import { onceForEach } from '../../framework/command-run/once.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { type Destination, openDestination } from '../../framework/sources/destination.js'
 import { type DestinationOptions, defaultPositionKey } from './arguments.js'
@@ -28,13 +29,8 @@ export async function connectToTarget(
   { to, positionKey }: DestinationOptions,
 ): Promise<MirrorTarget> {
   const destination = await openDestination(ctx, to)
-  return {
-    destination,
-    name: destination.name,
-    positionKey,
-    random: ctx.random,
-    call: destination.call,
-  }
+  const { name, call } = destination
+  return { destination, name, call, positionKey, random: ctx.random }
 }
 
 /** Connects to the source. The mirror prints each of its warnings once. */
@@ -47,11 +43,7 @@ export async function openMirror(
   await requireSingleCluster(ctx)
   const source = await ctx.connect()
   const sourceName = await clusterName(ctx)
-  const warnings = new Set<string>()
-  const warn = (message: string): void => {
-    if (!warnings.has(message)) (ctx.logWarning ?? ctx.warning)(message)
-    warnings.add(message)
-  }
+  const warn = onceForEach((message: string) => (ctx.logWarning ?? ctx.warning)(message))
   const options = { settings, sourceName, positionKey, random, call, clock: ctx.clock, warn }
   return { mirror: createMirror(options, { source, destination: destination.connection }), source }
 }

@@ -20,12 +20,6 @@ import { createSessionPool, type SessionPool } from '../../ui/model/session/sess
 import { earlierHistoryMessage } from '../../ui/model/session/source-cache.js'
 import { buildStatusRows, type StatusRow, statusColumns } from '../status/rows.js'
 
-/** The parsed value of --from and its original text. */
-export interface FromFlag {
-  readonly spec: SourceSpec
-  readonly text: string
-}
-
 /** The arguments of `option()` for the flags that change how both UIs decode values. */
 export const uiEncryptionConfigFlag = [
   '--encryption-provider-config <file>',
@@ -37,7 +31,7 @@ export const uiManagedFieldsFlag = [
 ] as const
 
 export interface SessionOptions extends Omit<DecodeFlags, 'decode'> {
-  readonly from?: FromFlag | undefined
+  readonly from?: SourceSpec | undefined
   /** The key or prefix to show first. Empty for all keys. */
   readonly path: string
   readonly canWrite: boolean
@@ -52,7 +46,7 @@ export async function openSessions(
 ): Promise<SessionPool> {
   const { path, canWrite, from } = options
   return createSessionPool({
-    ...(await resolveStartingPoint(ctx, from?.spec)),
+    ...(await resolveStartingPoint(ctx, from)),
     path,
     canWrite,
     version,

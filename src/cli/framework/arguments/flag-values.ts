@@ -197,3 +197,12 @@ function readQuotedItem(text: string, start: number): { item: string; end: numbe
 
 const csvError = (index: number, cause: string): ValueError =>
   new ValueError(`parse error on line 1, column ${index + 1}: ${cause}`)
+
+/** Returns the parser of a flag whose value must be one of `choices`. */
+export const parseChoice =
+  <Choice extends string>(choices: readonly Choice[]) =>
+  (text: string): Choice => {
+    const choice = choices.find((candidate) => candidate === text)
+    if (choice !== undefined) return choice
+    throw new ValueError(`must be one of ${choices.join(', ')}`)
+  }

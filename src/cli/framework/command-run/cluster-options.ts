@@ -7,7 +7,7 @@ import { resolveConnectOptions, tlsSettingsFromFlags } from '../cluster/connect-
 import type { SrvRecord } from '../cluster/discovery.js'
 import type { CommandContext, SecondCluster } from '../command.js'
 import type { Io } from './io.js'
-import { once } from './once.js'
+import { once, onceForEach } from './once.js'
 
 interface ClusterOptionsDeps extends Pick<CommandContext, 'promptPassword' | 'warning'> {
   readonly parsed: ParsedArgs
@@ -26,7 +26,6 @@ export function createClusterOptions(
 ): ClusterOptions {
   const connectDeps = { password: promptPassword, resolveSrv, warning }
   const loadContextSupport = () => import('../cluster/other-cluster.js')
-  const otherOptions = new Map<string, Promise<ConnectOptions>>()
   let isPasswordMissing = false
 
   const resolveCurrent = once(async (): Promise<ConnectOptions> => {
@@ -59,13 +58,9 @@ export function createClusterOptions(
     return contextConnectOptions(other, { ...connectDeps, password, env })
   }
 
-  function resolve(cluster: SecondCluster | undefined): Promise<ConnectOptions> {
-    if (cluster === undefined) return resolveCurrent()
-    const cacheKey = JSON.stringify(cluster)
-    const options = otherOptions.get(cacheKey) ?? resolveOther(cluster)
-    otherOptions.set(cacheKey, options)
-    return options
-  }
+  const resolve = onceForEach((cluster: SecondCluster | undefined) =>
+    cluster === undefined ? resolveCurrent() : resolveOther(cluster),
+  )
 
   return {
     resolve,

@@ -12,7 +12,7 @@ import { CommandError } from '../errors.js'
 import { withFastPathResult } from '../fast-path-result.js'
 import type { ClusterOptions } from './cluster-options.js'
 import type { Io } from './io.js'
-import { once } from './once.js'
+import { onceForEach } from './once.js'
 
 interface RunConnectionsDeps {
   readonly signal: AbortSignal
@@ -29,7 +29,6 @@ export function createRunConnections(
 ): RunConnections {
   const { env, clock, random, lookup } = io
   const openConnections = new Set<Promise<Connection>>()
-  const otherConnections = new Map<string, Promise<Connection>>()
   /**
    * The auth token shared by connections to the current cluster. It is not valid for other
    * clusters.
@@ -87,18 +86,13 @@ export function createRunConnections(
     }
   }
 
-  const sharedConnection = once(() => openConnection(undefined))
+  const sharedConnection = onceForEach(openConnection)
+  const connectTo = (cluster: SecondCluster | undefined, overrides?: Partial<ConnectOptions>) =>
+    overrides === undefined ? sharedConnection(cluster) : openConnection(cluster, overrides)
 
   return {
-    connect: (overrides) =>
-      overrides === undefined ? sharedConnection() : openConnection(undefined, overrides),
-    connectTo(cluster, overrides) {
-      const cacheKey = JSON.stringify(cluster)
-      if (overrides !== undefined) return openConnection(cluster, overrides)
-      const connection = otherConnections.get(cacheKey) ?? openConnection(cluster)
-      otherConnections.set(cacheKey, connection)
-      return connection
-    },
+    connect: (overrides) => connectTo(undefined, overrides),
+    connectTo,
     async closeAll() {
       for (const connection of await Promise.allSettled(openConnections)) {
         if (connection.status === 'fulfilled') await connection.value.close()

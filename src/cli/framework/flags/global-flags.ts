@@ -10,11 +10,11 @@ import type { GuardRules } from '../../../connection/guard.js'
 import { formatNames } from '../../output/result.js'
 import {
   parseBool,
+  parseChoice,
   parseCsvList,
   parseGoDurationMs,
   parseLocalPath,
   parseSafeInt,
-  ValueError,
 } from '../arguments/flag-values.js'
 import type { Flag } from '../arguments/parse.js'
 
@@ -147,10 +147,7 @@ const listKind = (defaultText = '') => ({
 
 const enumKind = (choices: readonly string[]) => ({
   placeholder: 'string',
-  parse: (arg: string): string => {
-    if (choices.includes(arg)) return arg
-    throw new ValueError(`must be one of ${choices.join(', ')}`)
-  },
+  parse: parseChoice(choices),
   defaultText: choices[0] ?? '',
   default: choices[0] ?? '',
 })

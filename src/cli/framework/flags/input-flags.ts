@@ -2,15 +2,7 @@
 // share so that both see the same keys in it.
 import { listRules } from '../../../data/documents/document.js'
 import { inputFormats } from '../../../data/keyspace/import/input-format.js'
-import { ValueError } from '../arguments/flag-values.js'
-
-const parseChoice =
-  <Choice extends string>(choices: readonly Choice[]) =>
-  (text: string): Choice => {
-    const choice = choices.find((candidate) => candidate === text)
-    if (choice !== undefined) return choice
-    throw new ValueError(`must be one of ${choices.join(', ')}`)
-  }
+import { parseChoice } from '../arguments/flag-values.js'
 
 export const inputFormatFlag = [
   '--format <format>',

@@ -3,9 +3,12 @@
 import { parseSourceSpec, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { ValueError } from '../arguments/flag-values.js'
 
-/** The description of --from. */
-export const fromFlagHelp =
-  'read from a past revision or time, a backup, an export or a cluster (see "help sources")'
+/** The declaration of --from. */
+export const fromFlag = [
+  '--from <source>',
+  'read from a past revision or time, a backup, an export or a cluster (see "help sources")',
+  parseSourceFlag,
+] as const
 
 /**
  * Parses the value of --from or --to.

@@ -28,16 +28,16 @@ import { formatCount } from '../../../platform/plural.js'
 import { changeColumns, createChangeWriter } from '../../output/change-rows.js'
 import { displayText } from '../../output/display-text.js'
 import type { ValueChange } from '../../output/value-diff.js'
-import { ValueError } from '../arguments/flag-values.js'
+import { parseChoice } from '../arguments/flag-values.js'
 import type { ArgsDeclaration } from '../arguments/parse.js'
 import { type CommandContext, CommandError, CommandExit, UsageError } from '../command.js'
 import type { SupportedFormats } from '../flags/supported-formats.js'
 import { markOutcomeReported } from '../hints/unknown-outcome.js'
 import type { Destination } from '../sources/destination.js'
 import { startProgressBar, startProgressLine, withoutProgress } from '../terminal/progress-line.js'
-import { formatKubernetesWarning } from './kubernetes-warning.js'
 import {
   formatKeyCount,
+  formatKubernetesWarning,
   type PluralForms,
   reportEndedLeases,
   reportLostLeases,
@@ -63,19 +63,13 @@ export const declarePlanFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
     .option(
       '--leases <rule>',
       'for leased keys: skip, keep (same lease), renew (new lease) or drop (no lease)',
-      parseLeaseRule,
+      parseChoice(leaseRules),
       'skip',
     )
 
 /** A dry run prints the plan as rows. Otherwise the command prints only a summary. */
 export const planFormats = ({ dryRun }: Pick<PlanFlags, 'dryRun'>): SupportedFormats =>
   dryRun ? 'rows' : 'any'
-
-function parseLeaseRule(text: string): LeaseRule {
-  const rule = leaseRules.find((candidate) => candidate === text)
-  if (rule !== undefined) return rule
-  throw new ValueError(`must be one of ${leaseRules.join(', ')}`)
-}
 
 /** The changes that a bulk command is about to make, and the cluster to make them in. */
 export interface Plan extends PlannedChanges {
@@ -200,11 +194,6 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
   await ctx.printRows(columns, rows(), createChangeWriter(valueDiff))
 }
 
-const deniedMessage: PluralForms = [
-  'cannot be written by this user',
-  'cannot be written by this user',
-]
-
 const conflictMessage: PluralForms = [
   'was modified concurrently and skipped',
   'were modified concurrently and skipped',
@@ -226,7 +215,7 @@ async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSumma
     if (summary.kubernetesKeys === undefined || !ctx.isInteractive) return
     return confirmAction(ctx, { action: 'bypass the Kubernetes API server', targetName })
   }
-  const overwriting = `overwrite ${formatValueCount(overwritten)}`
+  const overwriting = `overwrite ${formatCount(overwritten, 'existing value')}`
   const deleting = `delete ${formatCount(deleted, 'key')}`
   if (overwritten === 0) {
     if (ctx.isInteractive) ctx.writeStderr(formatKeyList(summary.deleted, ''))
@@ -239,8 +228,6 @@ async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSumma
   const action = [overwriting, ...others].join(', ') + (last ? ` and ${last}` : '')
   await confirmAction(ctx, { action, targetName })
 }
-
-const formatValueCount = (count: number): string => formatCount(count, 'existing value')
 
 /** Formats the first keys, one on each line. */
 const formatKeyList = (keys: KeySample, mark: string): string =>
@@ -329,7 +316,7 @@ async function applyPlan(
   const formatKeys = (keys: readonly Buffer[]): string =>
     keys.slice(0, listedKeysMax).map(displayText).join(', ')
   if (deniedKeys.length > 0) {
-    const message = formatKeyCount(deniedKeys.length, deniedMessage)
+    const message = `${formatCount(deniedKeys.length, 'key')} cannot be written by this user`
     throw new CommandError(`${message}: ${formatKeys(deniedKeys)}`)
   }
   if (conflictingKeys.length > 0) {

@@ -3,6 +3,7 @@
 
 import type { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { SkipReason } from '../../../data/keyspace/plans/plan.js'
+import type { KubernetesKeys } from '../../../data/keyspace/plans/plan-checks.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/display-text.js'
@@ -116,4 +117,13 @@ export function reportEndedLeases(ctx: CommandContext, keys: KeySample): void {
   ])
   const advice = 'to write such keys without a lease, use --leases drop'
   ctx.warning(`${message}: ${keys.format(displayText)}; ${advice}`)
+}
+
+export function formatKubernetesWarning({ firstKey, count }: KubernetesKeys): string {
+  const others = count === 2 ? '1 other key' : `${count - 1} other keys`
+  const subject = `${displayText(firstKey)} ${count === 1 ? 'belongs' : `and ${others} belong`}`
+  return (
+    `${subject} to Kubernetes, and writing to etcd bypasses the API server's checks; ` +
+    'to restore objects safely, use `export --manifest`, which prints the kubectl commands'
+  )
 }

@@ -1,5 +1,6 @@
 // This module opens the buckets of one command run with the settings from the --s3-* flags. It
 // loads the AWS SDK, so it is imported when the first s3:// URL is used.
+
 import { type Bucket, openBucket } from '../../../data/s3/bucket.js'
 import { isDirectoryBucket, parseServerQuery } from '../../../data/s3/location.js'
 import {
@@ -8,6 +9,7 @@ import {
   loadBucketSettings,
 } from '../../../data/s3/settings.js'
 import { type CommandContext, UsageError } from '../command.js'
+import { onceForEach } from '../command-run/once.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
 
 type S3Globals = Pick<GlobalOptions, 's3Endpoint' | 's3VirtualHosted' | 's3Sse' | 's3KmsKey'>
@@ -25,11 +27,7 @@ export function createBucketOpener(
   stopSignal?: AbortSignal,
 ): CommandContext['openBucket'] {
   const buckets = new Map<string, Bucket>()
-  const warnings = new Set<string>()
-  const warn = (text: string): void => {
-    if (!warnings.has(text)) host.warning(`warning: ${text}`)
-    warnings.add(text)
-  }
+  const warn = onceForEach((text: string) => host.warning(`warning: ${text}`))
   const { env, files, clock, random } = host
   const deps = { env, files, clock, random, warn }
   return async (name, endpoint) => {

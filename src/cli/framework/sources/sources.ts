@@ -12,7 +12,7 @@ import { argToBytes, type CommandContext, UsageError } from '../command.js'
 import { contextBackupSpec } from './context-backup.js'
 import { type Location, resolveLocation } from './location.js'
 
-export { fromFlagHelp, parseSourceFlag } from '../flags/source-flag.js'
+export { fromFlag, parseSourceFlag } from '../flags/source-flag.js'
 
 /** Parses the value of --separator, which divides a key into path segments. */
 export function parseSeparator(text: string): Buffer {

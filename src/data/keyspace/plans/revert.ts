@@ -32,7 +32,7 @@ export interface RecordedChanges {
 interface RevertDeps {
   readonly connection: Connection
   readonly call: CallOptions
-  /** Opens the cluster at a revision, or its backup if that revision is compacted. */
+  /** Returns the cluster at a revision, or its backup. A revision may be requested repeatedly. */
   openAt(revision: number): Promise<Source>
 }
 
@@ -44,15 +44,9 @@ export async function readRecordedChanges(
   { connection, call, openAt }: RevertDeps,
   { revisions, ranges: allRanges }: RevertRequest,
 ): Promise<RecordedChanges> {
-  const sourcesByRevision = new Map<number, Promise<Source>>()
-  const sourceAt = (revision: number): Promise<Source> => {
-    const source = sourcesByRevision.get(revision) ?? openAt(revision)
-    sourcesByRevision.set(revision, source)
-    return source
-  }
   const openStates = async ({ first, last }: RevisionSpan) => ({
-    older: await sourceAt(first - 1),
-    newer: await sourceAt(last),
+    older: await openAt(first - 1),
+    newer: await openAt(last),
   })
   const outer = await openStates(outerSpan(revisions))
   const probeKeys = allRanges.slice(0, 1).map(({ key }) => key)

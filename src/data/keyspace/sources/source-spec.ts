@@ -34,9 +34,6 @@ export type SourceSpec =
       readonly owner?: BackupOwner
     } & MomentSuffix)
 
-/** A cluster other than the one that the global flags select. */
-export type OtherCluster = { readonly endpoints: readonly string[] } | { readonly context: string }
-
 /**
  * Parses a source argument. Throws RangeError, with a reason to show to the user, if it is invalid.
  */

@@ -10,6 +10,7 @@ import { table } from '../../../../src/cli/commands/table.js'
 import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { secondClusterSettings } from '../../../../src/cli/framework/cluster/other-cluster.js'
+import type { SecondCluster } from '../../../../src/cli/framework/command.js'
 import { loadCurrentContext } from '../../../../src/cli/framework/contexts/current.js'
 import { resolveSettings } from '../../../../src/cli/framework/flags/settings.js'
 import {
@@ -19,7 +20,6 @@ import {
   settingsAsUser,
 } from '../../../../src/cli/framework/hints/suggested-command.js'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
-import type { OtherCluster } from '../../../../src/data/keyspace/sources/source-spec.js'
 import { withContexts } from '../contexts/with-contexts.js'
 
 const contexts = await withContexts(`current: dev
@@ -41,7 +41,7 @@ async function settingsFor(args: string[], variables: Record<string, string>) {
 async function printedCommandFor(
   args: string[],
   variables: Record<string, string>,
-  otherCluster?: OtherCluster,
+  otherCluster?: SecondCluster,
 ) {
   const { parsed, env, settings } = await settingsFor(args, variables)
   const other = otherCluster && (await secondClusterSettings(otherCluster, { parsed, env }))

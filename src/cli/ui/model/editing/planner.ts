@@ -4,7 +4,6 @@
 // executed exactly as previewed. It can be undone afterward. A key is written only if it has not
 // changed since the plan was made, so concurrent changes are never overwritten.
 
-import type { Connection } from '../../../../connection/connect.js'
 import type { GuardError } from '../../../../connection/guard.js'
 import { type KeyRange, prefixRange } from '../../../../connection/key-range.js'
 import { directoryRanges, type KeyDirectory } from '../../../../data/keyspace/key-directory.js'
@@ -13,7 +12,9 @@ import { isSkipped, type PlannedChange, planSync } from '../../../../data/keyspa
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../../platform/plural.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
+import { formatKeyCount, type PluralForms } from '../../../framework/plans/plan-notices.js'
 import type { UndoRecorder } from '../../../framework/plans/undo.js'
+import type { Destination } from '../../../framework/sources/destination.js'
 import { kubectlEditHint, type ValueDecoder } from '../../../output/decode.js'
 import { commandArgs } from '../equivalent-command.js'
 import { type ChangeSummarizer, createChangeSummarizer } from '../history/change-summary.js'
@@ -25,7 +26,7 @@ import type { UndoableWrite } from './undo-summary.js'
 
 interface PlannerDeps {
   readonly decoder: ValueDecoder
-  connect(): Promise<Connection>
+  readonly destination: Destination
   /** Opens the latest state of the cluster. It is never served from a cache. */
   openLatest(): Promise<Source>
   /** Calls `read` with the latest state, which stays open until `read` has finished. */
@@ -39,8 +40,6 @@ interface PlannerDeps {
   createUndoRecorder(report: (command: string) => void): UndoRecorder
   onUndoableWrite(write: UndoableWrite): void
   formatCommand(args: readonly string[]): string
-  /** The deadline of each RPC. */
-  deadlineMs: number
 }
 
 interface PreparedPlan {
@@ -117,8 +116,7 @@ export class Planner {
     if (prepared === undefined)
       throw new ScreenError('this preview has expired: preview the change again')
     this.#plans.delete(id)
-    const connection = await this.#deps.connect()
-    const callOptions = { deadlineMs: this.#deps.deadlineMs }
+    const { connection, call } = this.#deps.destination
     async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
       yield prepared?.steps ?? []
     }
@@ -135,7 +133,7 @@ export class Planner {
       connection,
       changes(),
       {
-        call: callOptions,
+        call,
         leaseFor: async (lease) => String(lease),
         onProgress: () => undefined,
         onUnconfirmed: (batch) => undo.addUnconfirmed(batch),
@@ -171,7 +169,7 @@ export class Planner {
   }
 
   async #findRejection(steps: readonly PlannedChange[]): Promise<string | undefined> {
-    const connection = await this.#deps.connect()
+    const { connection, call } = this.#deps.destination
     let rejection: GuardError | undefined
     for (const { key, value } of steps) {
       const deleted = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
@@ -181,8 +179,7 @@ export class Planner {
     async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
       yield steps
     }
-    const callOptions = { deadlineMs: this.#deps.deadlineMs }
-    const denied = await findDeniedKey(connection, changes(), callOptions)
+    const denied = await findDeniedKey(connection, changes(), call)
     return denied && `this user may not write ${bytesToArg(denied)}`
   }
 
@@ -390,10 +387,8 @@ function storeBounded<T>(entries: Map<number, T>, id: number, entry: T): void {
 }
 
 /** Returns a note about `count` keys, in the singular or plural, or no note if `count` is 0. */
-function keyCountNote(count: number, [singular, plural]: readonly [string, string]): string[] {
-  if (count === 0) return []
-  return [formatCount(count, `key ${singular}`, `keys ${plural}`)]
-}
+const keyCountNote = (count: number, forms: PluralForms): string[] =>
+  count === 0 ? [] : [formatKeyCount(count, forms)]
 
 /** Like `del`, a deletion in a UI removes the keys that the user chose, whatever their leases. */
 const leasedDeletionsNote = (steps: readonly PlannedChange[]): string[] =>

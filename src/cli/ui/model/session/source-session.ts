@@ -432,17 +432,15 @@ async function loadPlanner(
     import('../editing/planner.js'),
     import('../../../framework/plans/undo.js'),
   ])
-  const { connection } = await openDestination(ctx)
   return new PlannerClass({
     decoder: await loadDecoder(),
-    connect: async () => connection,
+    destination: await openDestination(ctx),
     openLatest: () => cache.reopenLatest(),
     openAt: (at) => cache.at(at),
     withLatest: (read) => cache.withLatest(read),
     createUndoRecorder: (report) => createUndoRecorder(ctx, { report }),
     onUndoableWrite,
     formatCommand: (args) => formatSuggestedCommand(args, ctx),
-    deadlineMs: ctx.globals.commandTimeoutMs,
   })
 }
 
