@@ -1,11 +1,12 @@
 // This module creates the gRPC channel of a connection from its options: endpoints, TLS files and
 // limits.
 import {
+  type Channel,
   type DialDiagnoser,
   openChannel,
   type TlsOptions,
 } from '../protocol/grpc/client/channel.js'
-import { AdaptingChannel } from './abilities.js'
+import { adaptChannel, type KnownServer } from './abilities.js'
 import type { ConnectDeps, ConnectOptions, TlsSettings } from './connection.js'
 import { isTlsSet, parseEndpoints } from './endpoints.js'
 import { ConnectionError } from './errors.js'
@@ -14,7 +15,8 @@ import { ConnectionError } from './errors.js'
  * The channel, or undefined if no endpoint is valid. `problems` describes the invalid endpoints.
  */
 export interface OpenedChannel {
-  channel: AdaptingChannel | undefined
+  channel: Channel | undefined
+  server?: KnownServer
   problems: readonly string[]
   endpointCount: number
   getStreamLimit(): number | undefined
@@ -66,8 +68,8 @@ export async function createChannel(
     ...(options.givesUp && { diagnose: createDialDiagnoser(tlsOptions, deps) }),
   })
   const getStreamLimit = () => channel.streamLimit
-  const adapting = new AdaptingChannel(deps.wrapChannel?.(channel) ?? channel, options.endpoints)
-  return { channel: adapting, ...endpointInfo, getStreamLimit }
+  const server = { channel: deps.wrapChannel?.(channel) ?? channel, endpoints: options.endpoints }
+  return { channel: adaptChannel(server), server, ...endpointInfo, getStreamLimit }
 }
 
 const readTlsFiles = async (tls: TlsSettings): Promise<TlsOptions> =>

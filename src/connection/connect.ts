@@ -87,7 +87,7 @@ interface ConnectionSettings {
 
 function createConnection(
   calls: Calls,
-  { channel, endpointCount, getStreamLimit }: OpenedChannel,
+  { channel, server, endpointCount, getStreamLimit }: OpenedChannel,
   { dialTimeoutMs, tls, guard, seenRevision, userName }: ConnectionSettings,
 ): Connection {
   const callable = createCallable(calls, seenRevision)
@@ -101,7 +101,7 @@ function createConnection(
     tls,
     guard,
     userName,
-    abilities: createAbilities(channel, calls),
+    abilities: createAbilities(server, calls),
     get kv() {
       return client(KVClient)
     },

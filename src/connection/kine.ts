@@ -24,7 +24,7 @@ const abilities = {
   transactions: ['transactions other than one write that depends on a mod revision', useEtcd],
   rangeDeletion: ['deleting a range of keys', 'delete the keys one by one'],
   partialPuts: ['keeping the value or lease of a key', 'give both the value and the lease'],
-  leases: ['renewing, revoking or inspecting leases, which locks need too', useEtcd],
+  leases: ['locks, or renewing, revoking and inspecting leases', useEtcd],
   snapshots: ['snapshots', 'back up its SQL database, or save the keys with `export`'],
   keyVersions: ['key versions', 'use the revisions of the keys instead'],
   rangeFilters: ['sorting or filtering a range', '`find` can sort and filter keys'],

@@ -1,5 +1,5 @@
 // Tests what needs more than one command on a real kine: moving all keys to etcd, following
-// changes, and the client library. test/conformance/kine-commands.test.ts runs each command.
+// changes, the web UI and the client library. kine-commands.test.ts runs each command.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Etcd, EtcdError } from '../../src/sdk/client/client.js'
 import { liveRun } from '../cli/framework/live-run.js'
@@ -7,6 +7,7 @@ import { run } from '../cli/framework/run.js'
 import { eventually } from '../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { describeWithKine, type RealKine, startKine } from '../support/real-kine.js'
+import { startWebUiServer } from '../support/web-ui-server.js'
 import { connected } from './connecting.js'
 
 describeWithKine('kine', () => {
@@ -77,6 +78,31 @@ describeWithKine('kine', () => {
     )
     agent.interrupt()
     expect(await agent.code).toBe(0)
+  })
+
+  test('the web UI shows the history of a key, and deletes and restores it', async () => {
+    await using ui = await startWebUiServer(['ui', '--write', `--endpoints=${kine.endpoint}`])
+    const [key, prefix] = ['/registry/pods/p', '/registry/']
+    const { names } = await ui.call('levels', { prefix, at: undefined })
+    expect(names.join()).toMatch(/events.*pods/)
+    expect((await ui.call('history', { key })).changes).toHaveLength(2)
+    for (const intent of [
+      { what: 'delete', key },
+      { what: 'undelete', prefix, keys: undefined },
+    ] as const) {
+      const { id } = await ui.call('plan', intent)
+      await ui.call('write', { plan: id })
+    }
+    expect(await tsctl(kine, ['history', key])).toMatch(/DELETE\n.* PUT .* 2\n$/)
+  })
+
+  test('a cache of the client library follows changes', async () => {
+    await using client = new Etcd({ endpoints: [kine.endpoint], timeout: 60_000 })
+    await using cache = await client.cache('/registry/')
+    await client.put('/registry/pods/q', 'new')
+    await client.put('zebra', 'elsewhere')
+    await cache.reaches()
+    expect(cache.get('/registry/pods/q')).toBe('new')
   })
 
   test('the client library works, or refuses with the code unsupported', async () => {

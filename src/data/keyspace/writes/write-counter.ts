@@ -82,7 +82,9 @@ export class WriteCounter {
       counts.largeBytes += sizeBytes
     }
     // The version shows that the slot has the value just before this one, even if events were lost.
-    const hasPrevious = slots[slot] === keyHash && slots[slot + 2] === (version - 1) >>> 0
+    // Without versions, each gap in the watch can make one write of a key count wrongly.
+    const hasPrevious =
+      slots[slot] === keyHash && slots[slot + 2] === Math.max(0, version - 1) >>> 0
     if (hasPrevious || isCreation) counts.compared++
     if (hasPrevious && slots[slot + 1] === hash.high) counts.unchanged++
     slots[slot] = keyHash

@@ -26,6 +26,7 @@ describe('the counter', () => {
 
   test.each([
     ['the same value', [change('k', 'a', 7), change('k', 'a', 8), change('k', 'b', 9)], 2, 1],
+    ['no versions, as on kine', [change('k', 'a', 0), change('k', 'a', 0)], 2, 1],
     ['a lost event', [change('k', 'a', 7), change('k', 'a', 9)], 0, 0],
     ['a key that is created again', [change('k', 'a'), change('k'), change('k', 'a')], 3, 0],
   ])('compares values: %s', (_, changes, compared, unchanged) => {
