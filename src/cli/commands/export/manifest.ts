@@ -5,9 +5,14 @@
 // A first pass summarizes the objects and selects those to export. A second pass reads the values
 // again, dependencies first, so only keys and summaries are held in memory.
 
+import { warnIfTerminating } from '../../../data/keyspace/kubernetes/namespace.js'
+import { choosePermittedDirectory } from '../../../data/keyspace/kubernetes/permissions.js'
+import type { ExportScope } from '../../../data/keyspace/kubernetes/scope.js'
+import { createManifestBuilder } from '../../../data/keyspace/kubernetes/served-versions.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { type Selection, selectObjects } from '../../../data/kubernetes/manifest/selection.js'
 import type { CommandContext } from '../../framework/command.js'
+import { CommandError } from '../../framework/command.js'
 import { readEncryptionKeys } from '../../framework/sources/encryption-config.js'
 import { printNotices } from '../../framework/sources/sources.js'
 import { explainAbsence } from './manifest/advice/absence.js'
@@ -15,19 +20,16 @@ import { describeNextSteps } from './manifest/advice/next-steps.js'
 import { countObjects, describeSelection, describeVolumes } from './manifest/advice/notes.js'
 import { suggestExports } from './manifest/advice/suggested-exports.js'
 import { printLeftOut, printManagerPatches } from './manifest/listings.js'
+import type { ManifestExportOptions } from './manifest/options.js'
 import { type Candidate, type ManifestDeps, readCandidates } from './manifest/read/candidates.js'
 import { inspectVolumes } from './manifest/read/claimed-volumes.js'
 import { type ExportInput, withInput } from './manifest/read/input.js'
-import { warnIfTerminating } from './manifest/read/namespace.js'
-import { choosePermittedDirectory } from './manifest/read/permissions.js'
 import {
   compareWithPresent,
   findDifferences,
   openPresentState,
   type Presence,
 } from './manifest/read/present-state.js'
-import { createManifestBuilder } from './manifest/read/served-versions.js'
-import { type ExportScope, exportError, type ManifestExportOptions } from './manifest/scope.js'
 import { findRestrictedNamespaces, writeManifests } from './manifest/writer.js'
 
 interface ExportDeps extends ExportScope, ManifestDeps {
@@ -76,7 +78,7 @@ async function exportObjects(
     await warnIfTerminating(ctx, deps, [...new Set(namespaces)].filter(Boolean))
   }
   if (candidates.length + unreadable.length === 0) {
-    throw exportError(await explainAbsence(ctx, deps, options))
+    throw new CommandError(await explainAbsence(ctx, deps, options))
   }
   if (deleted !== undefined && unreadable.length > 0) {
     // In a pipe, kubectl would apply the rest, and an operator would replace a missing password.
@@ -86,7 +88,7 @@ async function exportObjects(
     const advice =
       'to export only the readable objects as they were before the deletion, ' +
       `${since}leave out --deleted and set --from to ${revision}`
-    throw exportError(
+    throw new CommandError(
       `nothing exported, because the restore would lack the unreadable objects above; ${advice}`,
     )
   }
@@ -108,13 +110,13 @@ async function exportObjects(
     defective.length > 0 &&
       `${countObjects(defective.length)} exported, but may not be restored correctly`,
   ].filter(Boolean)
-  if (failures.length > 0) throw exportError(`${failures.join('; ')} (see above)`)
+  if (failures.length > 0) throw new CommandError(`${failures.join('; ')} (see above)`)
   if (output === 'manifests' && written.length + selection.finished.length === 0) {
     const reason =
       selection.exported.length === 0
         ? 'Kubernetes or an operator creates them (--all exports them)'
         : 'they exist in the cluster'
-    throw exportError(`all objects are left out, because ${reason}`)
+    throw new CommandError(`all objects are left out, because ${reason}`)
   }
 }
 

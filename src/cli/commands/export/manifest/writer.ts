@@ -1,4 +1,5 @@
 // This module writes the manifests of an export, as one YAML stream or as one file per object.
+
 import assert from 'node:assert'
 import path from 'node:path'
 import type { JsonObject } from '../../../../data/kubernetes/json.js'
@@ -9,9 +10,9 @@ import {
 import { withoutPodRestriction } from '../../../../data/kubernetes/manifest/pod-security.js'
 import { parseStoredObject } from '../../../../data/kubernetes/stored-object.js'
 import type { CommandContext } from '../../../framework/command.js'
+import { CommandError } from '../../../framework/command.js'
 import { formatYaml } from '../../../output/yaml.js'
 import type { Candidate, ManifestDeps } from './read/candidates.js'
-import { exportError } from './scope.js'
 
 /** Returns the Namespaces among `objects` whose Pod Security level could reject one of them. */
 export function findRestrictedNamespaces(objects: readonly Candidate[]): Candidate[] {
@@ -84,7 +85,7 @@ async function createFolderWriter(
 ): Promise<ManifestWriter> {
   const stat = await files.stat(folder)
   if (stat !== undefined && !(stat.isDirectory && (await files.list(folder)).length === 0)) {
-    throw exportError(`${folder} exists and is not empty: choose another folder`)
+    throw new CommandError(`${folder} exists and is not empty: choose another folder`)
   }
   await files.makeDir(folder)
   const usedNames = new Set<string>()

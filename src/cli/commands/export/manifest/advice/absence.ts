@@ -1,17 +1,23 @@
 // This module explains why an export of Kubernetes objects is empty.
+
 import {
   type Deletion,
   findDeletedKeys,
 } from '../../../../../data/keyspace/deleted/deleted-keys.js'
 import { groupByDeletion } from '../../../../../data/keyspace/deleted/plan-undelete.js'
+import {
+  formatDeletionStart,
+  isTerminating,
+  tryFindDeletionStart,
+} from '../../../../../data/keyspace/kubernetes/deletion-start.js'
+import { namespaceContainer } from '../../../../../data/keyspace/kubernetes/namespace.js'
+import { createStateReader } from '../../../../../data/keyspace/kubernetes/object-reader.js'
+import type { ExportScope } from '../../../../../data/keyspace/kubernetes/scope.js'
 import { formatChangeTime } from '../../../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import { printNotices } from '../../../../framework/sources/sources.js'
 import { displayText } from '../../../../output/display-text.js'
-import { formatDeletionStart, isTerminating, tryFindDeletionStart } from '../read/deletion-start.js'
-import { namespaceContainer } from '../read/namespace.js'
-import { createStateReader } from '../read/object-reader.js'
-import type { ExportScope, ManifestExportOptions } from '../scope.js'
+import type { ManifestExportOptions } from '../options.js'
 
 /** Returns the error message for an export without objects, with their deletion if it is known. */
 export async function explainAbsence(

@@ -1,6 +1,7 @@
 // This module formats the commands that restore the exported objects, in the order in which they
 // are run. `undo-steps.ts` has those for the objects that exist. The commands that are the same for
 // every export are in docs/guides/kubernetes.md instead.
+
 import { definitionKind } from '../../../../../data/kubernetes/kinds.js'
 import { getApplyRank } from '../../../../../data/kubernetes/manifest/apply-order.js'
 import { isCustomKind } from '../../../../../data/kubernetes/manifest/built-in-kinds.js'
@@ -10,9 +11,9 @@ import {
 } from '../../../../../data/kubernetes/manifest/field-ownership.js'
 import { localShell, quoteForLocalShell } from '../../../../framework/hints/suggested-command.js'
 import type { Notice } from '../../../../output/notice.js'
+import type { ManifestExportOptions } from '../options.js'
 import type { Candidate } from '../read/candidates.js'
 import type { Comparisons, Difference, Presence } from '../read/present-state.js'
-import type { ManifestExportOptions } from '../scope.js'
 import { patchLine, pipeLine } from './kubectl-commands.js'
 import {
   countObjects,

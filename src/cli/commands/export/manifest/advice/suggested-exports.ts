@@ -9,8 +9,8 @@ import { bytesToArg } from '../../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import { formatSuggestedCommand } from '../../../../framework/hints/suggested-command.js'
 import type { Location } from '../../../../framework/sources/location.js'
+import type { ManifestExportOptions } from '../options.js'
 import type { ExportInput } from '../read/input.js'
-import type { ManifestExportOptions } from '../scope.js'
 
 export interface SuggestedExports {
   /** Returns this export again, with further flags. */

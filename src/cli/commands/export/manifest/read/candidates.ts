@@ -1,6 +1,8 @@
 // This module makes the first pass of `export --manifest`: it reads every object once, and keeps
 // only what the selection and the notes need.
 import { createHash } from 'node:crypto'
+import type { ObjectReader } from '../../../../../data/keyspace/kubernetes/object-reader.js'
+import type { ManifestBuilder } from '../../../../../data/keyspace/kubernetes/served-versions.js'
 import type { EncryptionKeys } from '../../../../../data/kubernetes/encryption.js'
 import type { JsonObject } from '../../../../../data/kubernetes/json.js'
 import {
@@ -14,8 +16,6 @@ import {
 import { parseStoredObject } from '../../../../../data/kubernetes/stored-object.js'
 import { displayText } from '../../../../output/display-text.js'
 import { formatJson } from '../../../../output/value.js'
-import type { ObjectReader } from './object-reader.js'
-import type { ManifestBuilder } from './served-versions.js'
 
 export interface Candidate extends ObjectSummary {
   readonly key: Buffer

@@ -1,6 +1,8 @@
 // This module reads the PersistentVolumes of the claims in an export. They belong to no namespace,
 // so they are not part of the export and have usually outlived their claims.
 import { findDeletedKeys } from '../../../../../data/keyspace/deleted/deleted-keys.js'
+import { getIfPermitted } from '../../../../../data/keyspace/kubernetes/permissions.js'
+import type { ExportScope } from '../../../../../data/keyspace/kubernetes/scope.js'
 import type { Source } from '../../../../../data/keyspace/sources/source.js'
 import type { ObjectSummary } from '../../../../../data/kubernetes/manifest/selection.js'
 import { assessVolume } from '../../../../../data/kubernetes/manifest/volumes.js'
@@ -8,8 +10,6 @@ import { tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
 import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import type { ClaimedVolume } from '../advice/notes.js'
-import type { ExportScope } from '../scope.js'
-import { getIfPermitted } from './permissions.js'
 
 /** Returns earlier states of volumes, in any order. It leaves out those that it does not know. */
 export type VolumeLookup = (

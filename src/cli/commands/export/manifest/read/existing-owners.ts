@@ -1,13 +1,13 @@
 // This module finds out which owners of the exported objects exist in the cluster now. A reference
 // has the owner's kind but not its key, so the keys are searched for the owner's name.
 import { prefixRange } from '../../../../../connection/key-range.js'
+import { isPermissionDenied } from '../../../../../data/keyspace/kubernetes/permissions.js'
 import type { Source } from '../../../../../data/keyspace/sources/source.js'
 import type { EncryptionKeys } from '../../../../../data/kubernetes/encryption.js'
 import { stringAt } from '../../../../../data/kubernetes/json.js'
 import type { OwnerLookup } from '../../../../../data/kubernetes/manifest/owners.js'
 import { tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
 import type { Candidate } from './candidates.js'
-import { isPermissionDenied } from './permissions.js'
 
 /** An owner that is being deleted counts as gone, because it would take its dependents along. */
 export async function findExistingOwners(

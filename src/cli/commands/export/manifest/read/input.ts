@@ -1,20 +1,29 @@
 // This module chooses the moment and the keys that `export --manifest` reads.
+
 import { groupByDeletion } from '../../../../../data/keyspace/deleted/plan-undelete.js'
-import type { PastState } from '../../../../../data/keyspace/sources/source.js'
-import type { CommandContext } from '../../../../framework/command.js'
-import { openDeletedKeys } from '../../../../framework/flags/deleted-flags.js'
-import type { ExportScope, ManifestExportOptions } from '../scope.js'
-import { deletedVolumeLookup, type VolumeLookup } from './claimed-volumes.js'
-import { definitionContainer, findDefinitionKeys } from './definition.js'
-import { type Container, chooseLastCompleteMoment, formatDeletionTime } from './deletion-start.js'
-import { namespaceContainer } from './namespace.js'
+import {
+  definitionContainer,
+  findDefinitionKeys,
+} from '../../../../../data/keyspace/kubernetes/definition.js'
+import {
+  type Container,
+  chooseLastCompleteMoment,
+  formatDeletionTime,
+} from '../../../../../data/keyspace/kubernetes/deletion-start.js'
+import { namespaceContainer } from '../../../../../data/keyspace/kubernetes/namespace.js'
 import {
   createDeletedReader,
   createKeyListReader,
   createStateReader,
   type ObjectReader,
-} from './object-reader.js'
-import { getIfPermitted } from './permissions.js'
+} from '../../../../../data/keyspace/kubernetes/object-reader.js'
+import { getIfPermitted } from '../../../../../data/keyspace/kubernetes/permissions.js'
+import type { ExportScope } from '../../../../../data/keyspace/kubernetes/scope.js'
+import type { PastState } from '../../../../../data/keyspace/sources/source.js'
+import type { CommandContext } from '../../../../framework/command.js'
+import { openDeletedKeys } from '../../../../framework/flags/deleted-flags.js'
+import type { ManifestExportOptions } from '../options.js'
+import { deletedVolumeLookup, type VolumeLookup } from './claimed-volumes.js'
 
 export interface ExportInput {
   readonly reader: ObjectReader

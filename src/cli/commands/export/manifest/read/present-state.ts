@@ -3,6 +3,8 @@
 // cluster, so none is contacted for it.
 
 import { ConnectionError, ContextError } from '../../../../../connection/errors.js'
+import { valuesPerRead } from '../../../../../data/keyspace/kubernetes/object-reader.js'
+import type { ExportScope } from '../../../../../data/keyspace/kubernetes/scope.js'
 import { type Source, SourceError } from '../../../../../data/keyspace/sources/source.js'
 import { formatMoment } from '../../../../../data/keyspace/sources/source-spec.js'
 import { type JsonObject, stringAt } from '../../../../../data/kubernetes/json.js'
@@ -22,10 +24,8 @@ import { EtcdError } from '../../../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import type { Location } from '../../../../framework/sources/location.js'
 import { openCommandSource } from '../../../../framework/sources/sources.js'
-import type { ExportScope } from '../scope.js'
 import { type Candidate, digestManifest, type ManifestDeps } from './candidates.js'
 import { findExistingOwners } from './existing-owners.js'
-import { valuesPerRead } from './object-reader.js'
 
 /**
  * Returns the present state of the cluster that `from` names, or undefined if it names a file or

@@ -1,19 +1,19 @@
 // This module reads from etcd which API versions a cluster serves. The API server keeps an
 // APIService for each group version, and a CustomResourceDefinition lists the versions of its kind.
-import type { EncryptionKeys } from '../../../../../data/kubernetes/encryption.js'
-import type { JsonObject } from '../../../../../data/kubernetes/json.js'
-import { groupKindOf, splitApiVersion } from '../../../../../data/kubernetes/kinds.js'
-import { isCustomKind } from '../../../../../data/kubernetes/manifest/built-in-kinds.js'
-import { isPrerelease } from '../../../../../data/kubernetes/manifest/conversions.js'
+import type { EncryptionKeys } from '../../kubernetes/encryption.js'
+import type { JsonObject } from '../../kubernetes/json.js'
+import { groupKindOf, splitApiVersion } from '../../kubernetes/kinds.js'
+import { isCustomKind } from '../../kubernetes/manifest/built-in-kinds.js'
+import { isPrerelease } from '../../kubernetes/manifest/conversions.js'
 import {
   possibleVersionsOf,
   type ServedVersions,
   toServedManifest,
   type VersionedManifest,
-} from '../../../../../data/kubernetes/manifest/served-version.js'
-import { tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
-import { definitionKey, type KeyLookup, possibleRoots } from '../scope.js'
+} from '../../kubernetes/manifest/served-version.js'
+import { tryParseObject } from '../../kubernetes/stored-object.js'
 import { getFirst, getIfPermitted } from './permissions.js'
+import { definitionKey, type KeyLookup, possibleRoots } from './scope.js'
 
 /** Returns the manifest of the object that is stored under `key`. */
 export type ManifestBuilder = (key: Buffer, object: JsonObject) => Promise<VersionedManifest>

@@ -1,10 +1,10 @@
 // This module finds the Namespace objects of an export, and warns about those that are being
 // deleted at the exported moment.
-import type { KeyDirectory } from '../../../../../data/keyspace/sources/source.js'
-import type { CommandContext } from '../../../../framework/command.js'
-import { type ExportScope, possibleRoots } from '../scope.js'
+
+import type { KeyDirectory } from '../sources/source.js'
 import { type Container, isTerminating, tryFindDeletionStart } from './deletion-start.js'
 import { getIfPermitted } from './permissions.js'
+import { type ExportNotices, type ExportScope, possibleRoots } from './scope.js'
 
 export const namespaceContainer = ({ prefix }: KeyDirectory, name: string): Container => ({
   label: `the namespace ${name}`,
@@ -15,7 +15,7 @@ export const namespaceContainer = ({ prefix }: KeyDirectory, name: string): Cont
 
 /** Warns about each of `namespaces` that is being deleted at the source's revision. */
 export async function warnIfTerminating(
-  ctx: CommandContext,
+  notices: ExportNotices,
   scope: ExportScope,
   namespaces: readonly string[],
 ): Promise<void> {
@@ -35,6 +35,6 @@ export async function warnIfTerminating(
       search.lastComplete === undefined
         ? noState
         : `to export all of them, use --namespace ${name} --deleted`
-    ctx.warning(`the namespace ${name} was being deleted, so objects may be missing; ${advice}`)
+    notices.warning(`the namespace ${name} was being deleted, so objects may be missing; ${advice}`)
   }
 }

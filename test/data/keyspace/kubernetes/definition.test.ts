@@ -4,8 +4,12 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
-import { jsonObject } from '../../../../../data/kubernetes/objects.js'
-import { ownedBy, terminating, useKubernetesStore } from '../kubernetes-store.js'
+import {
+  ownedBy,
+  terminating,
+  useKubernetesStore,
+} from '../../../cli/commands/export/manifest/kubernetes-store.js'
+import { jsonObject } from '../../kubernetes/objects.js'
 
 const { tsctl, exportManifest, currentRevision, put, putValue, remove } = useKubernetesStore()
 

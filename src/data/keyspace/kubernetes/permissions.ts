@@ -1,13 +1,14 @@
 // This module lets `export --manifest` work for a user who may read only some keys. The export
 // tries several locations, because it does not know the API server's --etcd-prefix.
-import { directoryRanges } from '../../../../../data/keyspace/key-directory.js'
-import type { KeyDirectory, Source } from '../../../../../data/keyspace/sources/source.js'
-import { wellKnownRoots } from '../../../../../data/kubernetes/recognize.js'
-import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
-import { EtcdError } from '../../../../../protocol/etcd/rpc-errors.js'
-import type { CommandContext } from '../../../../framework/command.js'
-import { displayText } from '../../../../output/display-text.js'
-import { exportError, type KeyLookup } from '../scope.js'
+
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { displayText } from '../../../protocol/etcd/quote.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { wellKnownRoots } from '../../kubernetes/recognize.js'
+import { directoryRanges } from '../key-directory.js'
+import type { KeyDirectory, Source } from '../sources/source.js'
+import { SourceError } from '../sources/source.js'
+import type { ExportNotices, KeyLookup } from './scope.js'
 
 export const isPermissionDenied = (error: unknown): boolean =>
   error instanceof EtcdError && error.code === 'permissionDenied'
@@ -47,12 +48,12 @@ export async function requirePermittedKeys(
   for (const key of keys) if (await ifPermitted(state.get([key]))) permitted.push(key)
   if (permitted.length > 0) return permitted
   const location = keys.map(displayText).join(' or ')
-  throw exportError(`${label} cannot be read: the user has no permission for ${location}`)
+  throw new SourceError(`${label} cannot be read: the user has no permission for ${location}`)
 }
 
 /** Without a prefix, a user who may not read all keys gets the well-known root that is readable. */
 export async function choosePermittedDirectory(
-  ctx: CommandContext,
+  notices: ExportNotices,
   source: Source,
   directory: KeyDirectory,
 ): Promise<KeyDirectory> {
@@ -63,10 +64,10 @@ export async function choosePermittedDirectory(
   for (const prefix of prefixes) {
     const candidate = { prefix: Buffer.from(prefix), separator: Buffer.from('/') }
     if (!(await isPermitted(candidate))) continue
-    ctx.warning(`reading only ${prefix}, because the user may not read the whole keyspace`)
+    notices.warning(`reading only ${prefix}, because the user may not read the whole keyspace`)
     return candidate
   }
-  throw exportError(
+  throw new SourceError(
     `the user has no permission to read all keys below ${prefixes.join(' or ')}; ` +
       "grant it, or give the API server's --etcd-prefix as the first argument",
   )

@@ -2,21 +2,18 @@
 // namespaces, and everything that they own, which the garbage collector deletes with them. If
 // they own a namespace or another definition, its contents are deleted too.
 
-import { prefixRange } from '../../../../../connection/key-range.js'
-import type { KeyDirectory, PastState } from '../../../../../data/keyspace/sources/source.js'
-import { isEncrypted } from '../../../../../data/kubernetes/envelope.js'
-import { type JsonObject, stringAt } from '../../../../../data/kubernetes/json.js'
-import {
-  collectDependents,
-  type OwnedObject,
-} from '../../../../../data/kubernetes/manifest/dependents.js'
-import { ownersOf } from '../../../../../data/kubernetes/manifest/owners.js'
-import { tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
-import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
-import type { CommandContext } from '../../../../framework/command.js'
-import { definitionKey, type ExportScope, exportError, possibleRoots } from '../scope.js'
+import { prefixRange } from '../../../connection/key-range.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { isEncrypted } from '../../kubernetes/envelope.js'
+import { type JsonObject, stringAt } from '../../kubernetes/json.js'
+import { collectDependents, type OwnedObject } from '../../kubernetes/manifest/dependents.js'
+import { ownersOf } from '../../kubernetes/manifest/owners.js'
+import { tryParseObject } from '../../kubernetes/stored-object.js'
+import type { KeyDirectory, PastState } from '../sources/source.js'
+import { SourceError } from '../sources/source.js'
 import { type Container, isTerminating } from './deletion-start.js'
 import { getFirst, requirePermittedKeys } from './permissions.js'
+import { definitionKey, type ExportNotices, type ExportScope, possibleRoots } from './scope.js'
 
 export const definitionContainer = ({ prefix }: KeyDirectory, name: string): Container => ({
   label: `the CustomResourceDefinition ${name}`,
@@ -41,7 +38,7 @@ interface StoredEntry extends OwnedObject {
 
 /** Selects the keys in `state`, which is the scope's source or an earlier state of it. */
 export async function findDefinitionKeys(
-  ctx: CommandContext,
+  notices: ExportNotices,
   scope: ExportScope,
   { state, name }: { state: PastState; name: string },
 ): Promise<DefinitionKeys> {
@@ -49,14 +46,14 @@ export async function findDefinitionKeys(
   const container = definitionContainer(directory, name)
   const definition = await getFirst(state, await requirePermittedKeys(state, container))
   if (definition === undefined) {
-    throw exportError(
+    throw new SourceError(
       `${container.label} is not in ${source.name}; ` +
         'check the name, which is PLURAL.GROUP, or add --deleted',
     )
   }
   if (isTerminating(definition, scope.keys)) {
     const advice = 'add --deleted to export it as it was before the deletion'
-    ctx.warning(`${container.label} was being deleted, so objects may be missing; ${advice}`)
+    notices.warning(`${container.label} was being deleted, so objects may be missing; ${advice}`)
   }
   const ownKey = Buffer.from(definition.key)
   const root = ownKey.subarray(0, -definitionKey('', name).length).toString()

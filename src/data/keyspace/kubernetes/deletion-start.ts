@@ -1,21 +1,17 @@
 // This module finds the last moment before the deletion of a namespace or of a
 // CustomResourceDefinition began. Kubernetes first sets the object's `deletionTimestamp`, and a
 // controller then deletes its contents, so any later moment lacks some of them.
-import {
-  findLastIntactState,
-  type LastIntactState,
-} from '../../../../../data/keyspace/deleted/last-intact.js'
-import { searchAroundDamage } from '../../../../../data/keyspace/deleted/recorded-history.js'
-import { SourceError } from '../../../../../data/keyspace/sources/source.js'
-import { formatChangeTime } from '../../../../../data/keyspace/sources/time-spec.js'
-import type { EncryptionKeys } from '../../../../../data/kubernetes/encryption.js'
-import { stringAt } from '../../../../../data/kubernetes/json.js'
-import { parseStoredObject, tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
-import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
-import { type CommandContext, CommandError } from '../../../../framework/command.js'
-import { printNotices } from '../../../../framework/sources/sources.js'
-import { type ExportScope, exportError } from '../scope.js'
+
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import type { EncryptionKeys } from '../../kubernetes/encryption.js'
+import { stringAt } from '../../kubernetes/json.js'
+import { parseStoredObject, tryParseObject } from '../../kubernetes/stored-object.js'
+import { findLastIntactState, type LastIntactState } from '../deleted/last-intact.js'
+import { searchAroundDamage } from '../deleted/recorded-history.js'
+import { SourceError } from '../sources/source.js'
+import { formatChangeTime } from '../sources/time-spec.js'
 import { getFirst, requirePermittedKeys } from './permissions.js'
+import type { ExportNotices, ExportScope } from './scope.js'
 
 /** An object whose deletion also deletes others. */
 export interface Container {
@@ -71,7 +67,7 @@ export async function findDeletionStart(
     .filter(([revision]) => revision <= (search.lastComplete?.revision ?? 0))
     .sort(([a], [b]) => b - a)
   const problem = (existing && findReadProblem(existing, keys)) ?? lastVersion?.[1]
-  if (problem !== undefined) throw exportError(`${container.label} cannot be read: ${problem}`)
+  if (problem !== undefined) throw new SourceError(`${container.label} cannot be read: ${problem}`)
   return search
 }
 
@@ -92,7 +88,7 @@ export async function tryFindDeletionStart(
   try {
     return await findDeletionStart(...args)
   } catch (error) {
-    if (!(error instanceof CommandError || error instanceof SourceError)) throw error
+    if (!(error instanceof SourceError)) throw error
     const warnings = [`the search for an earlier deletion failed: ${error.message}`]
     return { lastComplete: undefined, warnings, hasFailed: true }
   }
@@ -113,7 +109,7 @@ export function formatDeletionStart({
 
 /** Implements --deleted for `container`: returns its last complete moment. */
 export async function chooseLastCompleteMoment(
-  ctx: CommandContext,
+  notices: ExportNotices,
   scope: ExportScope,
   container: Container,
 ): Promise<LastIntactState> {
@@ -121,15 +117,15 @@ export async function chooseLastCompleteMoment(
   const { label } = container
   const { lastComplete, oldestRevision, warnings } = await findDeletionStart(scope, container)
   if (oldestRevision === undefined) {
-    throw exportError(`${source.name} is an export: it has no history`)
+    throw new SourceError(`${source.name} is an export: it has no history`)
   }
-  printNotices(ctx, warnings)
+  for (const text of warnings) notices.warning(text)
   const current = await getFirst(source, container.keys)
   const isInUse = current !== undefined && !isTerminating(current, keys)
   const exists = `${label} exists in ${source.name}`
   if (lastComplete === undefined) {
-    if (isInUse) throw exportError(`${exists}: leave out --deleted to export it`)
-    throw exportError(
+    if (isInUse) throw new SourceError(`${exists}: leave out --deleted to export it`)
+    throw new SourceError(
       `cannot find ${label} as it was before its deletion: ` +
         `the history in ${source.name} begins at revision ${oldestRevision}; ` +
         'check the name, or use --from with a backup that goes back further',
@@ -139,20 +135,23 @@ export async function chooseLastCompleteMoment(
   const time = formatDeletionTime(lastComplete.deletionTime)
   if (isInUse && container.mustBeGone) {
     const advice = `leave out --deleted and set --from to revision ${revision}`
-    throw exportError(
+    throw new SourceError(
       `${exists}: it was deleted${time} and created again; ` +
         `to export its earlier objects, ${advice}`,
     )
   }
   // The time shows whether this is the deletion that the user means.
-  if (time !== '') ctx.hint(`exporting ${label} as it was just before its deletion${time}`)
+  if (time !== '') notices.hint(`exporting ${label} as it was just before its deletion${time}`)
   if (isBeforeGap)
-    ctx.warning(
+    notices.warning(
       'the history has a gap before the deletion, so the export may lack the last changes',
     )
-  printNotices(ctx, await describeEarlierDeletion(scope, container, revision))
+  for (const text of await describeEarlierDeletion(scope, container, revision))
+    notices.warning(text)
   if (current !== undefined && !isInUse)
-    ctx.warning(`${label} is still Terminating: wait until it is gone before you apply the export`)
+    notices.warning(
+      `${label} is still Terminating: wait until it is gone before you apply the export`,
+    )
   return lastComplete
 }
 

@@ -1,12 +1,13 @@
 // An `ObjectReader` supplies the stored values for `export --manifest`, either from one moment or
 // from the last states of deleted keys. The export reads them twice, so that it never has to hold
 // all values in memory.
-import type { DeletedKeys } from '../../../../../data/keyspace/deleted/deleted-keys.js'
-import { directoryRanges, type KeyDirectory } from '../../../../../data/keyspace/key-directory.js'
-import type { PastState } from '../../../../../data/keyspace/sources/source.js'
-import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
-import { displayText } from '../../../../output/display-text.js'
-import { exportError } from '../scope.js'
+
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { displayText } from '../../../protocol/etcd/quote.js'
+import type { DeletedKeys } from '../deleted/deleted-keys.js'
+import { directoryRanges, type KeyDirectory } from '../key-directory.js'
+import type { PastState } from '../sources/source.js'
+import { SourceError } from '../sources/source.js'
 
 export interface ObjectReader {
   /** Yields every key-value that may belong to the export, in key order. */
@@ -26,7 +27,7 @@ export function createKeyListReader(state: PastState, allKeys: readonly Buffer[]
       const kvs = await state.get(batch)
       for (const [index, key] of batch.entries()) {
         const kv = kvs[index]
-        if (kv === undefined) throw exportError(`${displayText(key)} is gone`)
+        if (kv === undefined) throw new SourceError(`${displayText(key)} is gone`)
         yield kv
       }
     }
