@@ -147,7 +147,7 @@ function describeV2Data({ names, hasAccounts }: V2Data, clientUrl: string): File
     'before you upgrade to 3.6, move the v2 clients and the data that they need to the v3 API',
     'then start this member with --enable-v2, and delete the v2 data with etcdctl 3.4 or 3.5:',
     ...keys.map((key) => `  ${etcdctl} rm --recursive ${quoteForLocalShell(key)}`),
-    ...(hasAccounts ? ['  remove all users and roles with its `user` and `role` commands'] : []),
+    ...(hasAccounts ? ['  and its `auth disable`, `user remove` and `role remove` commands'] : []),
     `then, for each member, ${snapshotRemedy}`,
   ]
   return {
