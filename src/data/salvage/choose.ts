@@ -17,7 +17,7 @@ async function chooseWithRules(evidence: Evidence, reachedIndex: number): Promis
   const candidates = await listCandidates(evidence)
   const reachedRevision = evidence.allLeaves.reduce((max, it) => Math.max(max, it.lastMain), 1)
   const results: Recovery[] = []
-  const notices: string[] = []
+  let isContradicted = false
   const add = (recovery: Recovery): void => {
     const isBehind = recovery.appliedIndex < reachedIndex || recovery.revision < reachedRevision
     results.push(isBehind ? withUnknownEnd(recovery) : recovery)
@@ -30,7 +30,7 @@ async function chooseWithRules(evidence: Evidence, reachedIndex: number): Promis
     const stored = candidates.find(({ tree }) => tree.leaves.length > 0)?.tree.leaves
     const recovery = await recoverFromLog(stored ?? evidence.allLeaves.slice(-1), evidence)
     if (recovery !== undefined) add(recovery)
-    else notices.push('a replay of the whole WAL contradicts the database, and was not used')
+    else isContradicted = true
   }
   for (const [position, candidate] of candidates.entries()) {
     // An exact result that the log has not confirmed is compared with that of one more commit.
@@ -41,7 +41,11 @@ async function chooseWithRules(evidence: Evidence, reachedIndex: number): Promis
     add(await recoverFromCommit(candidate, evidence))
   }
   const best = selectBest(results, reachedRevision)
-  return { ...best, notices: [...notices, ...best.notices] }
+  // Unless the log confirms the newest records, the database may belong to another cluster.
+  const isForeign = isContradicted && !best.isConfirmed && isExact(best.losses)
+  const checked = isForeign ? withLostRange(best, rangeAfter(1)) : best
+  const notice = 'a replay of the whole WAL contradicts the database, and was not used'
+  return { ...checked, notices: isContradicted ? [notice, ...best.notices] : best.notices }
 }
 
 /** Marks a recovery after which the member has applied unknown entries. */

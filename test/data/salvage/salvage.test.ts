@@ -79,3 +79,15 @@ test('any bytes lead to a valid snapshot or to a SnapshotError', async () => {
   )
   await fc.assert(property, { numRuns: 60 })
 })
+
+test('a database that the whole WAL contradicts is not called exact', async () => {
+  const storedRequests = [
+    put('a', 'other'),
+    put('b', 'other'),
+    put('k2', 'same'),
+    put('c', 'other'),
+  ]
+  const requests = [put('k2', 'same'), ...puts(8, 3)]
+  const member = await createMember(requests, { storedRequests, stored: 4 })
+  expect((await member.salvage()).losses.revisions).toEqual([{ from: 2, to: Infinity }])
+})
