@@ -1,5 +1,5 @@
 // This module lists the histories of a healthy member, on which `doctor --from` must not fail.
-import { readdirSync } from 'node:fs'
+import { readdirSync, rmSync } from 'node:fs'
 import { eventually } from '../../support/cluster.js'
 import { bytes, callOptions, type Drill, retry } from './drill.js'
 import type { Kind } from './kind.js'
@@ -62,8 +62,9 @@ export async function startWithTwoSegments(drill: Drill): Promise<Member> {
 export async function startWithPurgedWal(drill: Drill): Promise<Member> {
   const subject = await startWithTwoSegments(drill)
   await subject.stop()
-  await subject.start(['--max-wals=1'])
-  await eventually('the purge', async () => listSegments(subject).length === 1 || undefined)
+  // A server deletes its oldest segment in the same way, but only once it has more than five.
+  rmSync(listSegments(subject)[0] ?? '')
+  await subject.start()
   return subject
 }
 
