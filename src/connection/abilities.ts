@@ -6,13 +6,13 @@
 // is loaded only while that is open: for a response without the IDs, a rejection, a transaction, or
 // a caller that needs to know before any response has arrived.
 
-import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions, Calls } from './calls.js'
 import { isUnnamedRejection } from './failure-rules.js'
 import type { Call } from './identify-server.js'
-import type { Ability, Kine } from './kine.js'
+import type { Ability } from './kine.js'
+import { type KnownServer, observe } from './known-server.js'
 
 export interface Abilities {
   /** Throws only if the cluster is unavailable, in which case the next call tries again. */
@@ -25,29 +25,6 @@ export interface Abilities {
    */
   readonly internalKey: Buffer | undefined
 }
-
-/** What is known about the server of a connection. At most one of `isEtcd` and `kine` is set. */
-export interface KnownServer {
-  /** The channel that sends requests as they are. */
-  readonly channel: Channel
-  readonly endpoints: readonly string[]
-  isEtcd?: true
-  kine?: Kine | undefined
-}
-
-/**
- * Returns whether the server is etcd, which it is once a response begins with a header (tag 0x0a)
- * that begins with a cluster ID (0x08) or a member ID (0x10). etcd may take the place of kine.
- */
-export function observe(server: KnownServer, response: Buffer): boolean {
-  if (response[0] === 0x0a && response[1] !== 0 && (response[2] === 0x08 || response[2] === 0x10))
-    Object.assign(server, { isEtcd: true, kine: undefined })
-  return server.isEtcd === true
-}
-
-/** Returns whether the header of a status or of watch events is kine's. A proxy passes those on. */
-export const isKineHeader = (header: ResponseHeader | undefined): boolean =>
-  header?.member_id === '0'
 
 const load = () => import('./identify-server.js')
 

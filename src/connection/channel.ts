@@ -6,10 +6,11 @@ import {
   openChannel,
   type TlsOptions,
 } from '../protocol/grpc/client/channel.js'
-import { adaptChannel, type KnownServer } from './abilities.js'
+import { adaptChannel } from './abilities.js'
 import type { ConnectDeps, ConnectOptions, TlsSettings } from './connection.js'
 import { isTlsSet, parseEndpoints } from './endpoints.js'
 import { ConnectionError } from './errors.js'
+import type { KnownServer } from './known-server.js'
 
 /**
  * The channel, or undefined if no endpoint is valid. `problems` describes the invalid endpoints.

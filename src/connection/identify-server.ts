@@ -3,7 +3,6 @@
 
 import type { CallOptions as ChannelCallOptions } from '../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import { type KnownServer, observe } from './abilities.js'
 import type { CallOptions, Calls } from './calls.js'
 import { isCanceledByCaller, isTransientFailure } from './failure-rules.js'
 import {
@@ -14,6 +13,7 @@ import {
   mayMisreadRange,
   type Send,
 } from './kine.js'
+import { type KnownServer, observe } from './known-server.js'
 
 export interface Call {
   readonly path: string

@@ -86,6 +86,22 @@ test('a rejected query is not remembered, and etcd can take the place of kine', 
   expect(await connection.abilities.has('leases')).toBe(true)
 })
 
+test('a range that an older kine would read wrongly is refused', async () => {
+  await using server = await startFakeServer({
+    unary: {
+      'Maintenance/Status': () => kineStatus,
+      'KV/Range': () => rangeFrom({ revision: '2' }),
+    },
+    streams: { 'Watch/Watch': untilAborted },
+  })
+  await using connection = await connected(server.endpoint)
+  const refusal = { code: 'unsupported', message: expect.stringContaining('upgrade kine') }
+  await expect(connection.kv.range(fromKey)).rejects.toMatchObject(refusal)
+  const responses = connection.watch(fromKey)[Symbol.asyncIterator]()
+  await expect(responses.next()).rejects.toMatchObject(refusal)
+  await connection.kv.range({ key: Buffer.from('/a/b'), range_end: Buffer.from('/a0') })
+})
+
 describeWithEtcd('a real etcd has every ability', () => {
   async function expectEtcd(endpoint: string): Promise<void> {
     await using connection = await connected(endpoint)

@@ -14,7 +14,7 @@
 
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
-import { isKineHeader } from '../abilities.js'
+import { isKineHeader } from '../known-server.js'
 import { type EndpointView, hasNoId, type MemberView, type StatusResult } from './cluster-view.js'
 import type { Observation, Symptom } from './diagnosis.js'
 import { type Alarm, alarmsIn, isVoter, memberLabel, shortageOf } from './member-status.js'

@@ -14,11 +14,11 @@ import { type ResponseHeader, WatchResponse } from '../../protocol/etcd/gen/rpc.
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import { isKineHeader } from '../abilities.js'
 import type { KvClient } from '../codecs.js'
 import type { Watch, WatchCreate, WatchOptions } from '../connection.js'
-import { CompactedError, cancellationError } from '../errors.js'
+import { CompactedError, cancellationError, UnsupportedError } from '../errors.js'
 import { classifyFailure } from '../failure-rules.js'
+import { isKineHeader } from '../known-server.js'
 import { attemptTimeoutMs, pause, waitAtMost } from '../retry.js'
 import { throwIfCompacted } from './compaction-check.js'
 import { correctKineEvents } from './kine-events.js'
@@ -119,6 +119,7 @@ export class WatchSession implements Watch {
           if (signal.aborted) return
           const cause = error instanceof StreamFailure ? error.cause : error
           this.#releaseStream()
+          if (cause instanceof UnsupportedError) throw calls.convertError(cause)
           if (!this.#mayResume(error, cause)) {
             yield canceledResponse(calls.convertError(cause))
             return
