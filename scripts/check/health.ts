@@ -45,9 +45,14 @@ async function checkFaults(): Promise<number> {
 }
 
 async function checkChurn(): Promise<number> {
-  const options = { seed, assessmentCountMin: 200, pauseMsMax: 4000 }
+  let printedCount = 0
+  const onProgress = (count: number, alarms: readonly string[]): void => {
+    for (const alarm of alarms.slice(printedCount)) console.log(`FALSE ALARM  ${alarm}`)
+    printedCount = alarms.length
+    if (count % 20 === 0) console.log(`${count} assessments`)
+  }
+  const options = { seed, assessmentCountMin: 200, pauseMsMax: 4000, concurrency: 3, onProgress }
   const { falseAlarms, ...counts } = await assessUnderChurn(options)
-  for (const alarm of falseAlarms) console.log(`FALSE ALARM  ${alarm}`)
   console.log({ ...counts, falseAlarms: falseAlarms.length })
   return falseAlarms.length
 }

@@ -10,17 +10,16 @@ import { allowSlowTests } from '../support/timeouts.js'
 allowSlowTests()
 
 const seed = Number(process.env.SEED ?? 1)
-const etcdFlags = ['--heartbeat-interval=50', '--election-timeout=500']
 
 describeWithEtcd('the health of a real etcd cluster', () => {
   const selected = faults.filter(({ name }) => /own cluster|another value|left an alarm/.test(name))
 
   test.concurrent.each(selected)('is what really happens if $name', async (fault) => {
-    await checkFault(fault, { seed, settleMs: 0, timeout: '60s', etcdFlags })
+    await checkFault(fault, { seed, settleMs: 0, timeout: '60s' })
   })
 
-  test('has no false alarm under writes, compactions, restarts and a member change', async () => {
-    const options = { seed, assessmentCountMin: 1, pauseMsMax: 100, etcdFlags }
+  test.concurrent('has no false alarm under writes, compactions, restarts and a member change', async () => {
+    const options = { seed, assessmentCountMin: 1, pauseMsMax: 100, concurrency: 1 }
     const { falseAlarms, assessments } = await assessUnderChurn(options)
     expect(falseAlarms).toEqual([])
     expect(assessments).toBeGreaterThan(0)

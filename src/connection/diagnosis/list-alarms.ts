@@ -9,7 +9,8 @@ export async function listAlarms(
   { maintenance }: Connection,
   options: { deadlineMs: number },
 ): Promise<Alarm[]> {
-  const { alarms } = await maintenance.alarm({ action: AlarmRequest_AlarmAction.GET }, options)
+  const request = { action: AlarmRequest_AlarmAction.GET }
+  const { alarms } = await maintenance.alarm(request, { ...options, isRepeatable: true })
   return alarms
     .filter(({ alarm }) => alarm !== AlarmType.NONE)
     .map(({ memberID, alarm }) => ({

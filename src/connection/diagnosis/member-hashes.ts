@@ -3,6 +3,7 @@
 import { errorMessage } from '../../platform/error-message.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { pause } from '../retry.js'
+import { unnamedErrorCode } from '../unnamed-errors.js'
 import type { MemberView, StatusQueryDeps } from './cluster-view.js'
 import { memberLabel } from './member-status.js'
 
@@ -59,7 +60,7 @@ async function readOnce(views: readonly MemberView[], deps: StatusQueryDeps) {
       isTransient = true
       gaps.push(`${name} is at another revision or compact revision`)
     } catch (error) {
-      const code = error instanceof EtcdError ? error.code : undefined
+      const code = error instanceof EtcdError ? error.code : unnamedErrorCode(error)
       isTransient ||= code === 'futureRevision' || code === 'compacted'
       const isDenied = code === 'permissionDenied' || code === 'userEmpty'
       gaps.push(isDenied ? 'hashing needs the role root' : `${name}: ${errorMessage(error)}`)
@@ -83,6 +84,8 @@ async function readHash(
   const endpoints = [result?.endpoint ?? '']
   const connection = await open({ endpoints, dialTimeoutMs: slowLoginTimeoutMs })
   try {
+    // A call waits for its member to start, and the hash has a long timeout.
+    await connection.maintenance.status({ deadlineMs: timeoutMs })
     const { hash, header, compact_revision } = await connection.maintenance.hashKV(
       { revision: revision ?? '0' },
       { deadlineMs: Math.max(timeoutMs, hashTimeoutMsMin) },

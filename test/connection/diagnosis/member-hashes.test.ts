@@ -5,10 +5,11 @@ import type { Connection } from '../../../src/connection/connection.js'
 import { readMemberHashes } from '../../../src/connection/diagnosis/member-hashes.js'
 import { HashKVResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { skippingClock } from '../../support/skipping-clock.js'
 import { memberViews } from './member-reports.js'
 
-type Response = { hash: number; compacted?: number } | EtcdError
+type Response = { hash: number; compacted?: number } | Error
 
 /** Member 1 has the hash 5 at revision 50. Member 2 gives `responses`, and repeats the last one. */
 async function read(responses: readonly Response[], firstCompacted = -1) {
@@ -25,7 +26,10 @@ async function read(responses: readonly Response[], firstCompacted = -1) {
       const compact_revision = String(response.compacted ?? 0)
       return HashKVResponse.fromPartial({ header, hash: response.hash, compact_revision })
     }
-    return { maintenance: { hashKV }, close: async () => {} } as unknown as Connection
+    return {
+      maintenance: { hashKV, status: async () => {} },
+      close: async () => {},
+    } as unknown as Connection
   }
   const deps = { open, clock: skippingClock(), timeoutMs: 1000 }
   const { hashes, gaps } = await readMemberHashes(memberViews({}, {}), deps)
@@ -45,6 +49,12 @@ test.each<[string, Response[], number[], string[]]>([
     ['member m2 is at another revision or compact revision'],
   ],
   ['a denied request', [new EtcdError('permissionDenied')], [5], ['hashing needs the role root']],
+  [
+    'a request that etcd 3.5 denies',
+    [new RpcError(Status.unknown, 'auth: permission denied')],
+    [5],
+    ['hashing needs the role root'],
+  ],
 ])('reads %s', async (_name, responses, hashes, gaps) => {
   expect(await read(responses)).toMatchObject({ hashes, gaps })
 })

@@ -16,13 +16,14 @@ interface CheckOptions {
   readonly settleMs: number
   /** The `--timeout` of the commands. */
   readonly timeout: string
-  readonly etcdFlags?: readonly string[]
 }
 
 /** Returns the summary line of `status`, and throws if a verdict is wrong. */
 export async function checkFault(fault: Fault, options: CheckOptions): Promise<string> {
   const random = seededRandom(options.seed)
-  await using cluster = await PartitionableCluster.start(3, options.etcdFlags)
+  await using cluster = await PartitionableCluster.start({
+    hasProxies: /cut off|force-new/.test(fault.name),
+  })
   for (const [key, value] of Object.entries(initialKeys))
     await cluster.request(({ kv }) => kv.put(toPut(key, value), callOptions))
   await waitForSameHash(cluster.members)

@@ -18,11 +18,13 @@ interface ChurnOptions {
   readonly assessmentCountMin: number
   /** The longest pause between two operations. */
   readonly pauseMsMax: number
-  readonly etcdFlags?: readonly string[]
+  /** The number of assessments that run at the same time. */
+  readonly concurrency: number
+  onProgress?(assessmentCount: number, falseAlarms: readonly string[]): void
 }
 
 export async function assessUnderChurn(options: ChurnOptions) {
-  await using cluster = await PartitionableCluster.start(3, options.etcdFlags)
+  await using cluster = await PartitionableCluster.start({ hasProxies: false })
   const counts = { assessments: 0, trueReports: 0, compared: 0, writes: 0, compactions: 0 }
   const operations = { restarts: 0, leaderMoves: 0, replacements: 0 }
   const falseAlarms: string[] = []
@@ -88,7 +90,11 @@ export async function assessUnderChurn(options: ChurnOptions) {
       )
       const ID = (await cluster.idOf(learner)) ?? '0'
       await rest()
-      await cluster.request((it) => it.cluster.memberPromote({ ID }, callOptions))
+      await cluster.request(async (it) => {
+        const { members } = await it.cluster.memberList({}, callOptions)
+        const isPromoted = members.some((member) => member.ID === ID && !member.isLearner)
+        return isPromoted || it.cluster.memberPromote({ ID }, callOptions)
+      })
       await rest()
       const removed = cluster.members[random(3)] ?? learner
       await whileAbsent(removed, () => cluster.remove(removed))
@@ -99,7 +105,7 @@ export async function assessUnderChurn(options: ChurnOptions) {
   async function assess(): Promise<void> {
     const startMs = performance.now()
     const endpoints = cluster.members.map(({ endpoint }) => endpoint)
-    const flags = [`--endpoints=${endpoints}`, '--timeout=10s']
+    const flags = [`--endpoints=${endpoints}`, '--timeout=5s']
     const [status, doctor] = await Promise.all([runStatus(flags), runDoctor(flags)])
     const absent = outages.filter(({ endMs }) => endMs >= startMs).map(({ member }) => member)
     const isTrueRow = (row: string) =>
@@ -122,13 +128,15 @@ export async function assessUnderChurn(options: ChurnOptions) {
     counts.assessments++
     if (!isHealthy || doctor.problems.length > 0) counts.trueReports++
     if (/same hash/.test(doctor.consistency ?? '')) counts.compared++
+    options.onProgress?.(counts.assessments, falseAlarms)
   }
 
   async function keepAssessing(): Promise<void> {
     while (!stop.signal.aborted) await assess()
   }
 
-  const tasks = [operate(), keepAssessing(), write(options.seed + 1), write(options.seed + 2)]
+  const assessors = Array.from({ length: options.concurrency }, keepAssessing)
+  const tasks = [operate(), ...assessors, write(options.seed + 1), write(options.seed + 2)]
   const results = await Promise.allSettled(tasks.map((task) => task.finally(() => stop.abort())))
   for (const result of results) if (result.status === 'rejected') throw result.reason
   return { ...counts, ...operations, falseAlarms }

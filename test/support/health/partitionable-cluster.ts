@@ -1,5 +1,6 @@
-// This module runs a cluster of real etcd members whose peer traffic passes through loopback
+// This module runs a cluster of real etcd members. Their peer traffic can pass through loopback
 // proxies, so that a test can cut a member off from its peers while it still serves clients.
+import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import net from 'node:net'
 import type { Connection } from '../../../src/connection/connection.js'
@@ -14,8 +15,17 @@ import { freePorts } from '../free-ports.js'
 
 export const callOptions = { deadlineMs: 5000 }
 
+interface ClusterOptions {
+  /**
+   * Whether `isolate` can be used. The proxies run in this process, so they delay the heartbeats
+   * whenever it is busy.
+   */
+  readonly hasProxies: boolean
+}
+
 export class PartitionableCluster implements AsyncDisposable {
   readonly #cluster: ProcessCluster
+  readonly #hasProxies: boolean
   readonly #proxies: net.Server[] = []
   /** The port behind the proxy of each member. */
   readonly #peerPorts = new Map<ClusterMember, number>()
@@ -25,18 +35,20 @@ export class PartitionableCluster implements AsyncDisposable {
   /** The members that belong to the cluster now. */
   members: readonly ClusterMember[]
 
-  private constructor(cluster: ProcessCluster) {
+  private constructor(cluster: ProcessCluster, { hasProxies }: ClusterOptions) {
+    this.#hasProxies = hasProxies
     this.#cluster = cluster
     this.members = [...cluster.members]
   }
 
-  static async start(size: number, flags: readonly string[] = []): Promise<PartitionableCluster> {
+  static async start(options: ClusterOptions): Promise<PartitionableCluster> {
     const cluster = new PartitionableCluster(
       await createProcessCluster({
-        programs: Array.from({ length: size }, () => 'etcd'),
+        programs: ['etcd', 'etcd', 'etcd'],
         // The check would refuse every change of the membership during the first five seconds.
-        flags: ['--unsafe-no-fsync', '--strict-reconfig-check=false', ...flags],
+        flags: ['--unsafe-no-fsync', '--strict-reconfig-check=false'],
       }),
+      options,
     )
     try {
       await Promise.all(cluster.members.map((member) => cluster.start(member)))
@@ -48,7 +60,8 @@ export class PartitionableCluster implements AsyncDisposable {
   }
 
   async start(member: ClusterMember, flags: readonly string[] = []): Promise<void> {
-    const port = this.#peerPorts.get(member) ?? (await this.#startProxy(member))
+    if (this.#hasProxies && !this.#peerPorts.has(member)) await this.#startProxy(member)
+    const port = this.#peerPorts.get(member) ?? new URL(member.peerUrl).port
     await member.start([
       `--listen-peer-urls=http://127.0.0.1:${port}`,
       `--initial-cluster=${this.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`)}`,
@@ -81,7 +94,10 @@ export class PartitionableCluster implements AsyncDisposable {
   async add(options: { isLearner: boolean; member?: ClusterMember }): Promise<ClusterMember> {
     const { isLearner, member = await this.newMember() } = options
     const request = { peerURLs: [member.peerUrl], isLearner }
-    await this.request(({ cluster }) => cluster.memberAdd(request, callOptions))
+    // A request that times out may have added the member.
+    await this.request(async ({ cluster }) => {
+      return (await this.idOf(member)) ?? cluster.memberAdd(request, callOptions)
+    })
     this.members = [...this.members, member]
     return member
   }
@@ -107,6 +123,7 @@ export class PartitionableCluster implements AsyncDisposable {
   }
 
   isolate({ peerUrl }: ClusterMember): void {
+    assert(this.#hasProxies)
     this.#isolatedUrls.add(peerUrl)
     this.#cutLinks()
   }
@@ -117,7 +134,7 @@ export class PartitionableCluster implements AsyncDisposable {
     }
   }
 
-  async #startProxy(member: ClusterMember): Promise<number> {
+  async #startProxy(member: ClusterMember): Promise<void> {
     const [port = 0] = await freePorts(1)
     this.#peerPorts.set(member, port)
     const server = net.createServer({ noDelay: true }, (socket) => {
@@ -143,7 +160,6 @@ export class PartitionableCluster implements AsyncDisposable {
     })
     this.#proxies.push(server)
     await once(server.listen(Number(new URL(member.peerUrl).port), '127.0.0.1'), 'listening')
-    return port
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

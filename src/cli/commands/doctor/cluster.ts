@@ -132,17 +132,23 @@ async function checkWithRequests(
 ): Promise<readonly Finding[]> {
   const { ctx, connection, facts } = deps
   const { members } = health
+  const runRepeatable = createRepeatingRunner(facts)
+  // The purpose of --for is to find the one write that fails.
+  const isMeasured = metrics.durationMs !== undefined
   const metricsDeps = {
     connection,
     // A member that is down is a finding already, and would only cost another timeout.
     members: members.filter(({ isResponding }) => isResponding).map(({ member }) => member),
-    sendTestWrite: () => runCheck('write', facts, () => sendTestWrite(connection)),
+    sendTestWrite: () =>
+      isMeasured
+        ? runCheck('write', facts, () => sendTestWrite(connection))
+        : runRepeatable('write', () => sendTestWrite(connection)),
   }
   const status = reports.find(({ view }) => view.result)?.view.result?.status
   // These precede the first sample of the metrics, in which a login would count as load.
   const untimedFindings = await Promise.all([
     runCheck('login', facts, () => checkLogin(deps, loginMs)),
-    runCheck('history', facts, () => checkHistory(connection, status)),
+    runRepeatable('history', () => checkHistory(connection, status)),
   ])
   const { quotas, readings, finish } = await startMetricsCheck(ctx, metricsDeps, metrics)
   const remedies = new DatabaseRemedies(
@@ -153,11 +159,11 @@ async function checkWithRequests(
     untimedFindings,
     // The timed requests run alone and on the established connection, so that their latency is
     // accurate.
-    await runCheck('read', facts, () => checkLatency(deps, 'read')),
-    await runCheck('write', facts, () => checkLatency(deps, 'write')),
+    await runRepeatable('read', () => checkLatency(deps, 'read')),
+    await runRepeatable('write', () => checkLatency(deps, 'write')),
     await runCheck('disk', facts, finish),
     // These come last, because they may read all keys, which would disturb the measurements.
-    await runCheck('alarms', facts, () =>
+    await runRepeatable('alarms', () =>
       checkAlarms(deps, health, () => explainNoSpace(members, quotas, remedies)),
     ),
     await checkGivenMembers(reports, { quotas, remedies }),
@@ -170,6 +176,21 @@ async function checkWithRequests(
         : finding,
     ),
   )
+}
+
+/**
+ * Returns a `runCheck` that repeats a check after a timeout, because an election loses the requests
+ * that are in flight. Once a repetition has timed out too, the cluster is known to be slow.
+ */
+function createRepeatingRunner(facts: Observation['facts']) {
+  let isSlow = false
+  return async (step: DiagnosisStep, check: () => Promise<readonly Finding[]>) => {
+    const findings = await runCheck(step, facts, check)
+    if (isSlow || !findings.some(isTimeout)) return findings
+    const repeated = await runCheck(step, facts, check)
+    isSlow ||= repeated.some(isTimeout)
+    return repeated
+  }
 }
 
 /** The remedy for a full database also ends these problems, whose own would leave the alarm on. */

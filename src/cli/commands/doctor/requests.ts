@@ -95,7 +95,8 @@ const probeRequests = {
         compare: [{ key: probeKey, target: compareVersion, result: compareLess, version: '0' }],
         success: [{ request_delete_range: { key: probeKey } }],
       },
-      callOptions,
+      // It changes nothing, so it is sent again if a restart or an election loses it.
+      { ...callOptions, isRepeatable: true },
     ),
 }
 

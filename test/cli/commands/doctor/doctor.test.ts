@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { diagnosisSteps } from '../../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { startDroppingProxy } from '../../../support/dropping-proxy.js'
 import { run } from '../../framework/run.js'
 
 interface Row {
@@ -73,6 +74,17 @@ test('a check that fails is named, and the others still run', async () => {
   const steps = rows.map(({ step }) => step)
   expect(steps).toEqual(expect.arrayContaining(['login', 'read', 'write', 'quota', 'history']))
   expect(code).toBe(1)
+})
+
+test('a test write that a restart loses is not a failure', async () => {
+  await using server = await startServer()
+  await using proxy = await startDroppingProxy(new URL(server.endpoint).host)
+  const lost = new Set(['Txn', 'Alarm'])
+  proxy.choose = (method) => (lost.delete(method) ? { what: 'response' } : undefined)
+  const args = ['doctor', '-w', 'json', '--timeout=2s', `--endpoints=${proxy.endpoint}`]
+  const { stdout } = await run(args, { connection: 'real' })
+  expect(parseRows(stdout).filter(({ result }) => result === 'failure')).toEqual([])
+  expect(lost.size).toBe(0)
 })
 
 test('the verdict says what was examined, and what could not be measured', async () => {
