@@ -245,7 +245,8 @@ export const clusterScenarios: readonly Scenario[] = [
       await runCommands(voter, `member add m2 --learner --peer-urls=${learner.peerUrl}`)
       const initialCluster = `--initial-cluster=${cluster.initialCluster()}`
       await learner.start([initialCluster, '--initial-cluster-state=existing'])
-      return { flags: endpointFlags(learner.endpoint) }
+      // A learner does not list the members, so the remedy cannot name a voter.
+      return { flags: endpointFlags(learner.endpoint), fill: { '--endpoints': voter } }
     },
   },
   {
