@@ -21,6 +21,7 @@ const commonModules = [
   'src/cli/framework/flags/range-flags.ts',
   'src/cli/framework/cluster/single-cluster.ts',
   'src/cli/framework/flags/source-flag.ts',
+  'src/cli/framework/hints/shows-hints.ts',
   'src/cli/output/column-selection.ts',
   'src/cli/output/terminal.ts',
   'src/protocol/etcd/range-summary.ts',
@@ -43,6 +44,7 @@ export function cliGroups(moreModules = []) {
     ...['auth', 'cluster', 'lease', 'maintenance'].map((service) =>
       chunkGroup(`${service}-codecs`, [`src/connection/codecs/${service}.ts`]),
     ),
+    chunkGroup('location', ['src/cli/framework/sources/location.ts']),
   ]
 }
 
@@ -160,6 +162,13 @@ const withoutUnusedModules = [
     name: 'etcd3-util',
     filter: /^\.\/util$/,
     importer: /etcd3.lib.rpc\.js$/,
+    source: 'module.exports = {}',
+  }),
+  // commander holds the declarations, but tsctl formats its own help and suggestions.
+  replacedImport({
+    name: 'commander-help',
+    filter: /^\.\/(lib\/)?(help\.js|suggestSimilar)$/,
+    importer: /commander.(index|lib.command)\.js$/,
     source: 'module.exports = {}',
   }),
   // The generated codecs use only the binary encoding; the package's entry point adds 20 KB.
