@@ -1,7 +1,7 @@
 // This module recognizes the errors that servers send with a generic status code and without a name
 // in etcd's API. They arrive as an `RpcError`, and only their text on the wire identifies them.
 
-import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import { UnsupportedError } from './errors.js'
 
@@ -21,5 +21,4 @@ export const isUnsupported = (error: unknown): boolean =>
 
 /** Returns whether a login failed because the user does not exist or has another or no password. */
 export const isPasswordRejected = (error: unknown): boolean =>
-  (error instanceof EtcdError && error.code === 'authFailed') ||
-  unnamedErrorCode(error) === 'noPasswordUser'
+  isEtcdError(error, 'authFailed') || unnamedErrorCode(error) === 'noPasswordUser'

@@ -7,7 +7,7 @@ import type { Clock, Timer } from '../platform/clock.js'
 import { hourMs } from '../platform/durations.js'
 import type { Log, LogFields } from '../platform/log.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
-import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { Store } from '../storage/mvcc/store.js'
 import type { ServerConfig } from './config.js'
 import type { MemberStats } from './metrics/member-stats.js'
@@ -161,7 +161,7 @@ function createCompactionRunner(
     log.info(`starting auto ${mode} compaction`, fields)
     compact(revision).then(onDone, (error: Error) => {
       // A client or a previous leader has already compacted this far.
-      if (error instanceof EtcdError && error.code === 'compacted') return onDone()
+      if (isEtcdError(error, 'compacted')) return onDone()
       log.warn(`failed auto ${mode} compaction`, { ...fields, error: error.message })
     })
   }

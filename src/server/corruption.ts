@@ -11,7 +11,7 @@
 import type { Clock } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
 import { quorumSize } from '../protocol/etcd/quorum-size.js'
-import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { RevisionHash } from '../storage/mvcc/hash.js'
 import type { Store } from '../storage/mvcc/store.js'
 import { formatMemberHex, type MemberRecord } from '../storage/schema.js'
@@ -108,7 +108,7 @@ export async function runInitialCorruptionCheck(deps: CorruptionCheckDeps): Prom
       'remote-peer-id': formatMemberHex(peerId),
     }
     if (hash === undefined) {
-      const isSlow = error instanceof EtcdError && error.code === 'futureRevision'
+      const isSlow = isEtcdError(error, 'futureRevision')
       if (isSlow) log.warn('cannot fetch hash from slow remote peer', fields)
     } else if (hash.hash !== localHash.hash && hash.compactRevision === localHash.compactRevision) {
       log.warn('found different hash values from remote peer', fields)

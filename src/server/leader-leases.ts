@@ -8,7 +8,7 @@
 // track expiry yet, so requests are retried until the request timeout expires.
 
 import type { Clock } from '../platform/clock.js'
-import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import { type Caller, isAborted } from '../protocol/grpc/server/server.js'
 import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
 import type { Store } from '../storage/mvcc/store.js'
@@ -109,7 +109,7 @@ export class LeaderLeases {
     try {
       await node.linearizable()
     } catch (error) {
-      const isTimeout = error instanceof EtcdError && error.code === 'timeout'
+      const isTimeout = isEtcdError(error, 'timeout')
       if (isTimeout) throw new EtcdError('timeoutWaitAppliedIndex', { cause: error })
       throw error
     }
@@ -137,7 +137,7 @@ export class LeaderLeases {
         } catch (error) {
           // A retry cannot fix a local bug.
           const isLocalBug = isLeader && !(error instanceof EtcdError)
-          if (isLocalBug || (error instanceof EtcdError && error.code === 'stopped')) throw error
+          if (isLocalBug || isEtcdError(error, 'stopped')) throw error
           lastError = new EtcdError('timeout', { cause: error })
         }
       }

@@ -1,7 +1,7 @@
 // `compaction <revision>` discards the history of all keys before a revision.
 
 import type { Connection } from '../../connection/connect.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseDecimalInt64, parseInt64, ValueError } from '../framework/arguments/flag-values.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
@@ -35,7 +35,7 @@ export const compactionCommand = defineCommand({
     } catch (error) {
       // --keep names a goal, which an earlier compaction has reached. With --physical, the server
       // sends this error only after that compaction has finished.
-      const isCompacted = error instanceof EtcdError && error.code === 'compacted'
+      const isCompacted = isEtcdError(error, 'compacted')
       if (keep === undefined || !isCompacted) throw error
       return ctx.hint(
         `nothing to compact: the cluster is already compacted up to revision ${revision}`,
@@ -99,7 +99,7 @@ async function readCurrentRevision(ctx: CommandContext, { kv, maintenance }: Con
   const budget = ctx.startCommandTimeout()
   const request = { key: argToBytes('\0'), count_only: true }
   const { header } = await kv.range(request, budget()).catch((error: unknown) => {
-    if (!(error instanceof EtcdError && error.code === 'permissionDenied')) throw error
+    if (!isEtcdError(error, 'permissionDenied')) throw error
     return maintenance.status(budget())
   })
   return BigInt(header?.revision ?? '0')

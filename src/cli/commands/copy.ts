@@ -14,7 +14,7 @@ import { isOverlapping, planMove } from '../../data/keyspace/plans/plan-move.js'
 import { reachSameCluster } from '../../data/keyspace/sources/cluster-identity.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../data/keyspace/sources/source-spec.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import {
   argToBytes,
   type CommandContext,
@@ -184,7 +184,7 @@ async function checkOwnKey(
   const response = await kv
     .range({ key, count_only: true }, ctx.startCommandTimeout()())
     .catch((error) => {
-      if (!(error instanceof EtcdError && error.code === 'permissionDenied')) throw error
+      if (!isEtcdError(error, 'permissionDenied')) throw error
       ctx.warning(
         `only the keys under ${displayText(key)} are moved: the user may not read that key`,
       )

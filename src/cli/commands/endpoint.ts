@@ -11,7 +11,7 @@ import type {
   ResponseHeader,
   StatusResponse,
 } from '../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseBool, parseInt64 } from '../framework/arguments/flag-values.js'
 import {
   elapsedNs,
@@ -100,7 +100,7 @@ async function probeRead({ kv }: Connection, budget: Budget): Promise<unknown> {
   } catch (error) {
     // "Permission denied" counts as healthy, because the request went through consensus before it
     // was rejected.
-    const isPermissionDenied = error instanceof EtcdError && error.code === 'permissionDenied'
+    const isPermissionDenied = isEtcdError(error, 'permissionDenied')
     return isPermissionDenied ? undefined : error
   }
 }

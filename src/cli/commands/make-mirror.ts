@@ -15,7 +15,13 @@ import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
 import { parseInt64, parseUint64 } from '../framework/arguments/flag-values.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
 import { resolveCredentials } from '../framework/cluster/connect-options.js'
-import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import {
+  argToBytes,
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  UsageError,
+} from '../framework/command.js'
 import { parseSourceFlag } from '../framework/flags/source-flag.js'
 import { reportOutages } from '../framework/hints/waiting-notice.js'
 import { openDestination } from '../framework/sources/destination.js'
@@ -189,7 +195,7 @@ async function runMirror(
       warning(
         'the destination was too slow, and the source compacted changes that were not yet copied',
       )
-    if (response.canceled) throw new Error(cancelReason(response))
+    if (response.canceled) throw new CommandError(cancelReason(response))
   }
 }
 

@@ -22,7 +22,7 @@ import {
   readRecordedChanges,
 } from '../../data/keyspace/plans/revert.js'
 import { requireIntendedSource, type Source } from '../../data/keyspace/sources/source.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { onceForEach } from '../framework/command-run/once.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
@@ -225,7 +225,7 @@ async function loadCompactedChanges(
   } catch (error) {
     // Leave any other error to the normal code path, which reads from the cluster and will report
     // it.
-    if (!(error instanceof EtcdError) || error.code !== 'compacted') return undefined
+    if (!isEtcdError(error, 'compacted')) return undefined
   }
   const { header } = await kv.range({ key }, call)
   const cluster = {

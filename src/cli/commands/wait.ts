@@ -123,7 +123,7 @@ async function waitForCondition(
         if (isMet(type === Event_EventType.DELETE ? undefined : kv?.value)) return true
       }
       isIncomplete = needsReread(response)
-      if (response.canceled && !isIncomplete) throw new Error(response.cancel_reason)
+      if (response.canceled && !isIncomplete) throw new CommandError(response.cancel_reason)
     }
     // After a compaction or a restore, events may have been missed, so the key is read again.
     if (!isIncomplete) return false

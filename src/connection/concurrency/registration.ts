@@ -7,7 +7,7 @@ import { OperatingError } from '../../platform/operating-error.js'
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
 import { compareAndSwap } from '../compare-and-swap.js'
 import type { Connection } from '../connection.js'
@@ -203,7 +203,7 @@ export class KeyRegistration implements Registration {
         this.#setRegistered(false)
         if (isCanceledByCaller(error)) return
         // The next renewal would report the loss too, but only after a third of the TTL.
-        if (error instanceof EtcdError && error.code === 'leaseNotFound') session.abandon()
+        if (isEtcdError(error, 'leaseNotFound')) session.abandon()
         state = undefined
         await pause(this.#connection, retryDelayMs, { signal }).catch(() => {})
       }

@@ -1,8 +1,9 @@
 // A `Session` is a lease that is kept alive while a client works under it. Keys attached to the
 // lease are deleted when the session is lost, so a lock or leadership that they represent passes to
 // the next client automatically.
+
 import type { Clock } from '../../platform/clock.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
 import { type ClockReading, LeaseExpiry, readClocks, withUpdateOnRead } from '../lease-expiry.js'
@@ -140,7 +141,7 @@ export async function revokeLease(
   try {
     await lease.leaseRevoke({ ID }, call)
   } catch (error) {
-    if (!(error instanceof EtcdError && error.code === 'leaseNotFound')) throw error
+    if (!isEtcdError(error, 'leaseNotFound')) throw error
   }
 }
 

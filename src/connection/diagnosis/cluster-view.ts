@@ -7,7 +7,7 @@ import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
-import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
+import { EtcdError, etcdErrorCode, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { DialError } from '../../protocol/grpc/client/channel.js'
 import type { Connection, ConnectOptions } from '../connection.js'
 import { ConnectionError, ContextError, serverMessageOf } from '../errors.js'
@@ -93,8 +93,7 @@ export async function queryEndpoint(
   const anonymousView = await fetchEndpointStatus(endpoint, deps, anonymous)
   // With authentication enabled, Status requires a user. Log in only in that case, because a login
   // needs a leader.
-  const needsUser =
-    anonymousView.error instanceof EtcdError && anonymousView.error.code === 'userEmpty'
+  const needsUser = isEtcdError(anonymousView.error, 'userEmpty')
   if (!needsUser) return anonymousView
   let view = await fetchEndpointStatus(endpoint, deps, {})
   if (!isLoginTimeout(view.error)) return view

@@ -9,7 +9,7 @@
 // The version costs a call, so it is looked up only when a watch catches up or requests progress.
 
 import { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
 import type { CallOptions, Calls } from '../calls.js'
 import { isCanceledByCaller, isTransientFailure } from '../failure-rules.js'
@@ -78,7 +78,7 @@ export async function fetchServerBugs(
   } catch (error) {
     if (isTransientFailure(error) || isCanceledByCaller(error)) throw error
     // Every version with one of the bugs reveals its status to all users.
-    return error instanceof EtcdError && error.code === 'permissionDenied' ? noBugs : allBugs
+    return isEtcdError(error, 'permissionDenied') ? noBugs : allBugs
   }
 }
 

@@ -1,12 +1,13 @@
 // This module reads and compares the two prefixes of a mirror, each at a fixed revision and with
 // constant memory.
+
 import type { CallOptions } from '../../connection/calls.js'
 import { readRangePages } from '../../connection/whole-range.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { decodeKeyValues } from '../keyspace/key-values.js'
 import { mergeByKey } from '../keyspace/plans/compare.js'
 import {
-  hasErrorCode,
   isMirroredKey,
   type KeyChange,
   type Mirror,
@@ -141,7 +142,7 @@ export async function countKeysAt(
     )
     return responses.reduce((sum, { count }) => sum + Number(count), 0)
   } catch (error) {
-    if (hasErrorCode(error, 'compacted')) return undefined
+    if (isEtcdError(error, 'compacted')) return undefined
     throw error
   }
 }

@@ -10,7 +10,6 @@ import type { Clock } from '../../platform/clock.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { Random } from '../../platform/random.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { childPrefix, directoryRanges, startsWith } from '../keyspace/key-directory.js'
 
 /** The directory of the positions. It is never mirrored or pruned. */
@@ -148,6 +147,3 @@ export class InterruptedError extends OperatingError {
 
 export const foreignWriteError = (key: Buffer): ResetRequiredError =>
   new ResetRequiredError(`another client changed the key ${quoteGoString(key)} in the destination`)
-
-export const hasErrorCode = (error: unknown, ...codes: EtcdError['code'][]): boolean =>
-  error instanceof EtcdError && codes.includes(error.code)

@@ -1,7 +1,9 @@
 // This module keeps two mirrors from writing to the same keys of a destination.
+
 import { isTransientFailure } from '../../connection/failure-rules.js'
 import { prefixRange, rangesOverlap } from '../../connection/key-range.js'
-import { hasErrorCode, type Mirror, MirrorError, positionDirectory, Side } from './mirror.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { type Mirror, MirrorError, positionDirectory, Side } from './mirror.js'
 import { type Position, PositionFormatError, parsePosition } from './position.js'
 
 /** Throws if another active mirror writes to the same keys, which would stop both of them. */
@@ -15,7 +17,7 @@ export async function requireNoOverlap({
   const response = await connection.kv
     .range(prefixRange(positionDirectory), call)
     .catch((error) => {
-      const isDenied = hasErrorCode(error, 'permissionDenied')
+      const isDenied = isEtcdError(error, 'permissionDenied')
       if (!isDenied && !isTransientFailure(error)) throw error
       // The agent then still detects the other mirror, by its writes.
       const cause = isDenied

@@ -2,16 +2,12 @@
 // describes. It uses the same evidence as the backup agent: the cluster ID, the revision and the
 // applied Raft index. A mirror records them continuously and stops for good on a mismatch, so it
 // records only lower bounds, and believes only a member that is known to be up to date.
+
 import { rangesOverlap } from '../../connection/key-range.js'
 import { pause } from '../../connection/retry.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { fetchHeader } from './comparison.js'
-import {
-  hasErrorCode,
-  InterruptedError,
-  type Mirror,
-  MirrorError,
-  ResetRequiredError,
-} from './mirror.js'
+import { InterruptedError, type Mirror, MirrorError, ResetRequiredError } from './mirror.js'
 import type { Position, SourceIdentity } from './position.js'
 import { commitPosition, deletePosition, type StoredPosition } from './position-store.js'
 
@@ -56,7 +52,7 @@ async function fetchStatus({ source, call, warn }: Mirror) {
   try {
     return await source.connection.maintenance.status(call)
   } catch (error) {
-    if (!hasErrorCode(error, 'permissionDenied')) throw error
+    if (!isEtcdError(error, 'permissionDenied')) throw error
     warn('the user may not read the status of the source, so fewer restores can be detected')
     return undefined
   }
@@ -103,7 +99,7 @@ export async function requireSeparateSource(mirror: Mirror, stored: StoredPositi
     const { kvs } = await source.connection.kv.range({ key, revision }, call)
     if (!kvs[0]?.value.equals(stored.value)) return
   } catch (error) {
-    if (hasErrorCode(error, 'permissionDenied', 'compacted', 'futureRevision')) return
+    if (isEtcdError(error, 'permissionDenied', 'compacted', 'futureRevision')) return
     throw error
   }
   throw new MirrorError('the source and --to are the same cluster, and the prefixes overlap')

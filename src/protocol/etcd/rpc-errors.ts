@@ -120,6 +120,9 @@ export class EtcdError extends OperatingError {
   }
 }
 
+export const isEtcdError = (error: unknown, ...codes: readonly EtcdErrorCode[]): boolean =>
+  error instanceof EtcdError && codes.includes(error.code)
+
 /**
  * Returns the name of the error whose message a server sent, or undefined if the message is not in
  * the table.

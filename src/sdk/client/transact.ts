@@ -7,7 +7,7 @@
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
 import type { RangeResponse, TxnResponse } from '../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type Data, type StoredKey, toBuffer, toStoredKey } from './entry.js'
 import { parseJson } from './json-values.js'
 import { type Lease, leaseIdToDecimal } from './lease.js'
@@ -84,8 +84,7 @@ export async function transact<T>(
   })
 }
 
-const isCompacted = (error: unknown): boolean =>
-  error instanceof EtcdError && error.code === 'compacted'
+const isCompacted = (error: unknown): boolean => isEtcdError(error, 'compacted')
 
 /** What an attempt knows from the previous one. */
 interface AttemptStart {
@@ -230,7 +229,7 @@ class TransactionAttempt implements Transacting {
           const response = await connection.kv.range({ key: toKeyBytes(mapKey) }, options)
           return [[mapKey, firstKeyOf(response)] as const]
         } catch (error) {
-          if (error instanceof EtcdError && error.code === 'permissionDenied') return []
+          if (isEtcdError(error, 'permissionDenied')) return []
           throw error
         }
       })

@@ -5,8 +5,9 @@
 // directly: revision 1, no keys, no leases and the initial users. A server with a data directory
 // must reach the same state when it replays its log, so a reset deletes its keys, leases and alarms
 // through Raft proposals. Its revision keeps increasing, and its users and roles remain.
+
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Handler, ServerCall } from '../../protocol/grpc/server/server.js'
 import { requestField } from '../../server/proposer.js'
 import type { ServiceDeps } from '../../server/rpc/service-deps.js'
@@ -94,7 +95,7 @@ async function revoke({ proposer, auth }: ServiceDeps, id: bigint): Promise<void
     await proposer.propose(requestField.leaseRevoke, request, { identity: auth.rootIdentity })
   } catch (error) {
     // Ignore a lease that a client has already revoked.
-    if (!(error instanceof EtcdError && error.code === 'leaseNotFound')) throw error
+    if (!isEtcdError(error, 'leaseNotFound')) throw error
   }
 }
 

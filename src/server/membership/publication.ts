@@ -15,7 +15,7 @@ import {
   ClusterMemberAttrSetRequest,
   ClusterVersionSetRequest,
 } from '../../protocol/etcd/gen/membership.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
 import { formatMemberHex, type MemberRecord } from '../../storage/schema.js'
 import { clusterVersionPath } from '../../storage/v2-request.js'
@@ -96,7 +96,7 @@ export class Publication {
       await publishAttributes(proposer, { id, name, clientUrls }, agreedVersion)
       this.#onPublished(clientUrls)
     } catch (error) {
-      if (error instanceof EtcdError && error.code === 'stopped') return
+      if (isEtcdError(error, 'stopped')) return
       log.warn('failed to publish this member', { error: errorMessage(error) })
       clock.after(retryMs, () => {
         this.#isPublishStarted = false

@@ -1,12 +1,13 @@
 // This module serves the non-Raft endpoints of the peer port: the member list, versions, learner
 // promotion, lease requests forwarded to the leader, and hashes for corruption checks.
+
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { parseJson } from '../../protocol/etcd/exact-json.js'
 import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { encodeMember, formatMemberHex, type MemberRecord } from '../../storage/schema.js'
 import {
   readWholeBody,
@@ -113,7 +114,7 @@ const servePromotion: RouteHandler = async ({ handlers }, request, response) => 
     const members = await handlers.promote(id, { token, signal: closed.signal })
     sendJson(response, 200, `${memberListJson(members)}\n`)
   } catch (error) {
-    const knownError = promotionErrors.find(({ code }) => hasErrorCode(error, code))
+    const knownError = promotionErrors.find(({ code }) => isEtcdError(error, code))
     if (knownError === undefined) sendJsonError(response, 500, 'Internal Server Error')
     else sendError(response, knownError.status, knownError.text)
   }
@@ -233,12 +234,12 @@ async function sendLeaseResponse(
   try {
     body = await getBody()
   } catch (error) {
-    if (hasErrorCode(error, 'timeoutWaitAppliedIndex')) {
+    if (isEtcdError(error, 'timeoutWaitAppliedIndex')) {
       const text = 'waiting for node to catch up its applied index has timed out'
       return sendError(response, 408, text)
     }
-    if (hasErrorCode(error, 'leaseNotFound')) return sendError(response, 404, 'lease not found')
-    const isNotLeader = hasErrorCode(error, 'notLeader')
+    if (isEtcdError(error, 'leaseNotFound')) return sendError(response, 404, 'lease not found')
+    const isNotLeader = isEtcdError(error, 'notLeader')
     return sendError(response, 400, isNotLeader ? 'not a primary lessor' : errorMessage(error))
   }
   if (body === undefined) sendError(response, 404, 'lease not found')
@@ -247,9 +248,6 @@ async function sendLeaseResponse(
 
 const memberListJson = (members: readonly MemberRecord[]): string =>
   `[${members.map((member) => encodeMember(member)).join(',')}]`
-
-const hasErrorCode = (error: unknown, code: EtcdError['code']): boolean =>
-  error instanceof EtcdError && error.code === code
 
 const routes: ReadonlyMap<string, MemberRoute> = new Map([
   ['/members', createGetRoute(serveMembers, true)],

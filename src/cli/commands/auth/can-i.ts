@@ -7,7 +7,7 @@
 
 import type { KeyRange } from '../../../connection/key-range.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { ArgsDeclaration } from '../../framework/arguments/parse.js'
 import {
   type CommandContext,
@@ -69,7 +69,7 @@ async function hasPermission(ctx: CommandContext, { operation, range }: Permissi
     await kv.txn({ compare: [], success: [], failure: [request] }, budget())
     return true
   } catch (error) {
-    if (error instanceof EtcdError && error.code === 'permissionDenied') return false
+    if (isEtcdError(error, 'permissionDenied')) return false
     throw error
   }
 }

@@ -12,7 +12,7 @@ import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { withEndpoint } from '../../framework/cluster/endpoints.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -57,7 +57,7 @@ export async function runRollingDefrag(ctx: CommandContext, minFree?: MinFree): 
       views = await waitForCatchUp(ctx, next)
       await ctx.write(formatMemberResult(next, views, tookMs))
     } catch (error) {
-      const isLearner = error instanceof EtcdError && error.code === 'notSupportedForLearner'
+      const isLearner = isEtcdError(error, 'notSupportedForLearner')
       if (!isLearner) throw stoppedError(error, views, pendingIds)
       skipped.push(memberName(next))
     }
@@ -83,7 +83,7 @@ function checkHealthy({ members, violations }: ClusterHealth): void {
   if (unhealthy === undefined) return
   const violation = violations.find(({ memberIds }) => memberIds.includes(unhealthy.member.ID))
   const reason = unhealthy.problem ?? (violation ? diagnose(violation).cause : 'it has no leader')
-  throw new Error(`member ${memberName(unhealthy)} is not healthy: ${reason}`)
+  throw new CommandError(`member ${memberName(unhealthy)} is not healthy: ${reason}`)
 }
 
 /**
@@ -97,7 +97,7 @@ function pickNextMember(
   const remaining = views.filter(({ member }) => pendingIds.has(member.ID))
   const next = remaining.find((view) => !isLeader(view)) ?? remaining[0]
   if (next !== undefined) return next
-  throw new Error('the cluster membership has changed')
+  throw new CommandError('the cluster membership has changed')
 }
 
 /**
@@ -203,7 +203,7 @@ async function waitUntil(
     if (isMet(health.members)) return health.members
     if (ctx.clock.now() >= deadlineMs) {
       checkHealthy(health)
-      throw new Error(`timed out after ${waitTimeoutMs / 1000}s waiting until ${condition}`)
+      throw new CommandError(`timed out after ${waitTimeoutMs / 1000}s waiting until ${condition}`)
     }
     await new Promise<void>((resolve) => ctx.clock.after(pollIntervalMs, resolve))
   }

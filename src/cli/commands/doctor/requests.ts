@@ -8,9 +8,9 @@ import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { listAlarms } from '../../../connection/diagnosis/list-alarms.js'
 import { GuardError } from '../../../connection/guard.js'
 import { isUnsupported } from '../../../connection/unnamed-errors.js'
-import { formatCount } from '../../../platform/plural.js'
+import { formatCount, formatNumber } from '../../../platform/plural.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../framework/command.js'
 import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
 
@@ -19,9 +19,6 @@ export interface ClusterCheckDeps {
   readonly connection: Connection
   readonly facts: Observation['facts']
 }
-
-const isDenied = (error: unknown): boolean =>
-  error instanceof EtcdError && error.code === 'permissionDenied'
 
 /** A password check takes about a tenth of this at etcd's default --bcrypt-cost. */
 const slowLoginMs = 1000
@@ -114,7 +111,14 @@ const requestTimeoutMs = 5000
 /** Has no finding of its own, and throws if the write fails for a reason that is a problem. */
 export async function sendTestWrite(connection: Connection): Promise<Finding[]> {
   await probeRequests.write(connection, { deadlineMs: requestTimeoutMs }).catch((error) => {
-    if (!(error instanceof GuardError || isUnsupported(error) || isDenied(error))) throw error
+    if (
+      !(
+        error instanceof GuardError ||
+        isUnsupported(error) ||
+        isEtcdError(error, 'permissionDenied')
+      )
+    )
+      throw error
   })
   return []
 }
@@ -133,7 +137,7 @@ export async function checkLatency(
     // timed like a successful one, because it went through consensus before it was rejected.
     if (isUnsupported(error))
       return [unmeasuredFinding(operation, 'this server does not support the test request')]
-    if (!isDenied(error)) throw error
+    if (!isEtcdError(error, 'permissionDenied')) throw error
   }
   const ms = (ctx.clock.now() - startMs).toFixed(1)
   if (Number(ms) <= slowMs) return [okFinding(operation, `${ms} ms`)]
@@ -189,8 +193,8 @@ export async function checkHistory(
       await kv.range(request, { deadlineMs: requestTimeoutMs })
       return true
     } catch (error) {
-      if (error instanceof EtcdError && error.code === 'compacted') return false
-      if (isDenied(error) || isUnsupported(error)) return undefined
+      if (isEtcdError(error, 'compacted')) return false
+      if (isEtcdError(error, 'permissionDenied') || isUnsupported(error)) return undefined
       throw error
     }
   }
@@ -207,10 +211,10 @@ export async function checkHistory(
     return [
       problemFinding({
         symptom: 'longHistory',
-        facts: { count: deepestRetained.toLocaleString('en') },
+        facts: { count: formatNumber(deepestRetained) },
       }),
     ]
   }
   const upperBound = historyDepths.find((count) => count > deepestRetained) ?? deepestRetained
-  return [okFinding('history', `fewer than ${upperBound.toLocaleString('en')} old revisions`)]
+  return [okFinding('history', `fewer than ${formatNumber(upperBound)} old revisions`)]
 }

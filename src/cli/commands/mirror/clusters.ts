@@ -4,12 +4,12 @@
 import type { Connection } from '../../../connection/connection.js'
 import {
   createMirror,
-  hasErrorCode,
   type Mirror,
   type MirrorSettings,
   type PositionDeps,
 } from '../../../data/mirror/mirror.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { clusterName } from '../../framework/cluster/cluster-context.js'
 import { requireSingleCluster } from '../../framework/cluster/single-cluster.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -50,7 +50,7 @@ export async function openMirror(
 
 /** Names the permissions of a mirror if `error` is a denial. Returns other errors unchanged. */
 export function explainDenial(error: unknown, { source, destination, positionKey }: Mirror) {
-  if (!hasErrorCode(error, 'permissionDenied')) return error
+  if (!isEtcdError(error, 'permissionDenied')) return error
   const message =
     'permission denied: a mirror needs read permission for the prefix ' +
     `${quoteGoString(source.prefix)} in the source, and readwrite permission for the prefix ` +

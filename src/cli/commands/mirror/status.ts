@@ -2,10 +2,11 @@
 // a mirror has stopped or lags by more than --max-lag, for use in monitoring.
 
 import { prefixRange } from '../../../connection/key-range.js'
-import { hasErrorCode, positionDirectory } from '../../../data/mirror/mirror.js'
+import { positionDirectory } from '../../../data/mirror/mirror.js'
 import { type Position, parsePosition } from '../../../data/mirror/position.js'
 import { readPosition } from '../../../data/mirror/position-store.js'
 import { formatDuration } from '../../../platform/durations.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import { CommandError, defineCommand, UsageError } from '../../framework/command.js'
 import { alignColumns } from '../../output/aligned-columns.js'
@@ -72,7 +73,7 @@ async function readOne(target: MirrorTarget): Promise<Position> {
 async function readAll({ destination, name, call }: MirrorTarget): Promise<Position[]> {
   const range = prefixRange(positionDirectory)
   const { kvs } = await destination.connection.kv.range(range, call).catch((error) => {
-    if (!hasErrorCode(error, 'permissionDenied')) throw error
+    if (!isEtcdError(error, 'permissionDenied')) throw error
     throw failure(`this user may not list ${positionDirectory}; give the prefix of one mirror`)
   })
   if (kvs.length === 0) throw failure(`${name} has no mirrors: ${positionDirectory} is empty`)

@@ -1,17 +1,19 @@
 // This module chooses the member whose database `snapshot save` stores. As in etcdctl, a user who
 // lists endpoints must list exactly one. A context, however, names all members of its cluster.
+
 import {
   detectMixedClusters,
   type EndpointView,
   queryEndpoint,
 } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import { alarmsIn } from '../../../connection/diagnosis/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import type { CommandContext } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 
 /**
  * Returns the endpoint of the healthy member that has applied the most.
- * @throws Error if there is none, or if the endpoints belong to different clusters
+ * @throws CommandError if there is none, or if the endpoints belong to different clusters
  */
 export async function chooseHealthyEndpoint(ctx: CommandContext): Promise<string> {
   const { endpoints, commandTimeoutMs } = ctx.globals
@@ -20,20 +22,24 @@ export async function chooseHealthyEndpoint(ctx: CommandContext): Promise<string
   const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
   const views = await Promise.all(endpoints.map((endpoint) => queryEndpoint(endpoint, deps)))
   const mismatch = detectMixedClusters(views)
-  if (mismatch !== undefined) throw new Error(diagnose(mismatch).cause)
+  if (mismatch !== undefined) throw new CommandError(diagnose(mismatch).cause, notSaved)
   const [chosen] = views
     .filter((view) => findProblem(view) === undefined)
     .sort((one, other) => appliedIndex(other) - appliedIndex(one))
   if (chosen === undefined) {
     const problems = views.map(describeProblem).join('; ')
-    throw new Error(
+    throw new CommandError(
       `no member is healthy (${problems}); to use a member anyway, pass only its endpoint`,
+      notSaved,
     )
   }
   return chosen.endpoint
 }
 
 const statusTimeoutMs = 5000
+
+/** etcdctl exits with 5 whenever it saves no snapshot. */
+const notSaved = { code: 'interrupted' } as const
 
 const appliedIndex = ({ result }: EndpointView): number => Number(result?.status.raftAppliedIndex)
 
@@ -47,9 +53,11 @@ function describeProblem(view: EndpointView): string {
 /** Returns why a member's data may be unavailable, stale or wrong. A full database is no reason. */
 function findProblem({ result, error }: EndpointView): string | undefined {
   if (result === undefined) return errorMessage(error)
-  const { leader, isLearner, errors, header } = result.status
+  const { leader, isLearner, header } = result.status
   if (isLearner) return 'it is a learner'
   if (leader === '0') return 'it has no leader'
-  const ownAlarm = new RegExp(`memberID:\\s*${header?.member_id}\\s+alarm:\\s*CORRUPT`)
-  return errors.some((text) => ownAlarm.test(text)) ? 'it has a CORRUPT alarm' : undefined
+  const isCorrupt = alarmsIn(result.status).some(
+    ({ memberId, type }) => memberId === header?.member_id && type === 'CORRUPT',
+  )
+  return isCorrupt ? 'it has a CORRUPT alarm' : undefined
 }

@@ -3,7 +3,7 @@
 import type { Connection } from '../../../connection/connect.js'
 import { listAlarms } from '../../../connection/diagnosis/list-alarms.js'
 import { alarmsIn, shortageOf } from '../../../connection/diagnosis/member-status.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 
 /** NOSPACE and CORRUPT, and `diskFull` or `memoryFull` if the queried member reports that. */
 export type Alarms = readonly string[]
@@ -21,7 +21,7 @@ export async function readAlarms(
     const status = await connection.maintenance.status(options)
     return [alarmsIn(status).map(({ type }) => type), shortageOf(status) ?? []].flat()
   } catch (error) {
-    if (!(error instanceof EtcdError && error.code === 'permissionDenied')) return undefined
+    if (!isEtcdError(error, 'permissionDenied')) return undefined
     const alarms = await listAlarms(connection, options).catch(() => undefined)
     return alarms?.map(({ type }) => type)
   }

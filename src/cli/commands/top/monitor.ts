@@ -22,7 +22,7 @@ import {
   WriteWatch,
 } from '../../../data/keyspace/writes/write-watch.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { confirmSurvey, surveyMembers } from '../../framework/cluster/member-survey.js'
 import type { CommandContext } from '../../framework/command.js'
 import { lacksRootRole, maintenanceCommands } from '../../framework/hints/maintenance-commands.js'
@@ -137,7 +137,7 @@ export class ClusterMonitor {
   async observe(grouping: WriteGrouping): Promise<void> {
     const ranges = directoryRanges(grouping.directory)
     const error = await this.#startWatch(grouping, { ranges, readable: undefined })
-    if (!(error instanceof EtcdError && error.code === 'permissionDenied')) return
+    if (!isEtcdError(error, 'permissionDenied')) return
     const readable = await findReadableRanges(this.#ctx, grouping.directory)
     if (readable.ranges.length === 0) return
     const shown = readable.isComplete ? undefined : readable.ranges

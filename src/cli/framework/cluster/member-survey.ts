@@ -11,7 +11,7 @@ import {
 import { confirmHealth } from '../../../connection/diagnosis/confirm-health.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../command.js'
 
 interface SurveyOptions {
@@ -77,7 +77,7 @@ async function listMembers(
     // List the members anonymously first, and log in only if that is rejected, because logging in
     // needs a leader.
     return await listAs({ user: undefined, token: undefined }).catch((error) => {
-      if (error instanceof EtcdError && error.code === 'userEmpty') return listAs({})
+      if (isEtcdError(error, 'userEmpty')) return listAs({})
       throw error
     })
   } catch (error) {

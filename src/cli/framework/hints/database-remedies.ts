@@ -14,7 +14,8 @@ import type { MemberReading } from '../../../connection/metrics/metrics-reader.j
 import { measureDirectory } from '../../../data/keyspace/listing/directory-usage.js'
 import { createClusterSource } from '../../../data/keyspace/sources/cluster-source.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { formatNumber } from '../../../platform/plural.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../output/display-text.js'
 import { humanSize } from '../../output/numbers.js'
 import { maintenanceCommands, type RemedyDeps } from './maintenance-commands.js'
@@ -45,7 +46,7 @@ export class DatabaseRemedies {
     const evidentCause = findSpaceCause(space)
     if (evidentCause !== undefined) return { ...observation, symptom: variants[evidentCause] }
     this.#currentKeys ??= measureCurrentKeys(this.#deps).catch((error) =>
-      error instanceof EtcdError && error.code === 'permissionDenied' ? 'denied' : undefined,
+      isEtcdError(error, 'permissionDenied') ? 'denied' : undefined,
     )
     const keys = await this.#currentKeys
     if (keys === 'denied') {
@@ -63,7 +64,7 @@ export class DatabaseRemedies {
     const facts = {
       ...observation.facts,
       ...(keys && { usage: describeUsage(keys, space.quotaBytes) }),
-      ...(leaseCount !== undefined && { leases: leaseCount.toLocaleString('en') }),
+      ...(leaseCount !== undefined && { leases: formatNumber(leaseCount) }),
     }
     return { ...observation, symptom: variants[cause], facts }
   }
@@ -112,7 +113,7 @@ async function retainsRevisions(
   const request = { key: Buffer.of(0), revision: String(revision) }
   return connection.kv.range(request, { deadlineMs: timeoutMs }).then(
     () => true,
-    (error) => (error instanceof EtcdError && error.code === 'compacted' ? false : undefined),
+    (error) => (isEtcdError(error, 'compacted') ? false : undefined),
   )
 }
 

@@ -5,7 +5,7 @@ import { isAuthEnabled } from '../../../connection/auth-status.js'
 import type { Connection } from '../../../connection/connection.js'
 import { hasNoId, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { readCertificateUser } from '../cluster/caller.js'
 import type { CommandContext } from '../command.js'
 import {
@@ -85,6 +85,6 @@ export async function lacksRootRole({
     const { roles } = await auth.userGet({ name }, callOptions)
     return !roles.includes('root') && (await isAuthEnabled(auth, callOptions)) !== false
   } catch (error) {
-    return error instanceof EtcdError && error.code === 'permissionDenied'
+    return isEtcdError(error, 'permissionDenied')
   }
 }

@@ -1,6 +1,7 @@
 // This module warns that a write may have been applied although its command failed.
+
 import { isOutcomeUnknown } from '../../../connection/errors.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 
 const reportedErrors = new WeakSet<object>()
 
@@ -14,8 +15,7 @@ export function markOutcomeReported(error: unknown): void {
  * the same error. The usual warning would overstate the risk for those.
  */
 const isDatabaseFull = (error: unknown): boolean =>
-  error instanceof Error &&
-  ((error instanceof EtcdError && error.code === 'noSpace') || isDatabaseFull(error.cause))
+  error instanceof Error && (isEtcdError(error, 'noSpace') || isDatabaseFull(error.cause))
 
 /** Returns the warning for `error` as a line, or '' if none is needed. */
 export function describeOutcome(error: Error): string {

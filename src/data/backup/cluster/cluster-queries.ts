@@ -6,7 +6,7 @@ import type { Connection } from '../../../connection/connection.js'
 import { cancellationError } from '../../../connection/errors.js'
 import { openEnd } from '../../../connection/key-range.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { AuthState } from '../format/segment-header.js'
 
 /** The parts of a connection that the backup agent uses. */
@@ -54,7 +54,7 @@ export async function fetchCompactRevision(
     await connection.rangeRaw({ key: openEnd, count_only: true, revision }, callOptions)
     return knownRevision
   } catch (error) {
-    if (!(error instanceof EtcdError) || error.code !== 'compacted') throw error
+    if (!isEtcdError(error, 'compacted')) throw error
   }
   // The error of a read does not include the compaction revision. A watch from revision 1 is
   // canceled immediately, and its response does include it.
@@ -125,7 +125,7 @@ export async function fetchLeaseTtl(
     const { grantedTTL } = await connection.lease.leaseTimeToLive({ ID: `${lease}` }, callOptions)
     return Number(grantedTTL) > 0 ? Number(grantedTTL) : undefined
   } catch (error) {
-    if (error instanceof EtcdError && error.code === 'leaseNotFound') return undefined
+    if (isEtcdError(error, 'leaseNotFound')) return undefined
     throw error
   }
 }

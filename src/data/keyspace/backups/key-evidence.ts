@@ -1,12 +1,13 @@
 // This module compares a few keys of a cluster with a backup. Clusters that were started with the
 // same flags have the same ID, so only their keys tell them apart. The comparison needs no root
 // role, and costs a few small reads. It is a sample: clusters with equal writes pass it.
+
 import type { Connection } from '../../../connection/connection.js'
 import { type KeyRange, openEnd } from '../../../connection/key-range.js'
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import type { RangeRequest, RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { Chain } from '../../backup/chain/chain.js'
 import { type History, isRestorable, segmentsOf } from '../../backup/chain/ranges.js'
 import { requestTimeoutMs } from '../../backup/cluster/cluster-queries.js'
@@ -180,7 +181,7 @@ async function findSampledRanges(deps: EvidenceDeps): Promise<readonly KeyRange[
   // No key is read at a revision that no cluster reaches, but the permission is checked.
   const probe = { ...allKeys, revision: String(Number.MAX_SAFE_INTEGER) }
   const isPermitted = await readIfPossible(deps, probe).catch((error) => {
-    if (error instanceof EtcdError && error.code === 'futureRevision') return true
+    if (isEtcdError(error, 'futureRevision')) return true
     throw error
   })
   if (isPermitted) return [allKeys]

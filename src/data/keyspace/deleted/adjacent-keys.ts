@@ -1,7 +1,8 @@
 // This module finds the deleted keys that begin with a prefix but are outside its directory.
 // `del /db1 --prefix` also deletes `/db10`, which a search of the directory `/db1` does not cover.
+
 import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { childPrefix, type KeyDirectory } from '../key-directory.js'
 import { KeySample } from '../key-sample.js'
 import type { Source } from '../sources/source.js'
@@ -31,7 +32,7 @@ export async function findAdjacentDeletedKeys(
     for await (const batch of deleted.read()) for (const { kv } of batch) sample.add(kv.key)
     return sample
   } catch (error) {
-    if (error instanceof EtcdError && error.code === 'permissionDenied') return undefined
+    if (isEtcdError(error, 'permissionDenied')) return undefined
     throw error
   }
 }

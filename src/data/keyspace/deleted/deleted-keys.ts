@@ -3,8 +3,9 @@
 //
 // The changes are read twice, once for the deletions and once for the last values, so the time
 // follows the number of changes that are searched. Memory is limited by `DeletionWindow`.
+
 import type { KeyRange } from '../../../connection/key-range.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { directoryRanges, type KeyDirectory } from '../key-directory.js'
 import { KeySample } from '../key-sample.js'
 import {
@@ -208,7 +209,7 @@ async function fillWindow(
     for (const period of periods) await period.addLastStates(window)
   } catch (error) {
     // The directory `/app` includes the key `/app`, which a permission for `/app/` does not cover.
-    const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
+    const isDenied = isEtcdError(error, 'permissionDenied')
     if (!isDenied || range.range_end.length > 0) throw error
     window.reset(range)
   }

@@ -3,22 +3,19 @@
 
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { displayText } from '../../../protocol/etcd/quote.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { wellKnownRoots } from '../../kubernetes/recognize.js'
 import { directoryRanges } from '../key-directory.js'
 import type { KeyDirectory, Source } from '../sources/source.js'
 import { SourceError } from '../sources/source.js'
 import type { ExportNotices, KeyLookup } from './scope.js'
 
-export const isPermissionDenied = (error: unknown): boolean =>
-  error instanceof EtcdError && error.code === 'permissionDenied'
-
 /** Returns the result of `read`, or undefined if the user lacks the permission for it. */
 async function ifPermitted<Result>(read: Promise<Result>): Promise<Result | undefined> {
   try {
     return await read
   } catch (error) {
-    if (isPermissionDenied(error)) return undefined
+    if (isEtcdError(error, 'permissionDenied')) return undefined
     throw error
   }
 }

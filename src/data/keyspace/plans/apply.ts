@@ -20,7 +20,7 @@ import type {
   TxnRequest,
   TxnResponse,
 } from '../../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommitInfo, findLostCommit, toCommitInfo } from './lost-commit.js'
 import { changesByKey, type PlannedChange } from './plan.js'
 
@@ -298,7 +298,7 @@ class ChangeWriter {
     try {
       return await findLostCommit((request) => sendWithRetry(this.#kv, request, { call }), sent)
     } catch (error) {
-      if (!(error instanceof EtcdError) || error.code !== 'compacted') throw error
+      if (!isEtcdError(error, 'compacted')) throw error
       onUnconfirmed(changes)
       return undefined
     }

@@ -6,9 +6,10 @@
 //
 // The mod revision of a written key usually shows R. If R cannot be found, because the cluster is
 // unreachable or has compacted it, a warning names the keys that the undo may not cover.
+
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, TxnRequest, TxnResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { PlannedChange } from './plan.js'
 
 /** The cluster and the revision at which a transaction was committed. */
@@ -87,7 +88,7 @@ async function findNextChange(
       const { states } = await readKeys(txn, [change], revision)
       return modRevision(states[0]) !== change.expectedModRevision
     } catch (error) {
-      if (error instanceof EtcdError && error.code === 'compacted') return false
+      if (isEtcdError(error, 'compacted')) return false
       throw error
     }
   }

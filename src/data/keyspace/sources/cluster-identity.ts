@@ -1,9 +1,10 @@
 // This module determines whether two connections reach the same cluster, however their endpoints
 // are spelled. The cluster ID is not enough, because clusters that were started with the same peer
 // URLs have the same ID. Two servers with default settings even have the same client URLs.
+
 import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 
 export async function reachSameCluster(
   [one, other]: readonly [Connection, Connection],
@@ -23,7 +24,7 @@ export async function reachSameCluster(
     const second = await readRevision(other)
     return first <= second && second <= (await readRevision(one))
   } catch (error) {
-    if (error instanceof EtcdError && error.code === 'permissionDenied') return true
+    if (isEtcdError(error, 'permissionDenied')) return true
     throw error
   }
 }

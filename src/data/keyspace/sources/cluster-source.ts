@@ -13,7 +13,7 @@ import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.j
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
 import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { joinHistories } from '../deleted/recorded-history.js'
 import { readClusterChanges } from '../history/cluster-changes.js'
 import type { OlderChanges } from '../history/older-changes.js'
@@ -447,7 +447,7 @@ class ClusterSource implements Source {
       return await this.#range(request, options)
     } catch (error) {
       const isSingleKey = (request.range_end?.length ?? 0) === 0
-      const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
+      const isDenied = isEtcdError(error, 'permissionDenied')
       if (isSingleKey && isDenied) return Buffer.alloc(0)
       throw error
     }
@@ -483,6 +483,3 @@ class ClusterSource implements Source {
     return new SourceError(problem, { cause: error })
   }
 }
-
-const isEtcdError = (error: unknown, code: EtcdError['code']): boolean =>
-  error instanceof EtcdError && error.code === code

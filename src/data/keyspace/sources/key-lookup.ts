@@ -13,7 +13,7 @@ import { openEnd } from '../../../connection/key-range.js'
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { decodeKeyValues } from '../key-values.js'
 import type { LookupOptions, LookupResults, Source } from './source.js'
 
@@ -166,7 +166,7 @@ export class ClusterKeyLookup {
     } catch (error) {
       // If the range is denied, fall back to single keys: the user may be allowed to read these
       // keys but not those between them.
-      const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
+      const isDenied = isEtcdError(error, 'permissionDenied')
       if (!isDenied && !isTooLarge(error)) throw error
     }
     this.#individualBatchesLeft = individualBatchCount

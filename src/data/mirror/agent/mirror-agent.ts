@@ -9,9 +9,9 @@ import { pause } from '../../../connection/retry.js'
 import { backoffMs } from '../../../platform/backoff.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { fetchHeader, isCopyEmpty } from '../comparison.js'
 import {
-  hasErrorCode,
   InterruptedError,
   MirrorError,
   type MirrorSettings,
@@ -166,7 +166,7 @@ class MirrorAgent {
 const isRetryable = (error: unknown): boolean =>
   error instanceof InterruptedError ||
   isTransientFailure(error) ||
-  hasErrorCode(error, 'noSpace', 'tooManyRequests', 'compacted', 'futureRevision')
+  isEtcdError(error, 'noSpace', 'tooManyRequests', 'compacted', 'futureRevision')
 
 const settingNames = [
   ['sourcePrefix', 'the source prefix'],

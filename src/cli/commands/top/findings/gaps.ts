@@ -2,7 +2,7 @@
 
 import { type KeyRange, prefixEnd } from '../../../../connection/key-range.js'
 import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
-import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../../output/display-text.js'
 import type { Activity } from '../monitor.js'
 import { missingFinding, startingWithName, type TopFinding } from './finding.js'
@@ -17,7 +17,7 @@ const delayMsMin = 500
 
 function watchFindings({ writes, readableRanges, isWatchStalled }: Activity): TopFinding[] {
   if (writes.error !== undefined) {
-    const isDenied = writes.error instanceof EtcdError && writes.error.code === 'permissionDenied'
+    const isDenied = isEtcdError(writes.error, 'permissionDenied')
     const cause = isDenied ? 'this user may not read these keys' : writes.error.message
     const remedy = isDenied ? 'specify a prefix that this user may read' : undefined
     return [missingFinding('noWatch', `writes cannot be counted by prefix: ${cause}`, remedy)]

@@ -15,6 +15,7 @@ import type { MemberPeriod } from '../../../../connection/metrics/member-period.
 import { segmentEnd } from '../../../../data/keyspace/key-directory.js'
 import type { WriteCounts } from '../../../../data/keyspace/writes/write-tally.js'
 import { formatRoughDuration } from '../../../../platform/durations.js'
+import { formatNumber } from '../../../../platform/plural.js'
 import { bytesToArg } from '../../../framework/command.js'
 import { readOnlyPrecondition } from '../../../framework/hints/maintenance-commands.js'
 import {
@@ -219,7 +220,7 @@ function otherForecast(
   const leasesPerMs = trends.leases.change / measuredMs
   const forecast = `the quota will be reached in about ${formatRoughDuration(remainingMs)}`
   if (unexplainedFactor * leasesPerMs * leaseRecordBytes >= bytesPerMs) {
-    const rate = Math.round(1000 * leasesPerMs).toLocaleString('en')
+    const rate = formatNumber(Math.round(1000 * leasesPerMs))
     const message = `the number of leases grows by ${rate} per second, and ${forecast}`
     const remedy =
       'make clients reuse or revoke their leases, because compaction does not free them'

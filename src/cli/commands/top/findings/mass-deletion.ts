@@ -5,6 +5,7 @@ import { countCalls } from '../../../../connection/metrics/call-counts.js'
 import type { MemberCounts } from '../../../../connection/metrics/member-metrics.js'
 import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
 import type { WriteTally } from '../../../../data/keyspace/writes/write-tally.js'
+import { formatNumber } from '../../../../platform/plural.js'
 import { displayText } from '../../../output/display-text.js'
 import { type TopFinding, warning } from './finding.js'
 
@@ -33,7 +34,7 @@ export function massDeletionFindings(
   const keys =
     prefix === '' ? 'keys' : `keys with the prefix ${displayText(Buffer.from(prefix, 'latin1'))}`
   const message =
-    `${subject} removed ${count.toLocaleString('en')} ${keys} in revision ${revision}; ` +
+    `${subject} removed ${formatNumber(count)} ${keys} in revision ${revision}; ` +
     'such a large deletion blocks other requests'
   return [warning('massDeletion', message, remedy)]
 }

@@ -9,6 +9,7 @@ import {
 import type { Observation } from '../../../../connection/diagnosis/diagnosis.js'
 import { quotaWarningPercent } from '../../../../connection/metrics/assess-metrics.js'
 import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
+import { formatNumber } from '../../../../platform/plural.js'
 import type { Alarms } from '../alarms.js'
 
 interface MemberSpace extends DatabaseSpace {
@@ -48,7 +49,7 @@ function assessQuota(space: MemberSpace): Observation[] {
 }
 
 const leaseFacts = (spaces: readonly MemberSpace[]): Observation['facts'] => ({
-  leases: `at least ${Math.max(0, ...spaces.map(({ leases }) => leases)).toLocaleString('en')}`,
+  leases: `at least ${formatNumber(Math.max(0, ...spaces.map(({ leases }) => leases)))}`,
 })
 
 const isMostlyLeases = (space: MemberSpace): boolean =>

@@ -5,7 +5,7 @@ import type { CallOptions } from '../../../../connection/calls.js'
 import type { Connection } from '../../../../connection/connect.js'
 import { errorMessage } from '../../../../platform/error-message.js'
 import { type Permission, Permission_Type } from '../../../../protocol/etcd/gen/auth.js'
-import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
 import { hexId } from '../../../output/numbers.js'
 import { isOpenEnd, isPrefixPermission, rolePermissions } from '../../../output/response-text.js'
@@ -49,7 +49,7 @@ async function loadAuthOverview(
     // etcd 3.4 has no AuthStatus RPC, so errors other than a denied permission are ignored and
     // `isEnabled` stays undefined.
     const status = await auth.authStatus(callOptions).catch((error) => {
-      if (error instanceof EtcdError && error.code === 'permissionDenied') throw error
+      if (isEtcdError(error, 'permissionDenied')) throw error
       return undefined
     })
     const [{ users }, { roles }] = await Promise.all([
@@ -79,7 +79,7 @@ async function loadAuthOverview(
       isTruncated: users.length > maxItems || roles.length > maxItems,
     }
   } catch (error) {
-    const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
+    const isDenied = isEtcdError(error, 'permissionDenied')
     const message = errorMessage(error)
     const problem = isDenied
       ? 'Viewing users and their permissions requires the root role'

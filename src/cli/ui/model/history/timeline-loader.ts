@@ -12,7 +12,7 @@ import {
 import type { BackupTimes } from '../../../../data/keyspace/backups/backup-times.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { errorMessage } from '../../../../platform/error-message.js'
-import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../framework/command.js'
 import type { BackupLoss, Timeline as TimelineResult } from '../protocol.js'
@@ -95,7 +95,7 @@ export class TimelineLoader {
       await connection.kv.range({ key, count_only: true, revision: '1' }, callOptions)
       return 1
     } catch (error) {
-      if (!(error instanceof EtcdError && error.code === 'compacted')) throw error
+      if (!isEtcdError(error, 'compacted')) throw error
     }
     const range = { key, range_end: Buffer.alloc(0) }
     try {

@@ -6,7 +6,7 @@ import { isHistoryChanged, needsReread } from '../../../../connection/errors.js'
 import type { KeyRange } from '../../../../connection/key-range.js'
 import type { Clock } from '../../../../platform/clock.js'
 import type { Change } from '../../../../protocol/etcd/key-value-view.js'
-import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
+import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../../../protocol/etcd/watch-response.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
 import { addObservation, downsample, type RevisionObservation } from '../history/revision-times.js'
@@ -114,7 +114,7 @@ export class LiveFeed {
       }
       return 'closed'
     } catch (error) {
-      if (error instanceof EtcdError && error.code === 'historyChanged') return 'restored'
+      if (isEtcdError(error, 'historyChanged')) return 'restored'
       throw error
     } finally {
       this.#isWatching = false

@@ -1,12 +1,13 @@
 // This module finds out which owners of the exported objects exist in the cluster now. A reference
 // has the owner's kind but not its key, so the keys are searched for the owner's name.
+
 import { prefixRange } from '../../../../../connection/key-range.js'
-import { isPermissionDenied } from '../../../../../data/keyspace/kubernetes/permissions.js'
 import type { Source } from '../../../../../data/keyspace/sources/source.js'
 import type { EncryptionKeys } from '../../../../../data/kubernetes/encryption.js'
 import { stringAt } from '../../../../../data/kubernetes/json.js'
 import type { OwnerLookup } from '../../../../../data/kubernetes/manifest/owners.js'
 import { tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
+import { isEtcdError } from '../../../../../protocol/etcd/rpc-errors.js'
 import type { Candidate } from './candidates.js'
 
 /** An owner that is being deleted counts as gone, because it would take its dependents along. */
@@ -35,7 +36,7 @@ export async function findExistingOwners(
       }
     }
   } catch (error) {
-    if (!isPermissionDenied(error)) throw error
+    if (!isEtcdError(error, 'permissionDenied')) throw error
     return () => undefined
   }
   return (uid) =>
