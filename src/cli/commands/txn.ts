@@ -79,7 +79,9 @@ export const txnCommand = defineCommand({
       success: await promptAndReadSection('success requests (get, put, del)', parseOperationLine),
       failure: await promptAndReadSection('failure requests (get, put, del)', parseOperationLine),
     }
-    await ctx.print({ kind: 'txn', response: await kv.txn(request) })
+    // As in etcdctl, the default timeout does not apply.
+    const call = ctx.globals.isCommandTimeoutSet ? ctx.startCommandTimeout()() : {}
+    await ctx.print({ kind: 'txn', response: await kv.txn(request, call) })
   },
 })
 

@@ -34,7 +34,8 @@ export async function setUpCheck(
   const guardError = connections[0]?.guard?.refusal()
   if (guardError !== undefined) throw guardError
   const request = { ...prefixRange(argToBytes(prefix)), limit: '1', keys_only: true }
-  const responses = await Promise.all(connections.map(({ kv }) => kv.range(request)))
+  const call = ctx.startCommandTimeout()()
+  const responses = await Promise.all(connections.map(({ kv }) => kv.range(request, call)))
   // The check ends by deleting its keys.
   await connections[0]?.abilities.require('rangeDeletion')
   if (responses.some(({ kvs }) => kvs.length > 0)) {

@@ -3,6 +3,7 @@
 
 import path from 'node:path'
 import { parseLocalPath } from '../../framework/arguments/flag-values.js'
+import { absoluteEndpoint } from '../../framework/cluster/absolute-endpoint.js'
 import type { Environment } from '../../framework/command.js'
 import type { ContextFields } from '../../framework/contexts/edit.js'
 import { contextFlags } from '../../framework/contexts/file.js'
@@ -45,12 +46,6 @@ function toFieldValue(flag: GlobalFlag, value: unknown): string | readonly strin
   if (text === '') return undefined
   const isFile = flag.key === 'cert' || flag.key === 'key' || flag.key === 'cacert'
   return isFile ? path.resolve(parseLocalPath(text)) : text
-}
-
-/** Makes the path of a Unix socket absolute, so that the context works from any directory. */
-function absoluteEndpoint(text: string): string {
-  const [, scheme, socket] = /^(unixs?):(?:\/\/)?([^/].*)$/i.exec(text.trim()) ?? []
-  return socket === undefined ? text.trim() : `${scheme}://${path.resolve(socket)}`
 }
 
 /**

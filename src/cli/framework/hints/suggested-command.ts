@@ -7,7 +7,9 @@
 //
 // If a context is in use, the command names it instead of its endpoints, so that the context's
 // write restrictions still apply. A suggested command never contains a password.
+
 import path from 'node:path'
+import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
 import type { CommandContext } from '../command.js'
 import type { GlobalFlag, GlobalFlagKey, Setting } from '../flags/global-flags.js'
@@ -107,7 +109,8 @@ function clusterArgs(
   const guardArgs = guardContext?.guard ? ['--context', guardContext.name] : []
   // The variable names the context of another cluster, whose guards must not apply to this one.
   if (guardContext === undefined && env.TSCTL_CONTEXT) guardArgs.push('--context=')
-  const endpointArgs = usesDiscovery ? [] : ['--endpoints', (target ?? options).endpoints.join(',')]
+  const endpoints = (target ?? options).endpoints.map(absoluteEndpoint).join(',')
+  const endpointArgs = usesDiscovery ? [] : ['--endpoints', endpoints]
   return [...guardArgs, ...endpointArgs, ...connectionArgs]
 }
 

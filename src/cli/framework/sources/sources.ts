@@ -34,7 +34,8 @@ export async function openCommandSource(
   if (location.kind === 'path') return openPathSource(deps, location)
   const { history, time, revision, ctx: clusterCtx } = location
   const backup = contextBackupSpec(clusterCtx)
-  if (time === undefined && history === undefined) {
+  const isOwnerRevision = time === undefined && history === undefined
+  if (isOwnerRevision) {
     // The timeout applies to each RPC, because a whole listing may take longer.
     const call = { deadlineMs: clusterCtx.globals.commandTimeoutMs }
     const warn = (text: string): void => ctx.warning(text)
@@ -50,7 +51,8 @@ export async function openCommandSource(
       return cluster
     await cluster.close()
   }
-  if (backup !== undefined) return openPathSource(deps, { ...location, ...backup })
+  const backupMoment = backup && { ...location, ...backup, isOwnerRevision }
+  if (backupMoment !== undefined) return openPathSource(deps, backupMoment)
   const [where, example] = time === undefined ? ['by history number', 'h1'] : ['by time', '14:05']
   const name = location.selector || 'this cluster'
   const problem = `${name} can only be read by revision, not ${where}`

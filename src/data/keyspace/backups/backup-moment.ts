@@ -28,6 +28,7 @@ import {
   type BackupOwner,
   checkBackupOwner,
   describeEarlierCluster,
+  type OwnerCheck,
   selectBackup,
 } from './backup-identity.js'
 
@@ -36,6 +37,8 @@ export interface MomentSpec extends MomentSuffix {
   readonly path: string
   /** Set if the location comes from a context: the cluster that the backup should be of. */
   readonly owner?: BackupOwner
+  /** Whether `revision` is one that the owner has compacted, rather than one of the backup. */
+  readonly isOwnerRevision?: boolean
 }
 
 export interface MomentDeps extends StoreDeps {
@@ -91,11 +94,12 @@ export async function withMoment<Result>(
   const store = await openStore(path, deps)
   const now = deps.clock.wall()
   const unverified = await readChain(store)
-  const { warnings: ownerWarnings = [], refusal: writeRefusal } = owner
+  const ownerCheck = owner
     ? await checkBackupOwner({ store, ...selectBackup(unverified, spec) }, { path, owner })
-    : {}
+    : { warnings: [] }
+  const writeRefusal = ownerCheck.refusal ?? refuseOtherHistory(ownerCheck, spec)
   const outcome = writeRefusal === undefined ? '; reading from the backup anyway' : ''
-  const doubts = ownerWarnings.map((warning) => warning + outcome)
+  const doubts = ownerCheck.warnings.map((warning) => warning + outcome)
   for (let chain = unverified; ; ) {
     const { problems } = chain
     const selected = selectBackup(chain, spec)
@@ -113,6 +117,13 @@ export async function withMoment<Result>(
       if (chain.problems.every((problem) => problems.includes(problem))) throw error
     }
   }
+}
+
+/** A restored cluster reuses revisions, so the backup may have other data at the same number. */
+function refuseOtherHistory({ mismatch }: OwnerCheck, spec: MomentSpec): string | undefined {
+  if (mismatch === undefined || !spec.isOwnerRevision) return undefined
+  const problem = `revision ${spec.revision} is compacted, and the backup is of another history`
+  return `${problem}; to use that history, pass --from ${spec.path}@${spec.revision}`
 }
 
 interface Backup {

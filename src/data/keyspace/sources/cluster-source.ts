@@ -398,7 +398,8 @@ class ClusterSource implements Source {
   async #mapConcurrently<T, A>(items: readonly T[], send: (item: T) => Promise<A>): Promise<A[]> {
     const results: A[] = []
     for (let at = 0; at < items.length; at += inFlightMax) {
-      results.push(...(await Promise.all(items.slice(at, at + inFlightMax).map(send))))
+      const pending = items.slice(at, at + inFlightMax).map((item) => send(item))
+      results.push(...(await Promise.all(pending)))
     }
     return results
   }

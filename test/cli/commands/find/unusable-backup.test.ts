@@ -166,6 +166,17 @@ test.each([
   expect((await restoredCli('get /app/old --print-value-only')).stdout).toBe('in-changes\n')
 })
 
+test('a compacted revision of a restored cluster is not written from the backup', async () => {
+  await using restored = await startBackedUpCluster()
+  for (const value of ['in-snapshot', 'good', 'bad']) await restored.put('/app/old', value)
+  await restored.compact()
+  const restoredCli = await createContextCli({ ...restored, folder: cluster.folder })
+  const stderr = expect.stringContaining('the backup is of another history')
+  const rollback = await restoredCli('rollback /app --from 3 --yes', later)
+  expect(rollback).toMatchObject({ code: 1, stderr })
+  expect((await restoredCli('get /app/old --print-value-only')).stdout).toBe('bad\n')
+})
+
 test('the backup of a clone is refused while it is being written', async () => {
   await using staging = await startBackedUpCluster()
   await using prod = await startBackedUpCluster()

@@ -167,3 +167,9 @@ test('quotes any string as a single shell argument', () => {
   expect(received).toEqual([...texts, ''])
   expect(quoteForLocalShell('plain/file-1.db')).toBe('plain/file-1.db')
 })
+
+test('the path of a Unix socket is absolute, so that the command works in any directory', async () => {
+  const socket = quoteForLocalShell(`unix://${path.resolve('kine.sock')}`)
+  const command = await printedCommandFor(['--endpoints', 'unix://kine.sock'], {})
+  expect(command).toBe(`tsctl --endpoints ${socket} get k`)
+})

@@ -1,0 +1,8 @@
+// This module rewrites an endpoint that is stored or printed, so that it works in any directory.
+import path from 'node:path'
+
+/** Makes the path of a Unix socket absolute. */
+export function absoluteEndpoint(text: string): string {
+  const [, scheme, socket] = /^(unixs?):(?:\/\/)?([^/].*)$/i.exec(text.trim()) ?? []
+  return socket === undefined ? text.trim() : `${scheme}://${path.resolve(socket)}`
+}
