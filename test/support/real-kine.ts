@@ -22,19 +22,24 @@ export function describeWithKine(name: string, suite: () => void): void {
 export interface RealKine extends AsyncDisposable {
   /** 127.0.0.1:PORT */
   readonly endpoint: string
+  /** The URL of the database, which another kine can share. */
+  readonly database: string
 }
 
 /** Starts kine, which writes its own two keys at the revisions 1 and 2. */
-export async function startKine(): Promise<RealKine> {
+export async function startKine(
+  options: { database?: string; minRetain?: number } = {},
+): Promise<RealKine> {
   const dir = await mkdtemp(path.join(tmpdir(), 'real-kine-'))
   const [port] = await freePorts(1)
   const endpoint = `127.0.0.1:${port}`
+  const { database = `sqlite://${path.join(dir, 'kine.db')}`, minRetain = 0 } = options
   const args = [
     `--listen-address=${endpoint}`,
-    `--endpoint=sqlite://${path.join(dir, 'kine.db')}`,
+    `--endpoint=${database}`,
     '--metrics-bind-address=0',
-    // Otherwise a compaction leaves the last 1,000 revisions.
-    '--compact-min-retain=0',
+    // By default, a compaction leaves the last 1,000 revisions.
+    `--compact-min-retain=${minRetain}`,
   ]
   const child = spawn(program, args, { cwd: dir, env: { PATH: process.env.PATH } })
   const log: string[] = []
@@ -49,6 +54,7 @@ export async function startKine(): Promise<RealKine> {
   const closed = once(child, 'close')
   return {
     endpoint,
+    database,
     async [Symbol.asyncDispose]() {
       child.kill('SIGKILL')
       await closed

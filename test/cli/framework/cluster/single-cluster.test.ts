@@ -6,7 +6,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
 import type { Channel } from '../../../../src/protocol/grpc/client/channel.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { PartitionableCluster } from '../../../support/health/partitionable-cluster.js'
 import { openPlainChannel } from '../../../support/open-plain-channel.js'
+import { describeWithEtcd } from '../../../support/real-etcd.js'
 import { longTimeoutEnv, type RunOptions, run } from '../run.js'
 
 let one: EmbeddedServer
@@ -64,6 +66,21 @@ test('copy rejects a destination with endpoints of two clusters', async () => {
   const to = `http://${one.endpoint},http://${other.endpoint}`
   const { stderr } = await run(['copy', 'app', '--to', to], { env, connection: 'real' })
   expect(stderr).toMatch(/^Error: nothing was changed: the endpoints belong to 2 clusters: /m)
+})
+
+test('endpoints of two clusters with the same ID are rejected', async () => {
+  const config = { advertiseClientUrls: ['http://localhost:1'] }
+  await using first = await startEmbedded({ storage: 'memory', config })
+  await using twin = await startEmbedded({ storage: 'memory', config })
+  const runOn = (endpoints: string, line: string) =>
+    run(line.split(' '), { env: { ETCDCTL_ENDPOINTS: endpoints }, connection: 'real' })
+  for (const { endpoint } of [first, twin]) await runOn(endpoint, `put app/a ${endpoint}`)
+  for (const line of ['copy app new', 'user add ann:secret', 'compaction 2']) {
+    const { stderr } = await runOn(`${first.endpoint},${twin.endpoint}`, line)
+    expect(stderr).toMatch(
+      /^Error: nothing was changed: .* the same cluster ID, but different data/,
+    )
+  }
 })
 
 test('status reports the cluster of each endpoint', async () => {
@@ -132,4 +149,41 @@ describe('after a failover to another cluster', () => {
       expect(code).toBe(1)
     },
   )
+})
+
+describeWithEtcd('the members of one cluster', () => {
+  test('are accepted under writes, with a learner, a cut-off member and a limited user', async () => {
+    await using cluster = await PartitionableCluster.start({ hasProxies: true })
+    const [first = expect.unreachable(), , third = expect.unreachable()] = cluster.members
+    const tsctl = async (line: string, members = cluster.members): Promise<void> => {
+      const env = { ...longTimeoutEnv, ETCDCTL_ENDPOINTS: members.map((it) => it.endpoint).join() }
+      const { code, stderr } = await run(line.split(' '), { env, connection: 'real' })
+      expect(code, stderr).toBe(0)
+    }
+    await tsctl('put app/a x')
+    await cluster.join(await cluster.add({ isLearner: true }))
+    let isWriting = true
+    const writing = (async () => {
+      while (isWriting) await tsctl('put app/b y', [first])
+    })()
+    try {
+      for (const line of [
+        'user add root:r',
+        'user grant-role root root',
+        'user add ann:a',
+        'role add app',
+      ])
+        await tsctl(line)
+    } finally {
+      isWriting = false
+      await writing
+    }
+    await tsctl('role grant-permission app readwrite app --prefix')
+    await tsctl('user grant-role ann app')
+    await tsctl('auth enable')
+    const dryRun = 'copy app app2 --dry-run --user'
+    await tsctl(`${dryRun} ann:a`)
+    cluster.isolate(third)
+    await tsctl(`${dryRun} root:r`)
+  })
 })

@@ -1,7 +1,9 @@
 // Tests how two connections are found to reach the same cluster.
 import { expect, test } from 'vitest'
 import { reachSameCluster } from '../../../../src/data/keyspace/sources/cluster-identity.js'
+import { connected } from '../../../connection/connecting.js'
 import { startEmbedded } from '../../../support/embedded.js'
+import { describeWithEtcd, startGrpcProxy, startRealEtcd } from '../../../support/real-etcd.js'
 import { open } from '../sample-history.js'
 
 test('servers with the same ID and client URLs are told apart by their revisions', async () => {
@@ -19,4 +21,14 @@ test('servers with the same ID and client URLs are told apart by their revisions
   } finally {
     await Promise.all([one, same, other].map((connection) => connection.close()))
   }
+})
+
+describeWithEtcd('a real etcd', () => {
+  test('is the same cluster behind grpc-proxy, which lists itself as the member', async () => {
+    await using etcd = await startRealEtcd()
+    await using proxy = await startGrpcProxy(etcd.endpoint)
+    await using direct = await connected(etcd.endpoint)
+    await using proxied = await connected(proxy.endpoint)
+    expect(await reachSameCluster([direct, proxied], {})).toBe(true)
+  })
 })
