@@ -221,8 +221,24 @@ export class Kine {
   async #txn(send: Send, request: Uint8Array): Promise<Buffer> {
     if (isMisreadTxn(request)) throw this.#refusal('transactions')
     const txn = TxnRequest.decode(request)
+    const ranges = txn.success.flatMap(({ request_range: range }) => range ?? [])
+    const isReadOnly = ranges.length > 0 && ranges.length === txn.success.length
+    if (isReadOnly && txn.compare.length === 0) return this.#readRanges(send, ranges)
     const response = TxnResponse.decode(await send(txnPath, toKineTxn(txn) ?? request))
     if (!response.succeeded && txn.failure.length === 0) response.responses = []
+    return Buffer.from(TxnResponse.encode(response).finish())
+  }
+
+  /** Executes a transaction of unconditional reads as single reads at one revision. */
+  async #readRanges(send: Send, ranges: readonly RangeRequest[]): Promise<Buffer> {
+    const response = TxnResponse.fromPartial({ succeeded: true })
+    for (const range of ranges) {
+      if (range.revision === '0') range.revision = response.header?.revision ?? '0'
+      const request = this.adaptRange(rangePath, encodeRangeRequest(range))
+      const result = RangeResponse.decode(await send(rangePath, request))
+      response.header ??= result.header
+      response.responses.push({ response_range: result })
+    }
     return Buffer.from(TxnResponse.encode(response).finish())
   }
 }

@@ -19,7 +19,7 @@ import type { Clock } from '../platform/clock.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import { isTokenRejected, isUnavailable } from './errors.js'
+import { isTokenRejected, isUnavailable, UnsupportedError } from './errors.js'
 import { classifyFailure } from './failure-rules.js'
 import { attemptTimeoutMs, waitAtMost } from './retry.js'
 
@@ -172,7 +172,8 @@ export class Login {
       return { text: AuthenticateResponse.decode(response).token }
     } catch (error) {
       const code = error instanceof RpcError ? etcdErrorCode(error.details) : undefined
-      if (code === 'authNotEnabled') return { text: undefined }
+      // kine has no users, so it is like a cluster whose authentication is off.
+      if (code === 'authNotEnabled' || error instanceof UnsupportedError) return { text: undefined }
       throw error
     }
   }

@@ -1,10 +1,14 @@
 // Tests what needs more than one command on a real kine: moving all keys to etcd, following
 // changes, the web UI and the client library. kine-commands.test.ts runs each command.
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { Etcd, EtcdError } from '../../src/sdk/client/client.js'
 import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
 import { eventually } from '../support/cluster.js'
+import { startDroppingProxy } from '../support/dropping-proxy.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { describeWithKine, type RealKine, startKine } from '../support/real-kine.js'
 import { startWebUiServer } from '../support/web-ui-server.js'
@@ -94,6 +98,77 @@ describeWithKine('kine', () => {
       await ui.call('write', { plan: id })
     }
     expect(await tsctl(kine, ['history', key])).toMatch(/DELETE\n.* PUT .* 2\n$/)
+  })
+
+  const attempt = (endpoints: string, line: string) =>
+    run([`--endpoints=${endpoints}`, ...line.split(' ')], { connection: 'real' })
+
+  test('a copy does not prune its source, whichever address of the database it reads', async () => {
+    await using second = await startKine({ database: kine.database })
+    for (const from of [kine.endpoint.replace('127.0.0.1', 'localhost'), second.endpoint]) {
+      const line = `copy /registry/pods /registry --from http://${from} --prune --yes`
+      expect((await attempt(kine.endpoint, line)).stderr).toContain('the prefixes overlap')
+    }
+    const both = { endpoint: `${kine.endpoint},${second.endpoint}` }
+    expect(await tsctl(both, ['copy', '/registry/pods', '/copy'])).toBe('1 written, 0 deleted\n')
+  })
+
+  test('two kines at the same revision are two clusters', async () => {
+    await using first = await startKine()
+    await using second = await startKine()
+    await tsctl(first, ['put', '/app/a', 'first'])
+    await tsctl(second, ['put', '/app/a', 'second'])
+    const { stderr } = await attempt(`${first.endpoint},${second.endpoint}`, 'copy /app /copy')
+    expect(stderr).toMatch(/nothing was changed: .* have the same cluster ID, but different data/)
+    await tsctl(first, ['copy', '/app', '--from', `http://${second.endpoint}`, '--yes'])
+    expect(await tsctl(first, ['get', '/app/a'])).toBe('/app/a\nsecond\n')
+  })
+
+  test('all keys are copied to an etcd that requires a user', async () => {
+    for (const line of ['user add root:r', 'user grant-role root root', 'auth enable'])
+      await tsctl(etcd, line.split(' '))
+    const from = `--from=http://${kine.endpoint}`
+    await tsctl(etcd, ['copy', root, from, '--leases=renew', '--user=root:r'])
+    await tsctl(etcd, ['auth', 'disable', '--user=root:r'])
+    expect(await readEtcd()).toEqual(allKeys())
+  })
+
+  test.each(['created', 'replaced', 'deleted'])(
+    'a plan is undone after the response for a key that it %s was lost',
+    async (lost) => {
+      const folder = await mkdtemp(path.join(tmpdir(), 'kine-undo-'))
+      onTestFinished(() => rm(folder, { recursive: true }))
+      for (const key of ['/new/created', '/new/replaced', '/app/replaced', '/app/deleted'])
+        await tsctl(kine, ['put', key, key])
+      const before = await tsctl(kine, ['get', '/app/', '--prefix'])
+      await using proxy = await startDroppingProxy(kine.endpoint)
+      let dropCount = 0
+      proxy.choose = (method, request) =>
+        method === 'Txn' && request.includes(`/app/${lost}`) && dropCount++ === 0
+          ? { what: 'response', meanwhile: () => tsctl(kine, ['put', '/other', 'kept']) }
+          : undefined
+      const { shown, stderr } = await run(
+        [`--endpoints=${proxy.endpoint}`, 'copy', '/new', '/app', '--prune', '--yes'],
+        { connection: 'real', env: { XDG_STATE_HOME: folder }, terminal: { columns: 200 } },
+      )
+      expect(shown).toContain('2 written, 1 deleted')
+      const [, undo = ''] = /undo: tsctl --endpoints \S+ (.*)$/m.exec(stderr) ?? []
+      await tsctl(kine, [...undo.split(' '), '--yes'])
+      expect(await tsctl(kine, ['get', '/app/', '--prefix'])).toBe(before)
+      expect(await tsctl(kine, ['get', '/other'])).toBe('/other\nkept\n')
+    },
+  )
+
+  test('--leases keep is not suggested', async () => {
+    const { stderr } = await attempt(kine.endpoint, 'copy /registry/events /copy')
+    expect(stderr).toContain('to write such keys, use --leases renew')
+  })
+
+  test('a compaction leaves the revisions that kine retains', async () => {
+    await using retaining = await startKine({ minRetain: 1000 })
+    for (const value of ['1', '2', '3']) await tsctl(retaining, ['put', '/a', value])
+    await tsctl(retaining, ['compaction', '5'])
+    expect(await tsctl(retaining, ['get', '/a', '--rev=3'])).toBe('/a\n1\n')
   })
 
   test('a cache of the client library follows changes', async () => {

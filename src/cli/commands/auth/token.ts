@@ -15,11 +15,12 @@ export async function printToken(ctx: CommandContext): Promise<void> {
   const { options, context } = settings
   if (options.user === '')
     throw new UsageError('auth token needs a user: pass --user, or set ETCDCTL_USER')
-  const { token, userName } = await logIn(ctx, settings)
+  const { token, userName, abilities } = await logIn(ctx, settings)
   if (userName === undefined) {
     const message = `the password of user ${userNameOf(options)} is missing or empty`
     throw new CommandError(message)
   }
+  if (token === undefined) await abilities.require('auth', ctx.startCommandTimeout()())
   // An empty variable counts as unset, so the same script works on a cluster without users.
   if (token === undefined) return ctx.warning('authentication is disabled, so there is no token')
   if (context !== undefined) {

@@ -95,7 +95,9 @@ async function suggestLeaseRules({ source, destination, lacksTtls }: PlanSides):
   if (lacksTtls) return 'to write such keys without a lease, use --leases drop'
   const { isSameCluster } = await import('../../../data/keyspace/plans/kept-leases.js')
   const canKeep =
-    source !== undefined && (await isSameCluster(source, destination).catch(() => false))
+    source !== undefined &&
+    (await isSameCluster(source, destination).catch(() => false)) &&
+    (await destination.connection.abilities.has('leases', destination.call))
   const keep = canKeep ? '--leases keep (same lease), ' : ''
   return `to write such keys, use ${keep}--leases renew (new lease) or --leases drop (no lease)`
 }
