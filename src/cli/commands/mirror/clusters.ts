@@ -11,7 +11,7 @@ import {
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { clusterName } from '../../framework/cluster/cluster-context.js'
-import { requireSingleCluster } from '../../framework/cluster/single-cluster.js'
+import { requireSingleKeyspace } from '../../framework/cluster/single-keyspace.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { onceForEach } from '../../framework/command-run/once.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
@@ -40,7 +40,7 @@ export async function openMirror(
   settings: MirrorSettings,
 ): Promise<{ mirror: Mirror; source: Connection }> {
   const { positionKey, random, call, destination } = target
-  await requireSingleCluster(ctx)
+  await requireSingleKeyspace(ctx)
   const source = await ctx.connect()
   const sourceName = await clusterName(ctx)
   const warn = onceForEach((message: string) => (ctx.logWarning ?? ctx.warning)(message))

@@ -6,7 +6,7 @@ import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection, ConnectOptions } from '../../../connection/connect.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { clusterName } from '../cluster/cluster-context.js'
-import { requireSingleCluster } from '../cluster/single-cluster.js'
+import { requireSingleKeyspace } from '../cluster/single-keyspace.js'
 import { type CommandContext, UsageError } from '../command.js'
 import { type ClusterLocation, type Location, resolveLocation } from './location.js'
 
@@ -38,7 +38,7 @@ export async function openDestination(
     if (/[/\\]/.test(location.path)) throw new UsageError(`${rule}, but ${location.path} is a path`)
     throw new UsageError(`${rule}, but there is no context ${location.path}`, 'failure')
   }
-  await requireSingleCluster(location.ctx)
+  await requireSingleKeyspace(location.ctx)
   const connection = await location.ctx.connect(overrides)
   const call = { deadlineMs: location.ctx.globals.commandTimeoutMs }
   const name = await clusterName(location.ctx)

@@ -68,19 +68,18 @@ test('copy rejects a destination with endpoints of two clusters', async () => {
   expect(stderr).toMatch(/^Error: nothing was changed: the endpoints belong to 2 clusters: /m)
 })
 
-test('endpoints of two clusters with the same ID are rejected', async () => {
+test('endpoints with the same ID and different data stop a plan, but not a repair', async () => {
   const config = { advertiseClientUrls: ['http://localhost:1'] }
   await using first = await startEmbedded({ storage: 'memory', config })
   await using twin = await startEmbedded({ storage: 'memory', config })
   const runOn = (endpoints: string, line: string) =>
     run(line.split(' '), { env: { ETCDCTL_ENDPOINTS: endpoints }, connection: 'real' })
   for (const { endpoint } of [first, twin]) await runOn(endpoint, `put app/a ${endpoint}`)
-  for (const line of ['copy app new', 'user add ann:secret', 'compaction 2']) {
-    const { stderr } = await runOn(`${first.endpoint},${twin.endpoint}`, line)
-    expect(stderr).toMatch(
-      /^Error: nothing was changed: .* the same cluster ID, but different data/,
-    )
-  }
+  const both = `${first.endpoint},${twin.endpoint}`
+  expect((await runOn(both, 'copy app new')).stderr).toMatch(
+    /^Error: nothing was changed: .* the same cluster ID, but different data/,
+  )
+  expect(await runOn(both, 'alarm disarm')).toMatchObject({ code: 0 })
 })
 
 test('status reports the cluster of each endpoint', async () => {
