@@ -137,6 +137,7 @@ async function collectFindings(
     open: ctx.connect,
     clock: ctx.clock,
     timeoutMs: options.timeoutMs,
+    readCheck: 'brief' as const,
     slowLoginTimeoutMs: Math.max(
       slowLoginTimeoutMsMin,
       options.timeoutMs,

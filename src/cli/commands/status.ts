@@ -1,13 +1,17 @@
 // `tsctl status` summarizes the whole cluster from any one endpoint: the leader, each member's
 // database size and Raft lag, a line with the overall health, and the state of its backup.
 
-import type { ClusterHealth } from '../../connection/diagnosis/cluster-health.js'
-import { describeProblems, summarizeCluster } from '../../connection/diagnosis/health-summary.js'
+import { assessCluster, type ClusterHealth } from '../../connection/diagnosis/cluster-health.js'
+import {
+  describeLimits,
+  describeProblems,
+  summarizeCluster,
+} from '../../connection/diagnosis/health-summary.js'
 import { pause } from '../../connection/retry.js'
 import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
-import { surveyHealth } from '../framework/cluster/member-survey.js'
+import { type SurveyOptions, surveyHealth } from '../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError, defineCommand } from '../framework/command.js'
 import { readContextBackupHealth } from '../framework/sources/context-backup.js'
 import { formatBorderlessTable } from '../output/borderless-table.js'
@@ -32,8 +36,8 @@ export const statusCommand = defineCommand({
   formats: 'rows',
   async run(ctx, { isWatch, timeoutMs }) {
     if (isWatch) return watchStatus(ctx, timeoutMs)
-    const health = await surveyHealth(ctx, { timeoutMs })
-    await printStatus(ctx, health, timeoutMs)
+    const health = await surveyWithQuotas(ctx, { timeoutMs })
+    await printStatus(ctx, health)
     await printBackupHealth(ctx, await readBackup(ctx, health))
     if (health.verdict !== 'healthy')
       throw new CommandError(printsHealthSummary(ctx) ? '' : describeProblems(health))
@@ -54,16 +58,21 @@ async function watchStatus(ctx: CommandContext, timeoutMs: number): Promise<void
   let knownMembers: readonly Member[] | undefined
   let backup: BackupHealth | undefined
   for (let refresh = 0; !ctx.signal.aborted; refresh++) {
-    const health = await surveyHealth(ctx, { timeoutMs, fallbackMembers: knownMembers })
+    const health = await surveyWithQuotas(ctx, { timeoutMs, fallbackMembers: knownMembers })
     if (ctx.signal.aborted) return
     if (ctx.isInteractive) await ctx.write(clearScreen)
     else if (knownMembers !== undefined && printsHealthSummary(ctx)) await ctx.write('\n')
-    await printStatus(ctx, health, timeoutMs)
+    await printStatus(ctx, health)
     if (refresh % refreshesPerBackupRead === 0) backup = await readBackup(ctx, health)
     await printBackupHealth(ctx, backup)
     knownMembers = health.members.map(({ member }) => member)
     await pause(ctx, refreshIntervalMs, { signal: ctx.signal }).catch(() => {})
   }
+}
+
+async function surveyWithQuotas(ctx: CommandContext, options: SurveyOptions) {
+  const { reports, members } = await surveyHealth(ctx, options)
+  return assessCluster({ ...reports, quotas: await readQuotas(ctx, members, options.timeoutMs) })
 }
 
 const readBackup = (ctx: CommandContext, { members }: ClusterHealth) =>
@@ -87,12 +96,8 @@ const clearScreen = '\x1b[H\x1b[2J'
 const printsHealthSummary = ({ globals: { writeOut } }: CommandContext): boolean =>
   ['simple', 'table', 'markdown'].includes(writeOut)
 
-async function printStatus(
-  ctx: CommandContext,
-  health: ClusterHealth,
-  timeoutMs: number,
-): Promise<void> {
-  const rows = buildStatusRows(health, await readQuotas(ctx, health.members, timeoutMs))
+async function printStatus(ctx: CommandContext, health: ClusterHealth): Promise<void> {
+  const rows = buildStatusRows(health)
   if (ctx.globals.writeOut === 'simple') {
     const { text, notice } = formatStatusTable(rows, await loadTerminal(ctx.terminalWidth))
     await ctx.writeStyled(text)
@@ -102,9 +107,7 @@ async function printStatus(
   // In Markdown, a line directly below a table would become a row of that table.
   const gap = ctx.globals.writeOut === 'markdown' ? '\n' : ''
   const isHealthy = health.verdict === 'healthy'
-  const isPartial = isHealthy && health.uncompared.length > 0
-  const limit = isPartial ? `; ${health.uncompared.join(' and ')} not compared` : ''
-  const text = summarizeCluster(health) + limit
+  const text = summarizeCluster(health) + (isHealthy ? describeLimits(health) : '')
   const isColored = ctx.globals.writeOut !== 'markdown'
   await ctx.writeStyled([gap, isColored ? [isHealthy ? 'good' : 'bad', text] : text, '\n'])
 }

@@ -119,6 +119,15 @@ export const clusterDiagnoses = {
       "member {member} is behind the leader, and does not apply the leader's log",
       'check its connection to the peer URL of the leader, its disk and its log',
     ),
+    memberNotServing: transient(
+      'member {member} reports its status, but does not serve a linearizable read',
+      'check whether its disk or its log output hangs, and whether its messages reach the ' +
+        'leader; stop or remove no other member until it is repaired',
+    ),
+    notServing: transient(
+      'no member serves a linearizable read, although {members} reported a leader',
+      "check whether the members' disks or log outputs hang, and the network between them",
+    ),
     separateCluster: permanent(
       'member {member} runs a cluster of its own, so its clients read and write other data',
       'stop it, and keep its data directory, which has the writes that it has accepted; if the ' +
@@ -162,7 +171,7 @@ export const clusterDiagnoses = {
   }),
   ...atStep('read', {
     tooSlow: transient(
-      'the cluster works, but did not respond in time',
+      'the cluster is reachable, but did not respond in time',
       'allow more time with --command-timeout=30s, and find out what is slow: {tsctl} top',
     ),
     checkFailed: transient(
@@ -308,6 +317,14 @@ export const clusterDiagnoses = {
       `{beforeDefrag}${checkKeys}\nthen compact and defragment, ` +
         'which removes all old revisions:\n  ' +
         `${compactAll} && ${defragAndDisarm}`,
+    ),
+    quotaReached: variant(
+      'noSpace',
+      permanent(
+        'the database of {members} has reached its quota, so the next write raises the NOSPACE alarm',
+        `{beforeDefrag}${checkKeys}\nthen compact and defragment, which removes all old revisions, ` +
+          `and disarm the alarm in case it was raised:\n  ${compactAll} && ${defragAndDisarm}`,
+      ),
     ),
     fullOfKeys: variant(
       'noSpace',

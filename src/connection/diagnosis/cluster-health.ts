@@ -6,8 +6,9 @@
 //   3. There is one leader, and every member knows it.
 //   4. All members list the same members.
 //   5. Every member applies the leader's log.
-//   6. The same applied index gives the same revision, and the same revision the same hash.
-//   7. No alarm is active, whichever member ID it has.
+//   6. Every voter serves a linearizable read.
+//   7. The same applied index gives the same revision, and the same revision the same hash.
+//   8. No alarm is active, whichever member ID it has, and every database is below its quota.
 //
 // The reports are not simultaneous, so a healthy cluster can appear to violate some invariants for
 // a moment. Such a violation has a `confirmMs`, and `confirmHealth` queries the members again.
@@ -16,6 +17,7 @@ import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { isKineHeader } from '../known-server.js'
 import { type EndpointView, hasNoId, type MemberView, type StatusResult } from './cluster-view.js'
+import { type MemberQuotas, spaceOf } from './database-space.js'
 import type { Observation, Symptom } from './diagnosis.js'
 import { type Alarm, alarmsIn, isVoter, memberLabel, shortageOf } from './member-status.js'
 
@@ -29,16 +31,19 @@ export interface ClusterReports {
   readonly listedAlarms?: readonly Alarm[] | undefined
   /** The hashes by member ID, all of one revision and one compact revision. */
   readonly hashes?: ReadonlyMap<string, number> | undefined
+  /** The quotas from the metrics, for the members whose status has none. */
+  readonly quotas?: MemberQuotas | undefined
 }
 
 export type MemberState =
   | 'healthy'
-  /** The member responds, but has rejected the request for its status. */
+  /** The member has rejected the request for its status, or its URL leads to other members. */
   | 'unknown'
   | 'down'
   | 'separate'
   | 'noLeader'
   | 'stalled'
+  | 'notServing'
   | 'inconsistent'
   | 'diskFull'
   | 'memoryFull'
@@ -67,8 +72,8 @@ export interface ClusterHealth {
   readonly hasQuorum: boolean
   /** How many more voters may fail. It is undefined if the voters or their states are not known. */
   readonly toleratedFailureCount: number | undefined
-  /** What the reports did not allow to be compared between the members. */
-  readonly uncompared: readonly ('member lists' | 'data')[]
+  /** What the reports did not allow to be checked, or to be compared between the members. */
+  readonly uncompared: readonly ('reads' | 'member lists' | 'data')[]
 }
 
 /** An election begins within two election timeouts, which are 1 s by default. */
@@ -99,27 +104,32 @@ export function assessCluster(reports: ClusterReports): ClusterHealth {
     return { ...view, state, isLeader: view.member.ID === reference.leaderId }
   })
   const voters = members.filter((view) => isVoter(view) && reference.isListed(view))
-  const outage = findOutage(voters, reference, reports)
+  const outage = findOutage(voters, reference, reports) ?? findStandstill(voters)
   const spareCount = countIn(voters, ['healthy']) - quorumSize(voters.length)
   const hasQuorum =
     outage === undefined &&
     voters.length - countIn(voters, ['diskFull']) >= quorumSize(voters.length)
-  // An outage explains why members are down or have no leader, and no fault is tolerated in it.
+  // An outage explains why members are in `outageStates`, and no fault is tolerated in it.
   const memberViolations = [...faults.values()].flatMap((fault) => {
     if (fault?.violation === undefined) return []
     const { state, violation } = fault
-    if (outage !== undefined && (state === 'down' || state === 'noLeader')) return []
+    if (outage !== undefined && outageStates.includes(state)) return []
     const isTolerated = hasQuorum && tolerableStates.includes(state)
     return isTolerated ? { ...violation, isTolerated } : violation
   })
   // A member without a leader may not have learned that an alarm was disarmed.
   const alarms = collectAlarms(sound.length > 0 ? sound : reference.reporters, reports)
-  const violations = [outage, ...memberViolations, divergence, ...alarmViolations(alarms)].filter(
-    (violation) => violation !== undefined,
-  )
+  const violations = [
+    outage,
+    ...memberViolations,
+    divergence,
+    ...alarmViolations(alarms),
+    findFullDatabases(members, alarms, reports),
+  ].filter((violation) => violation !== undefined)
   const isComplete = countIn(members, ['unknown']) === 0
   // etcd rejects the requests for the member list and for the hash on a learner.
   const lacksList = voters.filter(hasStatus).some((view) => listOf(view).length === 0)
+  const lacksRead = voters.some((it) => it.state === 'healthy' && it.result?.isServing !== true)
   const lacksHash = voters.some(({ member }) => !reports.hashes?.has(member.ID))
   return {
     reports,
@@ -130,6 +140,7 @@ export function assessCluster(reports: ClusterReports): ClusterHealth {
     hasQuorum,
     toleratedFailureCount: isComplete ? Math.max(0, spareCount) : undefined,
     uncompared: [
+      ...(lacksRead ? (['reads'] as const) : []),
       ...(members.length > 1 && lacksList ? (['member lists'] as const) : []),
       ...(members.length > 1 && lacksHash ? (['data'] as const) : []),
     ],
@@ -137,7 +148,15 @@ export function assessCluster(reports: ClusterReports): ClusterHealth {
 }
 
 /** A member in one of these states fails its clients, who then turn to another member. */
-const tolerableStates: readonly MemberState[] = ['down', 'noLeader', 'stalled', 'diskFull']
+const tolerableStates: readonly MemberState[] = [
+  'down',
+  'noLeader',
+  'stalled',
+  'notServing',
+  'diskFull',
+]
+
+const outageStates: readonly MemberState[] = ['down', 'noLeader', 'notServing']
 
 const countIn = (members: readonly AssessedMember[], states: readonly MemberState[]): number =>
   members.filter(({ state }) => states.includes(state)).length
@@ -245,7 +264,8 @@ function findFault(
   const isBehind = lagOf(status, reference) > (isVoter(view) ? voterLagMax : 0)
   const earlier = earlierMembers?.find(({ member }) => member.ID === ID)?.result?.status
   const hasAdvanced = earlier !== undefined && earlier.raftAppliedIndex !== status.raftAppliedIndex
-  return isBehind && !hasAdvanced ? fault('stalled', 'memberStalled', transient) : undefined
+  if (isBehind && !hasAdvanced) return fault('stalled', 'memberStalled', transient)
+  return view.result.isServing === false ? fault('notServing', 'memberNotServing') : undefined
 }
 
 function lagOf({ raftAppliedIndex }: StatusResponse, { reporters, leaderId }: Reference): number {
@@ -277,6 +297,16 @@ function findOutage(
   if (!isLeaderless) return undefined
   const peers = voters.flatMap(({ member }) => member.peerURLs).join(', ')
   return { symptom: 'noLeader', facts: { ...facts, peers }, memberIds: [], confirmMs: electionMs }
+}
+
+/** One read that is served shows that the leader has a quorum, whatever the other members do. */
+function findStandstill(voters: readonly AssessedMember[]): Violation | undefined {
+  const failing = voters.filter(({ state }) => state === 'notServing')
+  const mayServe =
+    voters.some(({ result }) => result?.isServing) || countIn(voters, ['healthy', 'unknown']) > 0
+  if (failing.length === 0 || mayServe) return undefined
+  const facts = { members: failing.map(memberLabel).join(', ') }
+  return { symptom: 'notServing', facts, memberIds: [] }
 }
 
 /** Returns the members whose data contradicts that of the others. */
@@ -329,26 +359,46 @@ const alarmViolations = (alarms: readonly Alarm[]): Violation[] =>
   )
 
 /**
+ * etcd raises NOSPACE only when a write arrives. As with the alarm, the members keep their state,
+ * because they can be defragmented.
+ */
+function findFullDatabases(
+  members: readonly MemberView[],
+  alarms: readonly Alarm[],
+  { quotas = new Map() }: ClusterReports,
+): Violation | undefined {
+  const full = members.filter(hasStatus).filter(({ result }) => {
+    const { sizeBytes, quotaBytes = 0 } = spaceOf(result.status, quotas)
+    return quotaBytes > 0 && sizeBytes >= quotaBytes
+  })
+  if (full.length === 0 || alarms.some(({ type }) => type === 'NOSPACE')) return undefined
+  const facts = { members: full.map(memberLabel).join(', ') }
+  return { symptom: 'quotaReached', facts, memberIds: [] }
+}
+
+/**
  * Assesses a server that does not list its members: an etcd proxy, or kine (the etcd substitute of
- * k3s). One response with a leader shows that the cluster behind a proxy has a quorum.
+ * k3s). One read that is served shows that the cluster behind a proxy has a quorum.
  */
 function assessUnlisted(reports: ClusterReports): ClusterHealth {
   const members = reports.members.map((view): AssessedMember => {
     const status = view.result?.status
     // Kine is not a Raft member and never has a leader.
     const isKine = isKineHeader(status?.header)
-    const leadership = status?.leader === '0' && !isKine ? 'noLeader' : 'healthy'
+    const service = view.result?.isServing === false ? 'notServing' : 'healthy'
+    const leadership = status?.leader === '0' && !isKine ? 'noLeader' : service
     const state = status === undefined ? 'down' : (shortageOf(status) ?? leadership)
     return { ...view, state, isLeader: isKine }
   })
   const alarms = collectAlarms(members.filter(hasStatus), reports)
   // Only the endpoint that returned this list is known to be a proxy.
-  const where = members[0]?.listedBy
-  const facts = where === undefined ? {} : { where }
+  const facts = { where: members[0]?.listedBy ?? 'the endpoint' }
+  const fullDatabases = findFullDatabases(members, alarms, reports)
   const isServed = members.length === 0 || countIn(members, ['healthy']) > 0
   const violations: Violation[] = [
     ...(isServed ? [] : [{ symptom: 'noClusterBehind' as const, facts, memberIds: [] }]),
     ...alarmViolations(alarms),
+    ...(fullDatabases ? [fullDatabases] : []),
   ]
   const isComplete = members.length > 0 && countIn(members, ['healthy']) === members.length
   return {
@@ -365,8 +415,8 @@ function assessUnlisted(reports: ClusterReports): ClusterHealth {
 
 /** These problems leave requests without a response. */
 const blockingSymptoms: readonly Symptom[] = [
-  ...(['noMajority', 'noLeader', 'noClusterBehind'] as const),
-  ...(['memberCutOff', 'memberStalled', 'diskFull'] as const),
+  ...(['noMajority', 'noLeader', 'notServing', 'noClusterBehind'] as const),
+  ...(['memberCutOff', 'memberStalled', 'memberNotServing', 'diskFull'] as const),
 ]
 
 /**

@@ -1,7 +1,7 @@
 // This module collects the status of each member of a cluster. The members are queried separately
-// and concurrently, so a dead member delays only its own result. Apart from a login, none of the
-// requests needs a leader, so this also works without a quorum. `assessCluster` interprets the
-// results.
+// and concurrently, so a dead member delays only its own result. Apart from a login and the
+// optional read, none of the requests needs a leader, so this also works without a quorum.
+// `assessCluster` interprets the results.
 
 import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
@@ -11,8 +11,10 @@ import { EtcdError, etcdErrorCode, isEtcdError } from '../../protocol/etcd/rpc-e
 import { DialError } from '../../protocol/grpc/client/channel.js'
 import type { Connection, ConnectOptions } from '../connection.js'
 import { ConnectionError, ContextError, serverMessageOf } from '../errors.js'
+import { waitAtMost } from '../retry.js'
 import type { EndpointCluster } from '../single-cluster-channel.js'
 import { diagnose, type Observation } from './diagnosis.js'
+import { checkRead, type ReadCheck } from './read-check.js'
 
 /** Opens a separate connection with the given options overridden. */
 export type OpenConnection = (overrides: Partial<ConnectOptions>) => Promise<Connection>
@@ -24,6 +26,8 @@ export interface StatusQueryDeps {
   readonly timeoutMs: number
   /** The timeout of a second login, if the first timed out although there is a leader. */
   readonly slowLoginTimeoutMs?: number
+  /** If set, a voter that names a leader also gets a linearizable read. */
+  readonly readCheck?: ReadCheck
 }
 
 /** The member responds, but a login there has timed out. */
@@ -48,6 +52,8 @@ export interface StatusResult {
   readonly roundTripMs: number
   /** The endpoint that responded. Further requests for this member should go there. */
   readonly endpoint: string
+  /** Whether a linearizable read was served in time. It is undefined if that is not known. */
+  readonly isServing?: boolean | undefined
 }
 
 /** The result of querying one endpoint. */
@@ -69,12 +75,14 @@ export interface MemberView {
   readonly result: StatusResult | undefined
   /** A text that explains why the member returned no status. */
   readonly problem: string | undefined
-  /** Whether the member responded at all, even if only with an error. */
+  /** Whether the member, or another one at its URL, responded at all, even with an error. */
   readonly isResponding: boolean
   /** The member list as this member knows it. It is empty or absent if that is not known. */
   readonly listedMembers?: readonly Member[]
   /** Whether the member returned no status because a login is impossible without a leader. */
   readonly lacksLeader?: boolean
+  /** Whether the member was not queried, because its URL leads to other members. */
+  readonly hasSharedUrl?: boolean
   /** Whether the request timed out. */
   readonly isTimedOut?: boolean
   /**
@@ -82,7 +90,7 @@ export interface MemberView {
    * rejected certificate.
    */
   readonly permanentProblem?: Observation | undefined
-  /** The endpoint whose member list has this member. Set by `queryKnownMembers`. */
+  /** The endpoint whose member list has this member. */
   readonly listedBy?: string
 }
 
@@ -130,11 +138,12 @@ const isNoLeader = (error: unknown): boolean =>
 
 async function fetchEndpointStatus(
   endpoint: string,
-  { open, clock, timeoutMs }: StatusQueryDeps,
+  { open, clock, timeoutMs, readCheck: check }: StatusQueryDeps,
   overrides: Partial<ConnectOptions>,
 ): Promise<EndpointView> {
   const abortController = new AbortController()
-  const callOptions = { deadlineMs: timeoutMs, signal: abortController.signal }
+  const { signal } = abortController
+  const callOptions = { deadlineMs: timeoutMs, signal }
   let connection: Connection | undefined
   let membersPromise: Promise<readonly Member[]> | undefined
   // A call normally waits for a server to come up. For a status query, a closed port is already the
@@ -151,15 +160,27 @@ async function fetchEndpointStatus(
       ({ members }) => members,
       () => [],
     )
-    const firstStatus = await maintenance.status(callOptions)
-    // Time a second call, because the first one includes connecting.
+    // The list goes first, so that the time of the status excludes connecting. A member of a new
+    // cluster withholds its list, so the status does not wait for long.
+    const headStartMs = timeoutMs / 2
+    const isListed = await waitAtMost(membersPromise, { clock, ms: headStartMs })
+    const untimed = isListed
+      ? undefined
+      : await maintenance.status({ deadlineMs: timeoutMs - headStartMs, signal })
     const start = clock.now()
-    const status = await maintenance.status(callOptions).catch(() => firstStatus)
+    const status = await maintenance
+      .status(callOptions)
+      .catch((error: unknown) => untimed ?? Promise.reject(error))
     const roundTripMs = Math.round((clock.now() - start) * 1000) / 1000
-    const result = { status, roundTripMs, endpoint }
+    // The read shares the connection, so that a load balancer sends it to the same member.
+    const canRead = check !== undefined && status.leader !== '0' && !status.isLearner
+    const isServing = canRead
+      ? await checkRead(connection, { check, timeoutMs, signal })
+      : undefined
+    const result = { status, roundTripMs, endpoint, isServing }
     return { endpoint, result, error: undefined, members: await membersPromise, ...login }
   } catch (thrown) {
-    const error = abortController.signal.aborted
+    const error = signal.aborted
       ? connection?.lastConnectError
       : await withTokenCause(thrown, { connection, timeoutMs })
     // An etcd proxy serves its member list even if the cluster behind it is down.
@@ -257,7 +278,7 @@ export async function queryMembers(
   deps: StatusQueryDeps,
 ): Promise<readonly MemberView[]> {
   const queryAll = (list: Iterable<Member>) =>
-    Promise.all([...list].map((member) => queryMember(member, endpointViews, deps)))
+    Promise.all([...list].map((member) => queryMember(member, { members, endpointViews }, deps)))
   const views = await queryAll(members)
   const given = await Promise.all(endpointViews.values())
   if (members.some(hasNoId) || detectMixedClusters(given) !== undefined) return views
@@ -270,10 +291,15 @@ export async function queryMembers(
 
 async function queryMember(
   member: Member,
-  endpointViews: EndpointViews,
+  { members, endpointViews }: { members: readonly Member[]; endpointViews: EndpointViews },
   deps: StatusQueryDeps,
 ): Promise<MemberView> {
-  const advertisedViews = member.clientURLs.map(
+  const others = members.filter(({ ID }) => ID !== member.ID)
+  // Which member responds at a URL that several advertise is a matter of chance.
+  const ownUrls = member.clientURLs.filter(
+    (url) => !others.some((it) => it.clientURLs.includes(url)),
+  )
+  const advertisedViews = ownUrls.map(
     (url) => endpointViews.get(withoutScheme(url)) ?? queryEndpoint(url, deps),
   )
   const candidates = [...advertisedViews, ...endpointViews.values()].map(async (pendingView) => {
@@ -288,6 +314,16 @@ async function queryMember(
     return { member, ...(await Promise.any(candidates)), problem: undefined, isResponding: true }
   } catch {
     const views = await Promise.all(advertisedViews)
+    const ambiguousUrl =
+      ownUrls.length === 0
+        ? member.clientURLs[0]
+        : views.find(({ result }) =>
+            others.some(({ ID }) => ID === result?.status.header?.member_id),
+          )?.endpoint
+    if (ambiguousUrl !== undefined) {
+      const problem = `its URL ${ambiguousUrl} also leads to other members; list each member's own address in --endpoints`
+      return { member, result: undefined, problem, isResponding: true, hasSharedUrl: true }
+    }
     const isResponding = views.some(
       ({ error }) => error instanceof EtcdError || error instanceof LoginTimeoutError,
     )

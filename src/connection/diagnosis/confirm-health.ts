@@ -5,6 +5,7 @@ import type { Clock } from '../../platform/clock.js'
 import { pause } from '../retry.js'
 import { assessCluster, type ClusterHealth } from './cluster-health.js'
 import type { MemberView } from './cluster-view.js'
+import type { ReadCheck } from './read-check.js'
 
 const intervalMs = 200
 
@@ -14,12 +15,31 @@ const durationMsMax = 6000
 interface ConfirmDeps {
   readonly clock: Clock
   readonly signal: AbortSignal
-  readonly queryAgain: (earlier: readonly MemberView[]) => Promise<readonly MemberView[]>
+  readonly queryAgain: (
+    earlier: readonly MemberView[],
+    readCheck: ReadCheck,
+  ) => Promise<readonly MemberView[]>
+}
+
+/**
+ * Returns the confirmed health of `members`, whose reads were brief. Full reads are sent only if
+ * nothing else explains why a brief one has failed, because each of them can take seconds.
+ */
+export async function confirmHealth(
+  members: readonly MemberView[],
+  deps: ConfirmDeps,
+): Promise<ClusterHealth> {
+  const health = await waitOutTransients(members, 'brief', deps)
+  const isSuspected = health.members.some(({ state }) => state === 'notServing')
+  if (!isSuspected || deps.signal.aborted) return health
+  const latest = await deps.queryAgain(health.reports.members, 'full')
+  return latest.length === 0 ? health : waitOutTransients(latest, 'full', deps)
 }
 
 /** Returns the first assessment in which every violation has lasted for its `confirmMs`. */
-export async function confirmHealth(
+async function waitOutTransients(
   members: readonly MemberView[],
+  readCheck: ReadCheck,
   { clock, signal, queryAgain }: ConfirmDeps,
 ): Promise<ClusterHealth> {
   const startMs = clock.now()
@@ -40,7 +60,7 @@ export async function confirmHealth(
     if (signal.aborted) return health
     const earlierMembers = health.reports.members
     queriedAtMs = clock.now()
-    const latest = await queryAgain(earlierMembers)
+    const latest = await queryAgain(earlierMembers, readCheck)
     // No endpoint has listed the members this time, so the suspicion stands.
     if (latest.length === 0) return health
     health = assessCluster({ members: latest, earlierMembers })

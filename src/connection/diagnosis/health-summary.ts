@@ -10,15 +10,17 @@ export function summarizeCluster(health: ClusterHealth): string {
   if (members.length === 0) return noMembersText
   const count = `${members.filter(({ state }) => state === 'healthy').length} of ${members.length}`
   const alarms = listAlarms(health)
-  const alarmSuffix = alarms === '' ? '' : `; alarm: ${alarms}`
+  const suffix = [alarms && `alarm: ${alarms}`, describeFullDatabases(health)]
+    .map((text) => text && `; ${text}`)
+    .join('')
   if (members.every(({ member }) => hasNoId(member)))
-    return `${count} endpoints healthy (the server does not list its members)${alarmSuffix}`
+    return `${count} endpoints healthy (the server does not list its members)${suffix}`
   const tolerance = !hasQuorum
     ? 'no quorum: the cluster cannot accept writes'
     : toleratedFailureCount === undefined
       ? 'the others could not all be checked'
       : describeTolerance(toleratedFailureCount)
-  return `${count} members healthy, ${tolerance}${alarmSuffix}`
+  return `${count} members healthy, ${tolerance}${suffix}`
 }
 
 /** Returns why the verdict is not `healthy`, for an error message. */
@@ -35,6 +37,7 @@ export function describeProblems(health: ClusterHealth): string {
     members.length === 0 && noMembersText,
     !hasQuorum && 'the cluster has no quorum and cannot accept writes',
     alarms !== '' && `the cluster has an active alarm: ${alarms}`,
+    describeFullDatabases(health),
     describe(unhealthy, 'unhealthy'),
     describe(unchecked, 'not checked'),
   ]
@@ -45,6 +48,18 @@ const noMembersText = 'the server lists no members, so its cluster may not have 
 
 const listAlarms = ({ alarms }: ClusterHealth): string =>
   [...new Set(alarms.map(({ type }) => type))].sort().join(', ')
+
+function describeFullDatabases({ violations }: ClusterHealth): string {
+  const violation = violations.find(({ symptom }) => symptom === 'quotaReached')
+  return violation === undefined ? '' : `quota reached: ${violation.facts.members}`
+}
+
+/** Returns what a verdict of `healthy` does not cover, as a suffix of the summary. */
+export function describeLimits({ uncompared }: ClusterHealth): string {
+  const subjects = uncompared.filter((subject) => subject !== 'reads')
+  const reads = uncompared.includes('reads') ? '; reads not checked' : ''
+  return reads + (subjects.length > 0 ? `; ${subjects.join(' and ')} not compared` : '')
+}
 
 export function describeTolerance(failureCount: number): string {
   if (failureCount === 0) return 'tolerates no failure'

@@ -7,10 +7,10 @@ import type { Alarm } from './member-status.js'
 
 export async function listAlarms(
   { maintenance }: Connection,
-  options: { deadlineMs: number },
+  options: { deadlineMs: number; isRepeatable?: boolean },
 ): Promise<Alarm[]> {
   const request = { action: AlarmRequest_AlarmAction.GET }
-  const { alarms } = await maintenance.alarm(request, { ...options, isRepeatable: true })
+  const { alarms } = await maintenance.alarm(request, { isRepeatable: true, ...options })
   return alarms
     .filter(({ alarm }) => alarm !== AlarmType.NONE)
     .map(({ memberID, alarm }) => ({

@@ -2,6 +2,7 @@
 // between the member's last compaction and the requested revision, so both must be the same.
 import { errorMessage } from '../../platform/error-message.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { Connection } from '../connection.js'
 import { pause } from '../retry.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
 import type { MemberView, StatusQueryDeps } from './cluster-view.js'
@@ -77,25 +78,48 @@ interface RevisionHash {
 
 /** Without `revision`, the member hashes its latest revision, which the header then names. */
 async function readHash(
-  { result }: MemberView,
+  view: MemberView,
   revision: string | undefined,
-  { open, timeoutMs, slowLoginTimeoutMs = timeoutMs }: StatusQueryDeps,
+  deps: StatusQueryDeps,
 ): Promise<RevisionHash> {
-  const endpoints = [result?.endpoint ?? '']
-  const connection = await open({ endpoints, dialTimeoutMs: slowLoginTimeoutMs })
+  const connection = await connectToMember(view, deps)
   try {
-    // A call waits for its member to start, and the hash has a long timeout.
-    await connection.maintenance.status({ deadlineMs: timeoutMs })
     const { hash, header, compact_revision } = await connection.maintenance.hashKV(
       { revision: revision ?? '0' },
-      { deadlineMs: Math.max(timeoutMs, hashTimeoutMsMin) },
+      { deadlineMs: Math.max(deps.timeoutMs, hashTimeoutMsMin) },
     )
-    if (header?.member_id !== result?.status.header?.member_id)
-      throw new Error('another member has responded at its endpoint')
+    if (header?.member_id !== view.member.ID) throw new Error(otherMemberText)
     // A member that was never compacted reports -1 or 0.
     const compactRevision = Number(compact_revision) > 0 ? compact_revision : '0'
     return { hash, revision: revision ?? header?.revision ?? '0', compactRevision }
   } finally {
     await connection.close()
   }
+}
+
+const otherMemberText = 'another member has responded at its endpoint'
+
+/**
+ * The endpoint that returned the member's status may be a load balancer, and its advertised URLs
+ * may be unreachable from here, so they are tried in turn.
+ */
+async function connectToMember(
+  { member, result }: MemberView,
+  { open, timeoutMs, slowLoginTimeoutMs = timeoutMs }: StatusQueryDeps,
+): Promise<Connection> {
+  let failure: unknown
+  for (const endpoint of new Set([result?.endpoint ?? '', ...member.clientURLs])) {
+    let connection: Connection | undefined
+    try {
+      connection = await open({ endpoints: [endpoint], dialTimeoutMs: slowLoginTimeoutMs })
+      // A call waits for its member to start, and the hash has a long timeout.
+      const { header } = await connection.maintenance.status({ deadlineMs: timeoutMs })
+      if (header?.member_id === member.ID) return connection
+      failure ??= new Error(otherMemberText)
+    } catch (error) {
+      failure ??= error
+    }
+    await connection?.close()
+  }
+  throw failure
 }

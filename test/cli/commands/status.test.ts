@@ -33,22 +33,25 @@ const statusResponse = (ID: string, more: Parameters<typeof StatusResponse.fromP
 function runStatus(
   args: readonly string[],
   status: (ID: string, options: { deadlineMs: number }) => Promise<StatusResponse>,
-  onMemberList = () => {},
+  { onMemberList = () => {}, read = (_ID: string, _deadlineMs: number) => {}, list = members } = {},
 ): Promise<Run> {
   return run(['--endpoints=http://10.0.0.1:2379,http://10.0.0.2:2379', 'status', ...args], {
     clock: skippingClock(),
     connection({ endpoints, user }) {
       if (user !== undefined) throw new Error('etcdserver: no leader')
+      const ID = /\.(\d):/.exec(endpoints[0] ?? '')?.[1] ?? ''
       return {
+        kv: {
+          range: async (_: unknown, { deadlineMs }: { deadlineMs: number }) => read(ID, deadlineMs),
+        },
         cluster: {
           async memberList() {
             onMemberList()
-            return MemberListResponse.fromPartial({ members })
+            return MemberListResponse.fromPartial({ members: list })
           },
         },
         maintenance: {
-          status: (options: { deadlineMs: number }) =>
-            status(/\.(\d):/.exec(endpoints[0] ?? '')?.[1] ?? '', options),
+          status: (options: { deadlineMs: number }) => status(ID, options),
         },
       }
     },
@@ -77,14 +80,40 @@ test('queries all members concurrently, each with its own timeout', async () => 
   expect(`${stdout}`).toMatch(/^m3 .*no answer .*no response within 0\.8s\n2 of 3 /m)
 })
 
-test('sends one member list, and another with two statuses to each member, if all is well', async () => {
-  const counts = { statuses: 0, lists: 0 }
+test('sends one member list, and another with a status and a read to each member, if all is well', async () => {
+  const counts = { statuses: 0, lists: 0, reads: 0 }
   const status = async (ID: string) => {
     counts.statuses++
     return statusResponse(ID)
   }
-  await runStatus([], status, () => counts.lists++)
-  expect(counts).toEqual({ statuses: 6, lists: 4 })
+  await runStatus([], status, { onMemberList: () => counts.lists++, read: () => counts.reads++ })
+  expect(counts).toEqual({ statuses: 3, lists: 4, reads: 3 })
+})
+
+test('reports a member that serves no read, after a brief and a full attempt', async () => {
+  const limits: number[] = []
+  const read = (ID: string, deadlineMs: number) => {
+    if (ID !== '3') return
+    limits.push(deadlineMs)
+    throw new ContextError('deadlineExceeded')
+  }
+  const { code, stdout } = await runStatus([], async (ID) => statusResponse(ID), { read })
+  expect(`${stdout}`).toMatch(/^m3 .*not serving .*\n2 of 3 members healthy, tolerates no failure/m)
+  expect({ code, limits }).toEqual({ code: 1, limits: [800, 5000] })
+})
+
+test.each([
+  ['all members advertise one URL', ['1', '1', '1']],
+  ['a member advertises another address of a load balancer', ['1', '2', '9']],
+])('does not call a member down if %s', async (_name, hosts) => {
+  const list = members.map((it, index) => ({
+    ...it,
+    clientURLs: [`http://10.0.0.${hosts[index]}:2379`],
+  }))
+  const status = async (ID: string) => statusResponse(ID === '9' ? '1' : ID)
+  const { code, stdout } = await runStatus([], status, { list })
+  expect(`${stdout}`).toMatch(/^m3 .*not checked .* in --endpoints\n2 of 3 .* not all be checked/m)
+  expect(code).toBe(1)
 })
 
 test('does not log in unless the server requires it, because a login needs a leader', async () => {
@@ -108,6 +137,11 @@ test.each([
     '2 of 3 members healthy, tolerates no failure',
     '1 of 3 members unhealthy: m2',
     { '2': { leader: '0', errors: ['etcdserver: no leader'] } },
+  ],
+  [
+    '3 of 3 members healthy, tolerates 1 failure; quota reached: m2',
+    'quota reached: m2',
+    { '2': { dbSizeQuota: '20480' } },
   ],
   [
     '3 of 3 members healthy, tolerates 1 failure; alarm: NOSPACE',

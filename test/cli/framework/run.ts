@@ -13,6 +13,7 @@ import {
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { type Files, systemFiles } from '../../../src/platform/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
+import { findUnfilledPlaceholder } from '../../connection/diagnosis/unfilled-placeholders.js'
 import { allAbilities } from '../../support/all-abilities.js'
 
 export interface Run {
@@ -96,9 +97,12 @@ export async function run(argv: readonly string[], runOptions: RunOptions = {}):
   }
   const code = await main(argv, io)
   const stderr = Buffer.concat(err).toString()
+  const stdout = Buffer.concat(out)
+  const unfilled = findUnfilledPlaceholder(stderr + stdout.subarray(0, 20_000))
+  if (unfilled !== undefined) throw new Error(`a diagnosis lacks a fact: "${unfilled}"`)
   return {
     code,
-    stdout: Buffer.concat(out),
+    stdout,
     stderr,
     dialled,
     closedCount,

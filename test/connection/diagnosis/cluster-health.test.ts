@@ -5,13 +5,18 @@ import {
   type ClusterHealth,
 } from '../../../src/connection/diagnosis/cluster-health.js'
 import { confirmHealth } from '../../../src/connection/diagnosis/confirm-health.js'
-import { summarizeCluster } from '../../../src/connection/diagnosis/health-summary.js'
+import { diagnose } from '../../../src/connection/diagnosis/diagnosis.js'
+import {
+  describeLimits,
+  summarizeCluster,
+} from '../../../src/connection/diagnosis/health-summary.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { skippingClock } from '../../support/skipping-clock.js'
 import { type MemberReport, memberViews } from './member-reports.js'
 
 const ok = {}
 const down = { absence: 'down' } as const
+const hung = { read: 'timed out' } as const
 const leaderless = { leader: 0 }
 const diskFull = { errors: [new EtcdError('diskFull').message] }
 const alone = (id: number) => ({ leader: id, lists: [id], index: 4, revision: 1 })
@@ -56,6 +61,18 @@ test.each<[string, MemberReport[], string, number | 'no quorum' | undefined]>([
   ['a member that was just removed', [{ lists: [1, 2] }, { lists: [1, 2] }, down], '', 0],
   ['a voter that is far behind', [{ index: 2000 }, { index: 2000 }, ok], 'memberStalled 3 ?', 0],
   ['a learner that is behind', [ok, { isLearner: true, index: 99 }], 'memberStalled 2 ?', 0],
+  ['a follower that serves no read', [ok, ok, hung], 'memberNotServing 3', 0],
+  [
+    'two followers that vote, but serve no read',
+    [ok, hung, hung],
+    'memberNotServing 2, memberNotServing 3',
+    0,
+  ],
+  ['a single member that serves no read', [hung], 'notServing', 'no quorum'],
+  ['a cluster that serves no read', [hung, hung, down], 'notServing', 'no quorum'],
+  ['a database just below its quota', [{ size: 999 }], '', 0],
+  ['a database at its quota', [ok, ok, { size: 1000 }], 'quotaReached', 1],
+  ['a full database with its alarm', [{ size: 1000, errors: ['alarm:NOSPACE'] }], 'noSpace', 0],
   ['a lower revision', [ok, ok, { revision: 49 }], 'revisionsDiffer 3 ?', 0],
   ['a higher revision', [ok, ok, { revision: 51 }], 'revisionsDiffer 3 ?', 0],
   ['lost writes under load', [ok, ok, { index: 98, revision: 47 }], 'revisionsDiffer 3 ?', 0],
@@ -71,8 +88,21 @@ test.each<[string, MemberReport[], string, number | 'no quorum' | undefined]>([
   const health = assessCluster({ members: memberViews(...reports) })
   expect(violationsOf(health)).toBe(violations)
   expect(health.hasQuorum ? health.toleratedFailureCount : 'no quorum').toBe(tolerance)
+  for (const violation of health.violations) expect(diagnose(violation).cause).not.toContain('{')
   const verdict = tolerance === undefined ? 'unknown' : 'healthy'
   expect(health.verdict).toBe(violations === '' ? verdict : 'unhealthy')
+})
+
+test.each([leaderless, hung, down])('reports a proxy whose cluster is %j', (report) => {
+  const members = memberViews(report).map((it) => ({ ...it, member: { ...it.member, ID: '0' } }))
+  expect(assessCluster({ members }).violations.map((it) => diagnose(it).cause)).toEqual([
+    'the endpoint is a proxy, and the cluster behind it does not respond',
+  ])
+})
+
+test('says that reads were not checked if a member has rejected one', () => {
+  const health = assessCluster({ members: memberViews(ok, { read: 'rejected' }) })
+  expect(describeLimits(health)).toBe('; reads not checked; data not compared')
 })
 
 test('a server that lists no members is not called healthy', () => {
@@ -113,6 +143,22 @@ describe('confirmHealth', () => {
   test.each<[string, MemberReport[][], string]>([
     ['a healthy cluster', [[ok, ok, ok]], ''],
     ['a member that is down', [[ok, ok, down]], 'memberDown 3'],
+    [
+      'a read that was only slow',
+      [
+        [ok, hung],
+        [ok, ok],
+      ],
+      '',
+    ],
+    [
+      'a full read that fails too',
+      [
+        [ok, hung],
+        [ok, hung],
+      ],
+      'memberNotServing 2',
+    ],
     [
       'a write that was being applied',
       [

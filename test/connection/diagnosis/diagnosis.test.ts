@@ -202,6 +202,8 @@ describe('the diagnosis table', () => {
       'slowLogin',
       'memberNotStarted',
       'memberStalled',
+      'memberNotServing',
+      'notServing',
       'separateCluster',
       'loginWithoutLeader',
       'checkFailed',

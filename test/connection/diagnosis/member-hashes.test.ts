@@ -12,7 +12,11 @@ import { memberViews } from './member-reports.js'
 type Response = { hash: number; compacted?: number } | Error
 
 /** Member 1 has the hash 5 at revision 50. Member 2 gives `responses`, and repeats the last one. */
-async function read(responses: readonly Response[], firstCompacted = -1) {
+async function read(
+  responses: readonly Response[],
+  firstCompacted = -1,
+  views = memberViews({}, {}),
+) {
   const requested: string[] = []
   const open = async ({ endpoints = [] }: { endpoints?: readonly string[] }) => {
     const id = endpoints[0]?.at(-1) ?? ''
@@ -27,12 +31,12 @@ async function read(responses: readonly Response[], firstCompacted = -1) {
       return HashKVResponse.fromPartial({ header, hash: response.hash, compact_revision })
     }
     return {
-      maintenance: { hashKV, status: async () => {} },
+      maintenance: { hashKV, status: async () => ({ header: { member_id: id } }) },
       close: async () => {},
     } as unknown as Connection
   }
   const deps = { open, clock: skippingClock(), timeoutMs: 1000 }
-  const { hashes, gaps } = await readMemberHashes(memberViews({}, {}), deps)
+  const { hashes, gaps } = await readMemberHashes(views, deps)
   return { hashes: [...hashes.values()], gaps, requested }
 }
 
@@ -65,4 +69,12 @@ test("requests the first member's revision, unless that is its compact revision"
     hashes: [5, 5],
     requested: ['0'],
   })
+})
+
+test('uses the advertised URL if the endpoint of the status now leads to another member', async () => {
+  const views = memberViews({}, {}).map(({ result, ...view }) => ({
+    ...view,
+    result: result && { ...result, endpoint: 'http://127.0.0.1:1' },
+  }))
+  expect(await read([{ hash: 6 }], -1, views)).toMatchObject({ hashes: [5, 6], gaps: [] })
 })

@@ -11,6 +11,9 @@ export interface MemberReport {
   readonly index?: number
   readonly revision?: number
   readonly errors?: string[]
+  readonly read?: 'timed out' | 'rejected'
+  /** The size of the database, whose quota is 1000. */
+  readonly size?: number
   /** The IDs in the member's own list. */
   readonly lists?: readonly number[]
 }
@@ -38,10 +41,14 @@ export function memberViews(...reports: readonly MemberReport[]): MemberView[] {
       leader: String(leader),
       raftAppliedIndex: String(index),
       errors,
+      dbSize: String(report.size ?? 0),
+      dbSizeQuota: '1000',
     })
+    const isServing =
+      report.read === 'rejected' || leader === 0 ? undefined : report.read === undefined
     return {
       member,
-      result: { status, roundTripMs: 1, endpoint: member.clientURLs[0] ?? '' },
+      result: { status, isServing, roundTripMs: 1, endpoint: member.clientURLs[0] ?? '' },
       listedMembers: members.filter(({ ID }) => report.lists?.includes(Number(ID)) ?? true),
       problem: undefined,
       isResponding: true,

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ClusterMember, waitForLeader, waitForSameHash, withMember } from '../cluster.js'
 import { seededRandom } from '../cutting-proxy.js'
+import { startBalancer } from './balancer.js'
 import { type Fault, initialKeys } from './faults.js'
 import { callOptions, PartitionableCluster } from './partitionable-cluster.js'
 import { runDoctor, runStatus, runTop } from './verdicts.js'
@@ -16,13 +17,16 @@ interface CheckOptions {
   readonly settleMs: number
   /** The `--timeout` of the commands. */
   readonly timeout: string
+  /** Whether the machine may be starved. This suits only faults that leave no request hanging. */
+  readonly isPatient?: boolean
 }
 
 /** Returns the summary line of `status`, and throws if a verdict is wrong. */
 export async function checkFault(fault: Fault, options: CheckOptions): Promise<string> {
   const random = seededRandom(options.seed)
   await using cluster = await PartitionableCluster.start({
-    hasProxies: /cut off|force-new/.test(fault.name),
+    hasProxies: /cut off|force-new|are lost/.test(fault.name),
+    avoidsElections: options.isPatient ?? false,
   })
   for (const [key, value] of Object.entries(initialKeys))
     await cluster.request(({ kv }) => kv.put(toPut(key, value), callOptions))
@@ -32,11 +36,15 @@ export async function checkFault(fault: Fault, options: CheckOptions): Promise<s
   const [follower, bystander] = random(2) === 0 ? followers : followers.toReversed()
   assert(follower && bystander)
   const hasAllEndpoints = random(2) === 0
-  const given = hasAllEndpoints ? cluster.members : [bystander]
+  using balancer = fault.isBalanced && (await startBalancer(cluster.members))
+  const given = balancer ? [balancer] : hasAllEndpoints ? cluster.members : [bystander]
   await fault.create({ cluster, leader, follower, bystander })
 
-  const truth = await observe(cluster.members, fault.problem ? options.settleMs : 60_000)
-  assert.equal(truth.isHealthy, fault.problem === undefined, 'the fault was not created')
+  const limitMs = fault.problem ? options.settleMs : 60_000
+  const probeOptions = { deadlineMs: options.isPatient ? 60_000 : 1000 }
+  const earlyTruth = fault.isLatent
+    ? undefined
+    : await observe(cluster.members, limitMs, probeOptions)
   const endpoints = `--endpoints=${given.map(({ endpoint }) => endpoint)}`
   const flags = [endpoints, `--timeout=${options.timeout}`]
   const [status, doctor, top] = await Promise.all([
@@ -44,6 +52,10 @@ export async function checkFault(fault: Fault, options: CheckOptions): Promise<s
     runDoctor(flags),
     runTop(endpoints),
   ])
+  // The first write to a healthy member succeeds, and raises the alarm.
+  if (fault.isLatent) await writeAndRead(cluster.members, 'first', probeOptions)
+  const truth = earlyTruth ?? (await observe(cluster.members, limitMs, probeOptions))
+  assert.equal(truth.isHealthy, fault.problem === undefined, 'the fault was not created')
   const details = `${status.shown}${JSON.stringify(doctor, undefined, 2)}\n${top}`
   const check = (condition: boolean, claim: string) => assert(condition, `${claim}:\n${details}`)
   const problems = doctor.problems.map(({ problem }) => problem)
@@ -54,7 +66,7 @@ export async function checkFault(fault: Fault, options: CheckOptions): Promise<s
     for (const text of [status.shown, top]) check(/to 2 clusters/.test(text), 'clusters are mixed')
     return 'the endpoints belong to 2 clusters'
   }
-  const refusesWrites = /no quorum|alarm/.test(status.summary)
+  const refusesWrites = /no quorum|alarm|quota reached/.test(status.summary)
   check(refusesWrites === !truth.isWritable, 'status is wrong about writes')
   check(truth.isWritable || doctor.problems.some((it) => it.isFailure), 'doctor only warns')
   if (truth.isWritable && !truth.areVotersHealthy) {
@@ -73,20 +85,28 @@ export async function checkFault(fault: Fault, options: CheckOptions): Promise<s
 
 const toPut = (key: string, value: string) => ({ key: Buffer.from(key), value: Buffer.from(value) })
 
-const probeOptions = { deadlineMs: 1000 }
+type ProbeOptions = typeof callOptions
 
 /** Tries until the cluster works, or until `limitMs` have passed, and once more after that. */
-async function observe(members: readonly ClusterMember[], limitMs: number) {
+async function observe(
+  members: readonly ClusterMember[],
+  limitMs: number,
+  probeOptions: ProbeOptions,
+) {
   const deadline = performance.now() + limitMs
   for (let attempt = 0; ; attempt++) {
     const isLast = performance.now() >= deadline
-    const truth = await writeAndRead(members, `attempt-${attempt}`)
+    const truth = await writeAndRead(members, `attempt-${attempt}`, probeOptions)
     if (truth.isHealthy || isLast) return truth
     await sleep(100)
   }
 }
 
-async function writeAndRead(members: readonly ClusterMember[], value: string) {
+async function writeAndRead(
+  members: readonly ClusterMember[],
+  value: string,
+  probeOptions: ProbeOptions,
+) {
   const onEach = <T>(work: Parameters<typeof withMember<T>>[1]) =>
     Promise.all(members.map((it) => withMember(it, work).catch(() => undefined)))
   const all = { key: Buffer.from('/'), range_end: Buffer.from('0'), serializable: true }

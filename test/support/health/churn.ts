@@ -20,11 +20,17 @@ interface ChurnOptions {
   readonly pauseMsMax: number
   /** The number of assessments that run at the same time. */
   readonly concurrency: number
+  /** Whether the machine may be starved. The leader then resigns before it is stopped. */
+  readonly isPatient?: boolean
   onProgress?(assessmentCount: number, falseAlarms: readonly string[]): void
 }
 
 export async function assessUnderChurn(options: ChurnOptions) {
-  await using cluster = await PartitionableCluster.start({ hasProxies: false })
+  const { isPatient = false } = options
+  await using cluster = await PartitionableCluster.start({
+    hasProxies: false,
+    avoidsElections: isPatient,
+  })
   const counts = { assessments: 0, trueReports: 0, compared: 0, writes: 0, compactions: 0 }
   const operations = { restarts: 0, leaderMoves: 0, replacements: 0 }
   const falseAlarms: string[] = []
@@ -68,6 +74,7 @@ export async function assessUnderChurn(options: ChurnOptions) {
     do {
       for (const member of cluster.members) {
         await rest()
+        if (isPatient) await cluster.resign(member)
         await whileAbsent(member, async () => {
           await member.stop(random(2) === 0 ? 'SIGTERM' : 'SIGKILL')
           await cluster.start(member)
@@ -97,6 +104,7 @@ export async function assessUnderChurn(options: ChurnOptions) {
       })
       await rest()
       const removed = cluster.members[random(3)] ?? learner
+      if (isPatient) await cluster.resign(removed)
       await whileAbsent(removed, () => cluster.remove(removed))
       operations.replacements++
     } while (counts.assessments < options.assessmentCountMin && !stop.signal.aborted)
@@ -105,7 +113,7 @@ export async function assessUnderChurn(options: ChurnOptions) {
   async function assess(): Promise<void> {
     const startMs = performance.now()
     const endpoints = cluster.members.map(({ endpoint }) => endpoint)
-    const flags = [`--endpoints=${endpoints}`, '--timeout=5s']
+    const flags = [`--endpoints=${endpoints}`, `--timeout=${isPatient ? 60 : 5}s`]
     const [status, doctor] = await Promise.all([runStatus(flags), runDoctor(flags)])
     const absent = outages.filter(({ endMs }) => endMs >= startMs).map(({ member }) => member)
     const isTrueRow = (row: string) =>

@@ -20,6 +20,10 @@ export interface Fault {
   readonly problem: string | undefined
   /** Whether only the hashes show the fault, which `status` and `top` do not request. */
   readonly needsHashes?: true
+  /** Whether the oracle's write would change the fault, so that the commands must run first. */
+  readonly isLatent?: true
+  /** Whether the commands get only the address of a load balancer. */
+  readonly isBalanced?: true
   create(targets: FaultTargets): unknown
 }
 
@@ -41,6 +45,7 @@ async function restartEmpty({ cluster, follower }: FaultTargets, ...flags: strin
   await rm(follower.dataDir, { recursive: true })
   await cluster.start(follower, [
     `--initial-cluster=${follower.name}=${follower.peerUrl}`,
+    '--election-timeout=1000',
     ...flags,
   ])
 }
@@ -76,6 +81,9 @@ export const faults: readonly Fault[] = [
   }),
   fault('a follower is cut off', 'memberCutOff', (it) => it.cluster.isolate(it.follower)),
   fault('the leader is cut off', 'memberCutOff', (it) => it.cluster.isolate(it.leader)),
+  fault('the messages of a follower are lost', 'memberNotServing', (it) =>
+    it.cluster.mute(it.follower),
+  ),
   fault('all members are cut off', 'noLeader', ({ cluster }) => {
     for (const member of cluster.members) cluster.isolate(member)
   }),
@@ -105,6 +113,13 @@ export const faults: readonly Fault[] = [
     ),
     needsHashes: true,
   },
+  {
+    ...fault('a load balancer hides a member with another value', 'dataDiffers', (it) =>
+      alterDatabase(it, 'database-1', 'database-2'),
+    ),
+    needsHashes: true,
+    isBalanced: true,
+  },
   fault('a member has another revision', 'dataDiffers', async (it) => {
     await alterDatabase(it, '/app/lock-1', '/app/lock-2')
     const key = Buffer.from('/app/lock-1')
@@ -121,6 +136,13 @@ export const faults: readonly Fault[] = [
       }),
     )
   }),
+  {
+    ...fault('a member is above its quota without an alarm', 'noSpace', async (it) => {
+      await it.follower.stop()
+      await it.cluster.start(it.follower, ['--quota-backend-bytes=10000'])
+    }),
+    isLatent: true,
+  },
   fault('a removed member has left an alarm', 'alarmLeft', async ({ cluster, follower }) => {
     await raiseAlarm(cluster, AlarmType.NOSPACE, await cluster.idOf(follower))
     await cluster.remove(follower)
@@ -132,6 +154,7 @@ export const faults: readonly Fault[] = [
     raiseAlarm(cluster, AlarmType.CORRUPT),
   ),
   fault('nothing has happened', undefined, () => {}),
+  { ...fault('a load balancer is in front', undefined, () => {}), isBalanced: true },
   fault('a learner has joined', undefined, ({ cluster }) => startLearner(cluster)),
   fault('the leader was removed', undefined, ({ cluster, leader }) => cluster.remove(leader)),
   fault('the leader was restarted', undefined, async ({ cluster, leader }) => {

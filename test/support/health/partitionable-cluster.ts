@@ -9,6 +9,7 @@ import {
   createProcessCluster,
   eventually,
   type ProcessCluster,
+  waitForLeader,
   withMember,
 } from '../cluster.js'
 import { freePorts } from '../free-ports.js'
@@ -21,6 +22,11 @@ interface ClusterOptions {
    * whenever it is busy.
    */
   readonly hasProxies: boolean
+  /**
+   * Whether the election timeout is so long that a starved machine causes no election. The caller
+   * must then use `resign` before it stops a member.
+   */
+  readonly avoidsElections: boolean
 }
 
 export class PartitionableCluster implements AsyncDisposable {
@@ -32,6 +38,9 @@ export class PartitionableCluster implements AsyncDisposable {
   /** The open peer connections, with the peer URLs of the members at their ends. */
   readonly #links = new Map<net.Socket, Set<string>>()
   readonly #isolatedUrls = new Set<string>()
+  readonly #mutedUrls = new Set<string>()
+  /** The peer URL of the member whose Raft messages a connection carries. */
+  readonly #senderUrls = new WeakMap<net.Socket, string>()
   /** The members that belong to the cluster now. */
   members: readonly ClusterMember[]
 
@@ -46,7 +55,11 @@ export class PartitionableCluster implements AsyncDisposable {
       await createProcessCluster({
         programs: ['etcd', 'etcd', 'etcd'],
         // The check would refuse every change of the membership during the first five seconds.
-        flags: ['--unsafe-no-fsync', '--strict-reconfig-check=false'],
+        flags: [
+          '--unsafe-no-fsync',
+          '--strict-reconfig-check=false',
+          ...(options.avoidsElections ? ['--election-timeout=5000', '--pre-vote=true'] : []),
+        ],
       }),
       options,
     )
@@ -128,9 +141,29 @@ export class PartitionableCluster implements AsyncDisposable {
     this.#cutLinks()
   }
 
+  /** Loses the messages that a member sends, while it still receives those of its peers. */
+  mute({ peerUrl }: ClusterMember): void {
+    assert(this.#hasProxies)
+    this.#mutedUrls.add(peerUrl)
+    this.#cutLinks()
+  }
+
+  /** Transfers the leadership if `member` has it. */
+  async resign(member: ClusterMember): Promise<void> {
+    const targetID = await this.idOf(this.members.find((other) => other !== member) ?? member)
+    await eventually('another leader', async () => {
+      if ((await waitForLeader(this.members)) !== member) return true
+      await withMember(member, ({ maintenance }) =>
+        maintenance.moveLeader({ targetID: targetID ?? '0' }, callOptions),
+      )
+      return undefined
+    })
+  }
+
   #cutLinks(): void {
     for (const [socket, urls] of this.#links) {
-      if ([...urls].some((url) => this.#isolatedUrls.has(url))) socket.destroy()
+      const isMuted = this.#mutedUrls.has(this.#senderUrls.get(socket) ?? '')
+      if (isMuted || [...urls].some((url) => this.#isolatedUrls.has(url))) socket.destroy()
     }
   }
 
@@ -151,8 +184,16 @@ export class PartitionableCluster implements AsyncDisposable {
       }
       socket.on('data', (chunk) => {
         // Every request with Raft messages names the peer URL of its sender.
-        const [, sender] = /^X-PeerURLs: (\S+)/im.exec(chunk.toString('latin1')) ?? []
-        if (sender !== undefined) urls.add(sender)
+        const text = chunk.toString('latin1')
+        const [, sender] = /^X-PeerURLs: (\S+)/im.exec(text) ?? []
+        if (sender !== undefined) {
+          urls.add(sender)
+          // The messages of a stream are in the response.
+          this.#senderUrls.set(
+            socket,
+            text.startsWith('GET /raft/stream') ? member.peerUrl : sender,
+          )
+        }
         this.#cutLinks()
         if (!socket.destroyed) upstream.write(chunk)
       })

@@ -23,10 +23,11 @@ import type { CommandContext } from '../../framework/command.js'
 import { DatabaseRemedies } from '../../framework/hints/database-remedies.js'
 import type { EndpointReport } from './endpoint.js'
 import { type Finding, problemFinding, runCheck } from './finding.js'
-import { checkHealth, compareData, healthFindings } from './health.js'
+import { checkHealth, compareData, hasStoppedServing, healthFindings } from './health.js'
 import { checkMember, checkOtherMembers, type MemberCheckDeps } from './member.js'
 import { type MetricsOptions, startMetricsCheck } from './metrics.js'
 import {
+  type Attempt,
   type ClusterCheckDeps,
   checkAlarms,
   checkHistory,
@@ -82,14 +83,17 @@ export async function checkCluster(
   let findings = [...requestFindings, ...memberFindings]
   // Members keep reporting a leader for a while after losing it, so the first assessment may have
   // missed the cause of a timeout.
-  if (findings.some(isTimeout)) {
+  const hasTimedOut = findings.some(isTimeout)
+  if (hasTimedOut || (await hasStoppedServing(health, probeDeps))) {
     const latest = await Promise.all(views.map((it) => queryEndpoint(it.endpoint, probeDeps)))
     const rechecked = await checkHealth(latest, healthDeps)
-    if (explainTimeout(rechecked, latest).length > 0) {
+    if (!hasTimedOut) health = rechecked
+    else if (explainTimeout(rechecked, latest).length > 0) {
       health = withFailures(rechecked, latest)
       findings = findings.filter((finding) => !isTimeout(finding))
     }
-  } else if (options.comparesData) {
+  }
+  if (!hasTimedOut && options.comparesData) {
     // Hashing comes last, because it would disturb the measurements.
     const compared = await compareData(health, probeDeps)
     health = compared.health
@@ -141,8 +145,8 @@ async function checkWithRequests(
     members: members.filter(({ isResponding }) => isResponding).map(({ member }) => member),
     sendTestWrite: () =>
       isMeasured
-        ? runCheck('write', facts, () => sendTestWrite(connection))
-        : runRepeatable('write', () => sendTestWrite(connection)),
+        ? runCheck('write', facts, () => sendTestWrite(connection, { isRepeatable: false }))
+        : runRepeatable('write', (attempt) => sendTestWrite(connection, attempt)),
   }
   const status = reports.find(({ view }) => view.result)?.view.result?.status
   // These precede the first sample of the metrics, in which a login would count as load.
@@ -159,12 +163,16 @@ async function checkWithRequests(
     untimedFindings,
     // The timed requests run alone and on the established connection, so that their latency is
     // accurate.
-    await runRepeatable('read', () => checkLatency(deps, 'read')),
-    await runRepeatable('write', () => checkLatency(deps, 'write')),
+    await runRepeatable('read', (attempt) => checkLatency(deps, 'read', attempt)),
+    await runRepeatable('write', (attempt) => checkLatency(deps, 'write', attempt)),
     await runCheck('disk', facts, finish),
     // These come last, because they may read all keys, which would disturb the measurements.
-    await runRepeatable('alarms', () =>
-      checkAlarms(deps, health, () => explainNoSpace(members, quotas, remedies)),
+    await runRepeatable('alarms', (attempt) =>
+      checkAlarms(
+        deps,
+        { ...health.reports, quotas },
+        { attempt, explainNoSpace: () => explainNoSpace(members, quotas, remedies) },
+      ),
     ),
     await checkGivenMembers(reports, { quotas, remedies }),
     await checkOtherMembers(ctx, { reports, members }, { quotas, remedies, probeDeps }),
@@ -184,10 +192,10 @@ async function checkWithRequests(
  */
 function createRepeatingRunner(facts: Observation['facts']) {
   let isSlow = false
-  return async (step: DiagnosisStep, check: () => Promise<readonly Finding[]>) => {
-    const findings = await runCheck(step, facts, check)
+  return async (step: DiagnosisStep, check: (attempt: Attempt) => Promise<readonly Finding[]>) => {
+    const findings = await runCheck(step, facts, () => check({ isRepeatable: false }))
     if (isSlow || !findings.some(isTimeout)) return findings
-    const repeated = await runCheck(step, facts, check)
+    const repeated = await runCheck(step, facts, () => check({ isRepeatable: true }))
     isSlow ||= repeated.some(isTimeout)
     return repeated
   }

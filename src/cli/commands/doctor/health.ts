@@ -1,13 +1,18 @@
 // This module turns the result of `assessCluster` into the findings of `doctor`, and compares the
 // members' data, which only `doctor` does.
 
-import { assessCluster, type ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
+import {
+  type AssessedMember,
+  assessCluster,
+  type ClusterHealth,
+} from '../../../connection/diagnosis/cluster-health.js'
 import {
   type EndpointView,
   hasNoId,
   indexEndpointViews,
   queryEndpoints,
   queryKnownMembers,
+  queryMembers,
   type StatusQueryDeps,
 } from '../../../connection/diagnosis/cluster-view.js'
 import { confirmHealth } from '../../../connection/diagnosis/confirm-health.js'
@@ -25,15 +30,41 @@ export async function checkHealth(
   const endpoints = views.map(({ endpoint }) => endpoint)
   return confirmHealth(await queryKnownMembers(indexEndpointViews(views), deps), {
     ...deps,
-    queryAgain: () => queryKnownMembers(queryEndpoints(endpoints, deps), deps),
+    queryAgain: (_earlier, readCheck) => queryCluster(endpoints, { ...deps, readCheck }),
   })
+}
+
+const queryCluster = (endpoints: readonly string[], deps: StatusQueryDeps) =>
+  queryKnownMembers(queryEndpoints(endpoints, deps), deps)
+
+/**
+ * Returns whether a member that served reads no longer does. A member whose disk hangs serves them
+ * until it has something to write, so this follows the test write.
+ */
+export async function hasStoppedServing(
+  { members }: ClusterHealth,
+  deps: StatusQueryDeps,
+): Promise<boolean> {
+  const serving = members.filter(({ result }) => result?.isServing)
+  const endpoints = new Set(serving.flatMap(({ result }) => result?.endpoint ?? []))
+  const views = await queryMembers(
+    serving.map(({ member }) => member),
+    queryEndpoints([...endpoints], deps),
+    deps,
+  )
+  return views.some(
+    ({ member, result }) =>
+      result?.isServing === false && serving.some((it) => it.member.ID === member.ID),
+  )
 }
 
 /** Returns the findings about the members. `checkAlarms` has those about a full database. */
 export function healthFindings(health: ClusterHealth, facts: Observation['facts']): Finding[] {
   const leader = health.members.find(({ isLeader, member }) => isLeader && !hasNoId(member))
   const problems = health.violations
-    .filter(({ symptom }) => !['noSpace', 'memoryFull', 'corrupt'].includes(symptom))
+    .filter(
+      ({ symptom }) => !['noSpace', 'quotaReached', 'memoryFull', 'corrupt'].includes(symptom),
+    )
     .map((violation) => problemFinding({ ...violation, facts: { ...facts, ...violation.facts } }))
   return [
     ...(problems.some(({ step }) => step === 'quorum') ? [] : describeQuorum(health)),
@@ -42,13 +73,20 @@ export function healthFindings(health: ClusterHealth, facts: Observation['facts'
   ]
 }
 
-function describeQuorum({ members, toleratedFailureCount }: ClusterHealth): Finding[] {
+function describeQuorum({ members, toleratedFailureCount, uncompared }: ClusterHealth): Finding[] {
   if (members.every(({ member }) => hasNoId(member)))
     return [unmeasuredFinding('quorum', 'this server does not list its members')]
-  if (toleratedFailureCount === undefined)
-    return [unmeasuredFinding('quorum', 'a member has rejected the request for its status')]
+  if (toleratedFailureCount === undefined) {
+    return members
+      .filter(({ state }) => state === 'unknown')
+      .map((it) =>
+        unmeasuredFinding('quorum', `member ${memberLabel(it)} was not checked: ${it.problem}`),
+      )
+  }
   const voters = members.filter(isVoter)
   if (voters.some(({ state }) => state !== 'healthy')) return []
+  if (uncompared.includes('reads'))
+    return [unmeasuredFinding('quorum', 'a member has rejected the test read')]
   const responding = `${voters.length} of ${voters.length} voting members responding`
   const tolerance = describeTolerance(toleratedFailureCount)
   return [okFinding('quorum', `${responding}; the cluster ${tolerance}`)]
@@ -78,10 +116,7 @@ export async function compareData(
   if (compared.members.some(({ state }) => state === 'inconsistent'))
     return { health: compared, findings: [] }
   const leftOut = members.filter((view) => !comparable.includes(view))
-  const reasons = [
-    ...leftOut.map((it) => `${memberLabel(it)} is ${isVoter(it) ? 'not healthy' : 'a learner'}`),
-    ...gaps,
-  ]
+  const reasons = [...leftOut.map((it) => `${memberLabel(it)} ${explainOmission(it)}`), ...gaps]
   const agreement = `${hashes.size} members have the same hash at revision ${revision}`
   const subject = hashes.size > 1 ? `${agreement}, but the others were` : "the members' data was"
   const finding =
@@ -92,4 +127,9 @@ export async function compareData(
     ? [unmeasuredFinding('consistency', 'a member did not return its member list')]
     : []
   return { health: compared, findings: [finding, ...listFindings] }
+}
+
+function explainOmission(view: AssessedMember): string {
+  if (!isVoter(view)) return 'is a learner'
+  return view.state === 'unknown' ? 'was not checked' : 'is not healthy'
 }

@@ -3,15 +3,18 @@
 
 import { isAuthEnabled } from '../../../connection/auth-status.js'
 import type { Connection } from '../../../connection/connect.js'
-import { assessCluster, type ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
+import { assessCluster, type ClusterReports } from '../../../connection/diagnosis/cluster-health.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { listAlarms } from '../../../connection/diagnosis/list-alarms.js'
+import { probeKey } from '../../../connection/diagnosis/read-check.js'
+import { chooseRecovery } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
 import { isUnsupported } from '../../../connection/unnamed-errors.js'
 import { formatCount, formatNumber } from '../../../platform/plural.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../framework/command.js'
+import { hasCode, timeoutCodes } from '../../framework/hints/explain-error.js'
 import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
 
 export interface ClusterCheckDeps {
@@ -71,9 +74,6 @@ async function checkPermissions({ connection: { auth }, facts }: ClusterCheckDep
   return [okFinding('permissions', `${formatCount(count, 'permission')} through ${source}`)]
 }
 
-/** A key that is not expected to exist. No check writes it. */
-const probeKey = Buffer.from('\0tsctl doctor')
-
 /** etcd itself logs a request as slow above this duration. */
 const slowMs = 100
 
@@ -84,17 +84,39 @@ const slowMs = 100
  * the Raft log.
  */
 const probeRequests = {
-  read: ({ kv }: Connection, callOptions: { deadlineMs: number }) =>
-    kv.range({ key: probeKey }, callOptions),
-  write: ({ kv }: Connection, callOptions: { deadlineMs: number }) =>
-    kv.txn(
-      {
-        compare: [{ key: probeKey, target: compareVersion, result: compareLess, version: '0' }],
-        success: [{ request_delete_range: { key: probeKey } }],
-      },
-      // It changes nothing, so it is sent again if a restart or an election loses it.
-      { ...callOptions, isRepeatable: true },
+  read: ({ kv }: Connection) => kv.range({ key: probeKey }, { deadlineMs: requestTimeoutMs }),
+  write: ({ kv }: Connection, attempt: Attempt) =>
+    sendThroughLog(attempt, (callOptions) =>
+      kv.txn(
+        {
+          compare: [{ key: probeKey, target: compareVersion, result: compareLess, version: '0' }],
+          success: [{ request_delete_range: { key: probeKey } }],
+        },
+        callOptions,
+      ),
     ),
+}
+
+export interface Attempt {
+  /**
+   * Whether a request is abandoned after two seconds and sent again, in case an election has lost
+   * it. A first attempt waits instead, so that a request that is merely slow succeeds.
+   */
+  readonly isRepeatable: boolean
+}
+
+/** Sends a request that changes nothing, and sends it again if a restart breaks the connection. */
+async function sendThroughLog<T>(
+  { isRepeatable }: Attempt,
+  send: (callOptions: Attempt & { deadlineMs: number }) => Promise<T>,
+): Promise<T> {
+  try {
+    return await send({ deadlineMs: requestTimeoutMs, isRepeatable })
+  } catch (error) {
+    const isFinal = chooseRecovery(error, { isRepeatable: true, endpointCount: 1 }) === 'giveUp'
+    if (isRepeatable || isFinal || hasCode(error, timeoutCodes)) throw error
+    return send({ deadlineMs: requestTimeoutMs, isRepeatable: true })
+  }
 }
 
 /** The value of Compare.CompareTarget.VERSION in etcd's protobuf API. */
@@ -109,8 +131,8 @@ const compareLess = 2
 const requestTimeoutMs = 5000
 
 /** Has no finding of its own, and throws if the write fails for a reason that is a problem. */
-export async function sendTestWrite(connection: Connection): Promise<Finding[]> {
-  await probeRequests.write(connection, { deadlineMs: requestTimeoutMs }).catch((error) => {
+export async function sendTestWrite(connection: Connection, attempt: Attempt): Promise<Finding[]> {
+  await probeRequests.write(connection, attempt).catch((error) => {
     if (
       !(
         error instanceof GuardError ||
@@ -126,10 +148,11 @@ export async function sendTestWrite(connection: Connection): Promise<Finding[]> 
 export async function checkLatency(
   { ctx, connection, facts }: ClusterCheckDeps,
   operation: 'read' | 'write',
+  attempt: Attempt,
 ) {
   const startMs = ctx.clock.now()
   try {
-    await probeRequests[operation](connection, { deadlineMs: requestTimeoutMs })
+    await probeRequests[operation](connection, attempt)
   } catch (error) {
     if (error instanceof GuardError)
       return [unmeasuredFinding(operation, 'not tested, because the context forbids writes')]
@@ -145,21 +168,21 @@ export async function checkLatency(
   return [problemFinding({ symptom: latencySymptom, facts: { ...facts, ms } })]
 }
 
-/** Reports the active alarms. `explainNoSpace` finds out why NOSPACE is raised. */
+/** Reports the active alarms, and a database that is full. `explainNoSpace` finds out why it is. */
 export async function checkAlarms(
   { connection, facts }: ClusterCheckDeps,
-  { reports }: ClusterHealth,
-  explainNoSpace: () => Promise<Observation>,
+  reports: ClusterReports,
+  { attempt, explainNoSpace }: { attempt: Attempt; explainNoSpace: () => Promise<Observation> },
 ): Promise<Finding[]> {
-  const callOptions = { deadlineMs: requestTimeoutMs }
-  const listedAlarms = await listAlarms(connection, callOptions).catch((error) => {
+  const listing = sendThroughLog(attempt, (callOptions) => listAlarms(connection, callOptions))
+  const listedAlarms = await listing.catch((error) => {
     if (!isUnsupported(error)) throw error
     return undefined
   })
   if (listedAlarms === undefined) return [okFinding('alarms', 'not supported by this server')]
   const symptoms = assessCluster({ ...reports, listedAlarms }).violations.map((it) => it.symptom)
   const findings: Finding[] = []
-  if (symptoms.includes('noSpace') || symptoms.includes('memoryFull'))
+  if (symptoms.some((it) => it === 'noSpace' || it === 'quotaReached' || it === 'memoryFull'))
     findings.push(problemFinding(await explainNoSpace()))
   if (symptoms.includes('corrupt')) findings.push(problemFinding({ symptom: 'corrupt', facts }))
   return findings.length > 0 ? findings : [okFinding('alarms', 'none')]

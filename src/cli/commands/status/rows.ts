@@ -7,7 +7,7 @@ import type {
   MemberState,
 } from '../../../connection/diagnosis/cluster-health.js'
 import { hasNoId, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
-import { type MemberQuotas, spaceOf } from '../../../connection/diagnosis/database-space.js'
+import { spaceOf } from '../../../connection/diagnosis/database-space.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import type { Column } from '../../output/column.js'
@@ -26,10 +26,13 @@ export interface StatusRow extends AssessedMember {
 }
 
 /** Returns one row per member, sorted by name, with its Raft lag and alarms. */
-export function buildStatusRows(
-  { members, alarms, violations }: ClusterHealth,
-  quotas: MemberQuotas = new Map(),
-): readonly StatusRow[] {
+export function buildStatusRows({
+  members,
+  alarms,
+  violations,
+  reports,
+}: ClusterHealth): readonly StatusRow[] {
+  const { quotas = new Map() } = reports
   const raftIndexOf = ({ result }: MemberView): number => Number(result?.status.raftIndex ?? 0)
   const leader = members.find(({ isLeader, result }) => isLeader && result !== undefined)
   const latestIndex = Math.max(...(leader ? [leader] : members.filter(sharesLog)).map(raftIndexOf))
@@ -43,7 +46,9 @@ export function buildStatusRows(
       appliedIndex === undefined ? undefined : Math.max(0, latestIndex - Number(appliedIndex))
     const status = report.result?.status
     const quotaBytes = status && (Number(status.dbSizeQuota) || spaceOf(status, quotas).quotaBytes)
-    const violation = violations.find(({ memberIds }) => memberIds.includes(ID))
+    const violation =
+      violations.find(({ memberIds }) => memberIds.includes(ID)) ??
+      violations.find(({ symptom }) => symptom === 'notServing')
     const isExplained = violation !== undefined && explainedStates.includes(report.state)
     return {
       ...report,
@@ -58,7 +63,12 @@ export function buildStatusRows(
 const sharesLog = ({ state }: AssessedMember): boolean => state !== 'separate'
 
 /** The labels of these states do not say enough. */
-const explainedStates: readonly MemberState[] = ['separate', 'stalled', 'inconsistent']
+const explainedStates: readonly MemberState[] = [
+  'separate',
+  'stalled',
+  'notServing',
+  'inconsistent',
+]
 
 function roleOf(row: StatusRow): string | undefined {
   if (row.member.isLearner) return 'learner'
@@ -75,6 +85,7 @@ const healthLabels: Readonly<Record<MemberState, string>> = {
   separate: 'other cluster',
   noLeader: 'no leader',
   stalled: 'stalled',
+  notServing: 'not serving',
   inconsistent: 'inconsistent',
   diskFull: 'disk full',
   memoryFull: 'memory full',
@@ -105,7 +116,11 @@ export const statusColumns: readonly Column<StatusRow>[] = [
     value: ({ member }) => hexId(member.ID),
   },
   { name: 'role', isLeftAligned: true, fit: { minorRank: 8 }, value: roleOf },
-  { name: 'health', isLeftAligned: true, value: ({ state }) => healthLabels[state] },
+  {
+    name: 'health',
+    isLeftAligned: true,
+    value: ({ state, hasSharedUrl }) => (hasSharedUrl ? 'not checked' : healthLabels[state]),
+  },
   { name: 'version', fit: { minorRank: 6 }, value: ({ result }) => result?.status.version },
   { ...sizeColumn('dbSize', 'DB SIZE', 'dbSize'), fit: { minorRank: 7 } },
   { ...sizeColumn('dbSizeInUse', 'IN USE', 'dbSizeInUse'), fit: { minorRank: 3 } },

@@ -85,7 +85,10 @@ export function activityCoverage(activity: Activity): Coverage {
 
 function explainUnknownHealth({ health }: Activity): string | undefined {
   if (health === undefined) return 'not assessed yet'
-  return health.verdict === 'unknown' ? 'not every member has returned its status' : undefined
+  if (health.uncompared.includes('reads')) return 'a member has rejected the test read'
+  if (health.verdict !== 'unknown') return undefined
+  const problem = health.members.find(({ state }) => state === 'unknown')?.problem
+  return `not every member has returned its status${problem === undefined ? '' : `: ${problem}`}`
 }
 
 /** Returns the writes and their missed parts, each with the reason why it was not measured. */

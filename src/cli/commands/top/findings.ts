@@ -1,6 +1,7 @@
 // This module collects the findings of `top` about a running cluster. It does no I/O.
 
-import { diagnose, type Symptom } from '../../../connection/diagnosis/diagnosis.js'
+import { assessCluster, type Violation } from '../../../connection/diagnosis/cluster-health.js'
+import { diagnose, diagnosisTable, type Symptom } from '../../../connection/diagnosis/diagnosis.js'
 import { assessMetrics, countLateHeartbeats } from '../../../connection/metrics/assess-metrics.js'
 import { defragPrecaution } from '../../../connection/metrics/assess-retention.js'
 import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
@@ -26,10 +27,16 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
   // The remedies maintain the cluster or read all keys.
   const admin = lacksRoot ? settingsAsUser('root', ctx) : ctx
   const keysHint = `\`doctor\` shows their size${lacksRoot ? ' to the etcd user root' : ''}`
+  // The alarms of the last sample are newer than those of the assessment.
+  const violations = findViolations(activity).filter(({ symptom }) => !isSampled(symptom, alarms))
+  const full = violations.filter(({ symptom }) => symptom === 'quotaReached')
+  // The remedy of a full database includes that of a nearly full one.
+  const space = assessSpace(alarms, members).filter(
+    (it) => full.length === 0 || diagnosisTable[it.symptom].step !== 'quota',
+  )
   const observations = [
-    // The alarms of the last sample are newer than those of the assessment.
-    ...(activity.health?.violations ?? []).filter(({ symptom }) => !isSampled(symptom, alarms)),
-    ...assessSpace(alarms, members).map((it) => ({
+    ...violations.filter((violation) => !full.includes(violation)),
+    ...[...full, ...space].map((it) => ({
       ...it,
       facts: { ...it.facts, ...maintenanceFacts, keysHint, ...defragPrecaution(members) },
     })),
@@ -53,9 +60,17 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
   ]
 }
 
+/** Before etcd 3.6, only the metrics have the quotas. */
+function findViolations({ health, members }: Activity): readonly Violation[] {
+  const quotas = new Map(members.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
+  return health === undefined ? [] : assessCluster({ ...health.reports, quotas }).violations
+}
+
 /** Only the member that `top` samples reports its own shortage of disk space or memory. */
 const isSampled = (symptom: Symptom, alarms: Alarms): boolean =>
-  symptom === 'noSpace' || symptom === 'corrupt' || alarms.includes(symptom)
+  symptom === 'noSpace' ||
+  symptom === 'corrupt' ||
+  alarms.includes(symptom === 'quotaReached' ? 'NOSPACE' : symptom)
 
 /** A stalled watch alone may be due to its own connection, if the metrics show a leader. */
 function outageFindings(ctx: CommandContext, activity: Activity): TopFinding[] {

@@ -10,12 +10,14 @@ import {
 } from '../../../connection/diagnosis/cluster-view.js'
 import { confirmHealth } from '../../../connection/diagnosis/confirm-health.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import type { ReadCheck } from '../../../connection/diagnosis/read-check.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../command.js'
 
-interface SurveyOptions {
+export interface SurveyOptions {
   timeoutMs: number
+  readCheck?: ReadCheck
   /** The members to query if the cluster does not return its member list. */
   fallbackMembers?: readonly Member[] | undefined
 }
@@ -37,8 +39,12 @@ export const confirmSurvey = (
   confirmHealth(members, {
     clock: ctx.clock,
     signal,
-    queryAgain: (earlier) =>
-      surveyMembers(ctx, { timeoutMs, fallbackMembers: earlier.map(({ member }) => member) }),
+    queryAgain: (earlier, readCheck) =>
+      surveyMembers(ctx, {
+        timeoutMs,
+        readCheck,
+        fallbackMembers: earlier.map(({ member }) => member),
+      }),
   })
 
 /**
@@ -50,12 +56,15 @@ export async function surveyMembers(
   ctx: CommandContext,
   options: SurveyOptions,
 ): Promise<readonly MemberView[]> {
-  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: options.timeoutMs }
+  const { timeoutMs, readCheck = 'brief' } = options
+  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs, readCheck }
   const endpointProbes = queryEndpoints(await ctx.endpoints(), probeDeps)
   const views = await queryMembers(await listMembers(ctx, options), endpointProbes, probeDeps)
-  const clusterMismatch = detectMixedClusters(await Promise.all(endpointProbes.values()))
+  const given = await Promise.all(endpointProbes.values())
+  const clusterMismatch = detectMixedClusters(given)
   if (clusterMismatch !== undefined) throw new CommandError(diagnose(clusterMismatch).cause)
-  return views
+  const listedBy = given.find(({ members }) => members.length > 0)?.endpoint
+  return listedBy === undefined ? views : views.map((view) => ({ ...view, listedBy }))
 }
 
 /** Lists the members with a serializable request, which works without a leader. */

@@ -1,0 +1,37 @@
+// This module checks that a member serves a linearizable read. A member whose disk or log hangs, or
+// whose messages do not reach the leader, still returns its status and names the leader.
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { Connection } from '../connection.js'
+import { ContextError } from '../errors.js'
+
+/** A `brief` read that times out is only a suspicion, which a `full` one confirms. */
+export type ReadCheck = 'brief' | 'full'
+
+const briefTimeoutMsMax = 1000
+
+/** This is etcdctl's default --command-timeout, and longer than an election. */
+const fullTimeoutMsMin = 5000
+
+/** A key that is not expected to exist. No check writes it. */
+export const probeKey = Buffer.from('\0tsctl doctor')
+
+/** Returns whether the read was served in time, or undefined if it was rejected. */
+export async function checkRead(
+  { kv }: Connection,
+  { check, timeoutMs, signal }: { check: ReadCheck; timeoutMs: number; signal: AbortSignal },
+): Promise<boolean | undefined> {
+  const deadlineMs =
+    check === 'brief'
+      ? Math.min(timeoutMs, briefTimeoutMsMax)
+      : Math.max(timeoutMs, fullTimeoutMsMin)
+  try {
+    await kv.range({ key: probeKey }, { deadlineMs, signal })
+    return true
+  } catch (error) {
+    if (signal.aborted) throw error
+    // A member checks the permission only after it has caught up with the leader.
+    if (isEtcdError(error, 'userEmpty') || isEtcdError(error, 'permissionDenied')) return true
+    const isTimeout = error instanceof ContextError && error.code === 'deadlineExceeded'
+    return isTimeout || isEtcdError(error, 'timeout') ? false : undefined
+  }
+}
