@@ -141,16 +141,10 @@ async function fetchEndpointStatus(
   { open, clock, timeoutMs, readCheck: check }: StatusQueryDeps,
   overrides: Partial<ConnectOptions>,
 ): Promise<EndpointView> {
-  const abortController = new AbortController()
-  const { signal } = abortController
-  const callOptions = { deadlineMs: timeoutMs, signal }
   let connection: Connection | undefined
+  const { signal, timer: portCheckTimer } = abortOnClosedPort(clock, () => connection)
+  const callOptions = { deadlineMs: timeoutMs, signal }
   let membersPromise: Promise<readonly Member[]> | undefined
-  // A call normally waits for a server to come up. For a status query, a closed port is already the
-  // result, so abort the calls as soon as one is detected.
-  const portCheckTimer = clock.every(portCheckIntervalMs, () => {
-    if (isPortClosed(connection?.lastConnectError)) abortController.abort()
-  })
   try {
     const openedAtMs = clock.now()
     connection = await open({ endpoints: [endpoint], dialTimeoutMs: timeoutMs, ...overrides })
@@ -205,6 +199,18 @@ async function withTokenCause(
 
 /** The interval between checks for a closed port. */
 const portCheckIntervalMs = 20
+
+/**
+ * A call normally waits for a server to come up. For a query of one member, a closed port is already
+ * the result, so `signal` aborts as soon as one is detected. The caller must cancel `timer`.
+ */
+export function abortOnClosedPort(clock: Clock, getConnection: () => Connection | undefined) {
+  const controller = new AbortController()
+  const timer = clock.every(portCheckIntervalMs, () => {
+    if (isPortClosed(getConnection()?.lastConnectError)) controller.abort()
+  })
+  return { signal: controller.signal, timer }
+}
 
 /**
  * Returns whether a dial found nothing listening. It also checks the causes of the error, because a

@@ -2,10 +2,9 @@
 // between the member's last compaction and the requested revision, so both must be the same.
 import { errorMessage } from '../../platform/error-message.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { Connection } from '../connection.js'
 import { pause } from '../retry.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
-import type { MemberView, StatusQueryDeps } from './cluster-view.js'
+import { abortOnClosedPort, type MemberView, type StatusQueryDeps } from './cluster-view.js'
 import { memberLabel } from './member-status.js'
 
 export interface MemberHashes {
@@ -76,50 +75,49 @@ interface RevisionHash {
   readonly compactRevision: string
 }
 
-/** Without `revision`, the member hashes its latest revision, which the header then names. */
-async function readHash(
-  view: MemberView,
-  revision: string | undefined,
-  deps: StatusQueryDeps,
-): Promise<RevisionHash> {
-  const connection = await connectToMember(view, deps)
-  try {
-    const { hash, header, compact_revision } = await connection.maintenance.hashKV(
-      { revision: revision ?? '0' },
-      { deadlineMs: Math.max(deps.timeoutMs, hashTimeoutMsMin) },
-    )
-    if (header?.member_id !== view.member.ID) throw new Error(otherMemberText)
-    // A member that was never compacted reports -1 or 0.
-    const compactRevision = Number(compact_revision) > 0 ? compact_revision : '0'
-    return { hash, revision: revision ?? header?.revision ?? '0', compactRevision }
-  } finally {
-    await connection.close()
-  }
-}
-
-const otherMemberText = 'another member has responded at its endpoint'
-
 /**
  * The endpoint that returned the member's status may be a load balancer, and its advertised URLs
  * may be unreachable from here, so they are tried in turn.
  */
-async function connectToMember(
+async function readHash(
   { member, result }: MemberView,
-  { open, timeoutMs, slowLoginTimeoutMs = timeoutMs }: StatusQueryDeps,
-): Promise<Connection> {
-  let failure: unknown
+  revision: string | undefined,
+  deps: StatusQueryDeps,
+): Promise<RevisionHash> {
   for (const endpoint of new Set([result?.endpoint ?? '', ...member.clientURLs])) {
-    let connection: Connection | undefined
-    try {
-      connection = await open({ endpoints: [endpoint], dialTimeoutMs: slowLoginTimeoutMs })
-      // A call waits for its member to start, and the hash has a long timeout.
-      const { header } = await connection.maintenance.status({ deadlineMs: timeoutMs })
-      if (header?.member_id === member.ID) return connection
-      failure ??= new Error(otherMemberText)
-    } catch (error) {
-      failure ??= error
-    }
-    await connection?.close()
+    const hash = await readHashAt(endpoint, { memberId: member.ID, revision }, deps)
+    if (hash !== undefined) return hash
   }
-  throw failure
+  throw new Error('another member has responded at its endpoint')
+}
+
+/**
+ * Returns undefined if another member responds. Without `revision`, the member hashes its latest
+ * revision, which the header then names.
+ */
+async function readHashAt(
+  endpoint: string,
+  { memberId, revision }: { memberId: string; revision: string | undefined },
+  { open, clock, timeoutMs, slowLoginTimeoutMs = timeoutMs }: StatusQueryDeps,
+): Promise<RevisionHash | undefined> {
+  const connection = await open({ endpoints: [endpoint], dialTimeoutMs: slowLoginTimeoutMs })
+  const { signal, timer } = abortOnClosedPort(clock, () => connection)
+  try {
+    // A call waits for a member that hangs, and the hash has a long timeout.
+    const status = await connection.maintenance.status({ deadlineMs: timeoutMs, signal })
+    if (status.header?.member_id !== memberId) return undefined
+    const { hash, header, compact_revision } = await connection.maintenance.hashKV(
+      { revision: revision ?? '0' },
+      { deadlineMs: Math.max(timeoutMs, hashTimeoutMsMin), signal },
+    )
+    if (header?.member_id !== memberId) return undefined
+    // A member that was never compacted reports -1 or 0.
+    const compactRevision = Number(compact_revision) > 0 ? compact_revision : '0'
+    return { hash, revision: revision ?? header.revision, compactRevision }
+  } catch (error) {
+    throw signal.aborted ? connection.lastConnectError : error
+  } finally {
+    timer.cancel()
+    await connection.close()
+  }
 }
