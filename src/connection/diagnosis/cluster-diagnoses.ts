@@ -321,8 +321,9 @@ export const clusterDiagnoses = {
     quotaReached: variant(
       'noSpace',
       permanent(
-        'the database of {members} has reached its quota, so the next write raises the NOSPACE alarm',
-        `{beforeDefrag}${checkKeys}\nthen compact and defragment, which removes all old revisions, ` +
+        'the database of {members} has reached its quota, so the next write raises NOSPACE',
+        `{beforeDefrag}${checkKeys}\nthen compact and defragment, ` +
+          'which removes all old revisions, ' +
           `and disarm the alarm in case it was raised:\n  ${compactAll} && ${defragAndDisarm}`,
       ),
     ),

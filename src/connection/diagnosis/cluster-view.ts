@@ -201,8 +201,8 @@ async function withTokenCause(
 const portCheckIntervalMs = 20
 
 /**
- * A call normally waits for a server to come up. For a query of one member, a closed port is already
- * the result, so `signal` aborts as soon as one is detected. The caller must cancel `timer`.
+ * A call normally waits for a server to come up. For a query of one member, a closed port is
+ * already the result, so `signal` aborts as soon as one is detected. The caller cancels `timer`.
  */
 export function abortOnClosedPort(clock: Clock, getConnection: () => Connection | undefined) {
   const controller = new AbortController()
@@ -327,7 +327,9 @@ async function queryMember(
             others.some(({ ID }) => ID === result?.status.header?.member_id),
           )?.endpoint
     if (ambiguousUrl !== undefined) {
-      const problem = `its URL ${ambiguousUrl} also leads to other members; list each member's own address in --endpoints`
+      const problem =
+        `its URL ${ambiguousUrl} also leads to other members; ` +
+        "list each member's own address in --endpoints"
       return { member, result: undefined, problem, isResponding: true, hasSharedUrl: true }
     }
     const isResponding = views.some(

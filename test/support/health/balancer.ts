@@ -1,4 +1,4 @@
-// This module runs a TCP load balancer on loopback, which passes each connection to the next member.
+// This module runs a TCP load balancer on loopback, which connects to each member in turn.
 import { once } from 'node:events'
 import net from 'node:net'
 import type { ClusterMember } from '../cluster.js'
