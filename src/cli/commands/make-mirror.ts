@@ -172,10 +172,10 @@ async function runMirror(
 ): Promise<void> {
   const { prefix, opsMax } = options
   const write = async (success: DeepPartial<RequestOp>[]): Promise<void> => {
+    await destination.abilities.require('transactions', { signal })
     await destination.kv.txn({ success }, { signal })
     report(success.length)
   }
-  await destination.abilities.require('transactions', { signal })
   let startRevision = options.fromRevision
   if (startRevision === 0n) {
     const deps = { connection: source, clock, call: { signal } }

@@ -9,7 +9,7 @@
 //
 // Keys are sorted. Data that is not text is stored in base64, in a field whose name ends in
 // `Base64`. A file without the last line was truncated and is rejected as a whole.
-import { formatCount } from '../../../platform/plural.js'
+
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { conflictMessage, isConflictMarker } from '../../documents/conflict-markers.js'
@@ -245,7 +245,8 @@ class ExportIndexer {
     const { count } = this.#header
     const endCount = this.#endCount
     if (count === this.#count && endCount === count) return this
-    const countText = `it has ${formatCount(this.#count, 'key')}`
+    // The numbers are spelled as in the file, without separators.
+    const countText = `it has ${this.#count} ${this.#count === 1 ? 'key' : 'keys'}`
     if (typeof count === 'number' && this.#count > count) {
       const problem = `${this.#name} was edited: ${countText}, but its header says ${count}`
       throw new SourceError(`${problem}; set "count" and "end" to ${this.#count}; ${editingHint}`)
