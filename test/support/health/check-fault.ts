@@ -1,6 +1,6 @@
 // `checkFault` is the differential test of a running cluster's health. The oracle uses none of the
-// product's diagnosis: the cluster is healthy if a write succeeds, and every member then returns
-// the same keys, including the written one.
+// product's diagnosis: the cluster is healthy if a write succeeds at every voter, and every member
+// then returns the same keys, including the written ones.
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ClusterMember, waitForLeader, waitForSameHash, withMember } from '../cluster.js'
@@ -131,10 +131,11 @@ async function writeAndRead(
   const isWritable = written.flat().some(isWritten)
   const isCurrent = (keys: readonly string[] | undefined) =>
     agreeing(keys) > 1 && written.flat().some((entry) => keys?.includes(entry))
+  // A member that a fault adds comes after the three original voters.
+  const doVotersWrite = written.slice(0, 3).every((entries) => entries.length > 0)
   return {
     isWritable,
-    isHealthy: isWritable && agreeing(contents[0]) === members.length,
-    // A member that a fault adds comes after the three original voters.
-    areVotersHealthy: contents.slice(0, 3).every(isCurrent),
+    isHealthy: isWritable && doVotersWrite && agreeing(contents[0]) === members.length,
+    areVotersHealthy: doVotersWrite && contents.slice(0, 3).every(isCurrent),
   }
 }
