@@ -9,12 +9,15 @@ import { listUnitTests } from './test/support/unit-tier.js'
  * others have finished.
  */
 const slowestFiles = [
+  'diagnosis/diagnosis.test.ts',
   'conformance/golden.test.ts',
   'web/page.test.ts',
-  'diagnosis/diagnosis.test.ts',
   'conformance/golden-etcdctl.test.ts',
   'conformance/mixed-cluster.test.ts',
   'docs/commands.test.ts',
+  'sources/location.test.ts',
+  'stopped-member/simulation.test.ts',
+  'conformance/health.test.ts',
   'server/recovery/crash.test.ts',
   'conformance/data-directory.test.ts',
   'conformance/cluster.test.ts',

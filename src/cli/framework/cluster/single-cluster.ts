@@ -18,7 +18,7 @@ interface EndpointProbe extends EndpointCluster {
 export const probeTimeoutMs = 1000
 
 /**
- * Compares the cluster IDs of `ctx`'s endpoints. One that does not respond counts as part of the cluster.
+ * Compares the cluster IDs of the endpoints that respond.
  * @throws CommandError if they belong to different clusters; the message names them
  */
 export async function requireSingleCluster(ctx: CommandContext): Promise<readonly EndpointProbe[]> {
