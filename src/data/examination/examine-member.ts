@@ -4,13 +4,16 @@
 //     snapshot/checks/examine.ts     the structure of the database, and the WAL as etcd reads it
 //     salvage/compare-with-log.ts    the records of the database, compared with the WAL
 //     membership.ts                  the members, and whether this one was removed
+//     alarms.ts                      the alarms, with which etcd refuses writes
 //     free-space.ts, file-access.ts  whether etcd can write its files
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
 import { segmentPaths } from '../../storage/data-dir.js'
+import type { AlarmRecord } from '../../storage/schema.js'
 import { compareWithLog, type LogComparison } from '../salvage/compare-with-log.js'
 import { inspectSnapshot, type SnapshotInspection } from '../snapshot/checks/examine.js'
 import type { Progress } from '../snapshot/progress.js'
+import { examineAlarms } from './alarms.js'
 import { examineAccess, type FileAccess } from './file-access.js'
 import { examineSpace, type VolumeSpace } from './free-space.js'
 import { examineMembership, type MembershipFacts } from './membership.js'
@@ -20,6 +23,8 @@ export interface MemberExamination extends SnapshotInspection {
   readonly comparison: LogComparison | undefined
   /** Undefined if the database or the WAL is unreadable. */
   readonly membership: MembershipFacts | undefined
+  /** It is empty if the database or the WAL is unreadable. */
+  readonly alarms: readonly AlarmRecord[]
   /** One entry for each file system of the member. It is empty if the system cannot tell. */
   readonly volumes: readonly VolumeSpace[]
   /** Undefined if the system has no file owners. */
@@ -39,12 +44,14 @@ export async function examineMember(
   const { file, report, database } = inspection
   const wal = inspection.wal && 'problem' in inspection.wal ? undefined : inspection.wal
   const isWellFormed = wal !== undefined && report?.findingCount === 0
+  const membership = database && wal && examineMembership(database, wal)
   return {
     ...inspection,
     comparison: isWellFormed
       ? await compareWithLog({ file, walDir }, { files, random: deps.random })
       : undefined,
-    membership: database && wal && examineMembership(database, wal),
+    membership,
+    alarms: database && wal && membership ? examineAlarms(database, wal, membership) : [],
     volumes: await examineSpace(dirs, files),
     access: await examineAccess(dirs, files),
     hasProxyDir: await files.exists(`${dataDir}/proxy`),
@@ -52,7 +59,7 @@ export async function examineMember(
 }
 
 /** The examination reads the database and the WAL about this many times each. */
-const passCount = 3
+const passCount = 4
 
 /** Returns files whose reads advance the progress, which is scaled to the size of the member. */
 async function withProgress(

@@ -44,7 +44,6 @@ export class Assembly {
   #revision = 1
   readonly #lost: RevisionRange[] = []
   #entryCount = 0
-  #divergesAfter: number | undefined
   /** The newest revision that the database has. */
   readonly #storedRevision: number
   /** Whether the database may have had records after `#storedRevision`. */
@@ -55,11 +54,6 @@ export class Assembly {
     this.#deps = deps
     this.#storedRevision = Math.max(history.leaves.at(-1)?.lastMain ?? 1, commit.compactRevision)
     this.#lacksEnd = history.gaps.at(-1)?.to === infinity
-  }
-
-  /** The revision after which the last entries do not lead to the records of the database. */
-  get divergesAfter(): number | undefined {
-    return this.#divergesAfter
   }
 
   /** Replaces the records between two anchors with those of a replay, if it confirms them. */
@@ -90,7 +84,6 @@ export class Assembly {
     if (!(await this.#confirms(replay, infinity))) {
       if (!isAnchorCertain) return undefined
       this.#lost.push(rangeAfter(start.revision))
-      this.#divergesAfter = start.revision
       return undefined
     }
     if (isGuess || !this.#isExact()) {

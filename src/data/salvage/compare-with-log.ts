@@ -7,6 +7,7 @@
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
+import { proposerIdentity } from '../../storage/apply/request.js'
 import { type Candidate, compareLastCommits } from './candidates.js'
 import { compareRecords } from './database/compare-records.js'
 import type { KeyLeaf } from './database/key-leaf.js'
@@ -15,7 +16,7 @@ import { type KeyRecord, storeBytesMax, viewOf } from './database/leaf-store.js'
 import { MemoryScratch, scratchIsFull } from './database/scratch.js'
 import type { Evidence, Recovery } from './evidence.js'
 import { gapRanges, recoverFromCommit } from './from-commit.js'
-import { recoverFromLog } from './from-log.js'
+import { replayWholeLog } from './from-log.js'
 import { gatherEvidence } from './gather-evidence.js'
 import { logStartsEmpty } from './log/log-end.js'
 import {
@@ -24,18 +25,23 @@ import {
   type DamagedValue,
   mergeRanges,
   type RevisionRange,
-  rangeAfter,
 } from './report.js'
+import { findFirstLogged } from './verification/anchors.js'
+import { type Divergence, verifyWrites } from './verification/verify-writes.js'
 
 export interface RecordComparison {
   /** The revisions whose records are missing, or contradict the WAL or another copy. */
   readonly wrong: readonly RevisionRange[]
   /** The first few wrong records. */
   readonly examples: readonly DamagedValue[]
+  /** The first revision from which on the records are not those that the logged requests write. */
+  readonly divergence: Divergence | undefined
   /** The revisions that show a sign of damage, which a healthy member can show too. */
   readonly doubtful: readonly RevisionRange[]
   /** The revision from which on the WAL has the values, or undefined if it has none of them. */
   readonly loggedFrom: number | undefined
+  /** The revision from which on no write is missing, or undefined if that was not verified. */
+  readonly completeFrom: number | undefined
   /** The newest revision of the database. */
   readonly revision: number
 }
@@ -58,8 +64,8 @@ export interface ComparisonDeps {
 const defaultScratchBytes = 128 * 1024 * 1024
 
 /**
- * A replay of the whole log also verifies deletions, versions and leases. It stores each record up
- * to twice, so it is tried only if the log takes at most this share of the scratch.
+ * A replay of the whole log also verifies the compacted revisions. It stores each record up to
+ * twice, so it is tried only if the log takes at most this share of the scratch.
  */
 const wholeLogShareMax = 1 / 4
 
@@ -122,58 +128,73 @@ async function compareCommit(
   const { survey, startsEmpty, endIndex } = evidence
   const revision = Math.max(tree.leaves.at(-1)?.lastMain ?? 1, commit.compactRevision)
   const found = new Differences()
-  const result = (loggedFrom: number | undefined): RecordComparison => ({
+  const result = (
+    verified: Partial<Pick<RecordComparison, 'loggedFrom' | 'completeFrom' | 'divergence'>>,
+  ): RecordComparison => ({
     wrong: mergeRanges(found.wrong),
     examples: found.examples,
+    divergence: verified.divergence,
     doubtful: mergeRanges(found.doubtful),
-    loggedFrom,
+    loggedFrom: verified.loggedFrom,
+    completeFrom: verified.completeFrom,
     revision,
   })
   if (tree.gaps.length > 0) {
     for (const range of gapRanges(tree)) found.wrong.push(range)
-    return result(undefined)
+    return result({})
   }
 
   const canReplayAll =
     replaysAll && startsEmpty && survey.log.covers({ after: 0, through: endIndex })
-  const replayed = canReplayAll ? await recoverFromLog(tree.leaves, evidence) : undefined
-  if (replayed?.revision === revision) {
-    await addChangedRecords(found, { stored: tree.leaves, recovery: replayed }, evidence)
+  const replayed = canReplayAll ? await replayWholeLog(tree.leaves, evidence) : undefined
+  if (replayed && 'revision' in replayed && replayed.revision === revision) {
+    await addChangedRecords(found, { stored: tree.leaves, recovery: replayed, from: 1 }, evidence)
     await addMissingRecords(found, { last, replayed }, evidence)
-    return result(1)
+    return result({ loggedFrom: 1, completeFrom: 1 })
   }
 
   const recovery = await recoverFromCommit(last, evidence)
-  await addChangedRecords(found, { stored: tree.leaves, recovery }, evidence)
-  const torn = evidence.scan.suspects.tornRevisions.map((main) => ({ from: main, to: main }))
-  const contradicted = mergeRanges([...recovery.contradicted, ...torn])
+  const loggedFrom =
+    startsEmpty || recovery.loggedFrom === undefined
+      ? recovery.loggedFrom
+      : await findFirstLogged(tree.leaves, recovery.loggedFrom, evidence)
+  const logged = { from: loggedFrom ?? revision + 1, to: revision }
+  await addChangedRecords(found, { stored: tree.leaves, recovery, from: logged.from }, evidence)
+  const contradicted = mergeRanges([
+    ...clipRanges(recovery.contradicted, logged),
+    ...[...evidence.scan.suspects.tornRevisions, recovery.misfit ?? []]
+      .flat()
+      .map((main) => ({ from: main, to: main })),
+  ])
   for (const range of contradicted) found.wrong.push(range)
   for (const damaged of recovery.damagedValues) {
     if (containsRevision(contradicted, damaged.revision)) found.addExample(damaged)
   }
-  for (const range of clipRanges(recovery.losses.revisions, { from: 2, to: revision }))
-    found.doubtful.push(range)
+  if (found.wrong.length > 0) return result({ loggedFrom })
 
-  const lacksRecords = recovery.isConfirmed && recovery.revision > revision
-  const divergesAfter =
-    recovery.divergesAfter ?? (lacksRecords ? revision : canReplayAll ? 1 : undefined)
-  if (divergesAfter !== undefined && found.wrong.length === 0) {
-    const list = mayReplayDifferently(recovery, evidence) ? found.doubtful : found.wrong
-    list.push(rangeAfter(divergesAfter))
-  }
-  return result(recovery.loggedFrom)
+  const writes = await verifyWrites(last, evidence, { loggedFrom, lastRevision: revision })
+  const unverified = { from: 2, to: (writes.completeFrom ?? revision + 1) - 1 }
+  for (const range of clipRanges(recovery.losses.revisions, unverified)) found.doubtful.push(range)
+  if (writes.divergence !== undefined || replayed === undefined)
+    return result({ loggedFrom, ...writes })
+  // The replay of the whole log differs in revisions that have been compacted since.
+  const differsAt =
+    'differsAt' in replayed ? replayed.differsAt : Math.min(replayed.revision, revision) + 1
+  const isCertain = !(await mayReplayDifferently(evidence))
+  return result({ loggedFrom, ...writes, divergence: { revision: differsAt, isCertain } })
 }
 
-/** Adds the stored records that the recovery has replaced. */
+/** Adds the stored records from revision `from` on that the recovery has replaced. */
 async function addChangedRecords(
   found: Differences,
-  { stored, recovery }: { stored: readonly KeyLeaf[]; recovery: Recovery },
+  { stored, recovery, from }: { stored: readonly KeyLeaf[]; recovery: Recovery; from: number },
   { store }: Evidence,
 ): Promise<void> {
   const kept = new Set(recovery.leaves)
   const replaced = stored.filter((leaf) => !kept.has(leaf))
   await compareRecords({ stored: replaced, others: recovery.leaves }, store, (record, other) => {
-    if (other !== undefined && !other.value.equals(record.value)) found.addRecord(other)
+    if (other !== undefined && other.main >= from && !other.value.equals(record.value))
+      found.addRecord(other)
     return true
   })
 }
@@ -194,13 +215,14 @@ async function addMissingRecords(
 }
 
 /**
- * Returns whether a healthy member can have applied a request differently than the replay. Patch
- * releases disagree about permissions and alarms. etcd 3.4 also stores changes of these and of
- * leases without their index, so after a restart it can accept a request that it had rejected.
+ * Returns whether a healthy member can have applied some request differently than the replay. Patch
+ * releases disagree about permissions and alarms. etcd 3.4 also stores changes of these without
+ * their index, so after a restart it can decide differently about a request next to such a change.
  */
-function mayReplayDifferently({ settings }: Recovery, { survey, endIndex }: Evidence): boolean {
-  if (settings.auth.enabled !== undefined || settings.alarms.length > 0) return true
-  return survey.events.some(
-    ({ kind, index }) => kind === 'alarm' || (kind === 'revoke' && index > endIndex),
-  )
+async function mayReplayDifferently({ survey, rules }: Evidence): Promise<boolean> {
+  for (const { kind, index } of survey.events) {
+    const request = kind === 'auth' ? await survey.log.requestAt(index) : undefined
+    if (kind === 'alarm' || (request && proposerIdentity(request))) return true
+  }
+  return rules.hasDispute
 }

@@ -23,10 +23,10 @@ import { readSettings } from './settings/stored-settings.js'
 export interface CommitRecovery extends Recovery {
   /** The revision from which on the log has the puts, or undefined if it has none of them. */
   readonly loggedFrom: number | undefined
-  /** The revisions whose records contradict the log or earlier records, and were not repaired. */
+  /** The revisions whose records contradict the log, and were not repaired. */
   readonly contradicted: readonly RevisionRange[]
-  /** The revision after which a replay of the last entries writes other records. */
-  readonly divergesAfter: number | undefined
+  /** The first revision whose record contradicts the earlier records. */
+  readonly misfit: number | undefined
 }
 
 export async function recoverFromCommit(
@@ -68,16 +68,12 @@ export async function recoverFromCommit(
   const { repairedCount, damaged } = history
   const repairs =
     repairedCount > 0 ? [`damaged values that were repaired from the WAL: ${repairedCount}`] : []
-  const misfit = keys.firstContradiction
   return {
     ...recovery,
     loggedFrom: (alignment.sections.findLast((it) => !isLogged(it)) ?? alignment.head).end
       ?.revision,
-    contradicted: [
-      ...history.contradicted,
-      ...(misfit === undefined ? [] : [{ from: misfit, to: misfit }]),
-    ],
-    divergesAfter: assembly.divergesAfter,
+    contradicted: history.contradicted,
+    misfit: keys.firstContradiction,
     damagedValues: damaged.filter((it) => containsRevision(recovery.losses.revisions, it.revision)),
     notices: [...recovery.notices, ...repairs],
   }

@@ -26,6 +26,15 @@ export async function recoverFromLog(
   stored: readonly KeyLeaf[],
   evidence: Evidence,
 ): Promise<Recovery | undefined> {
+  const result = await replayWholeLog(stored, evidence)
+  return 'differsAt' in result ? undefined : result
+}
+
+/** Like `recoverFromLog`, but returns the first revision that contradicts the replay. */
+export async function replayWholeLog(
+  stored: readonly KeyLeaf[],
+  evidence: Evidence,
+): Promise<Recovery | { readonly differsAt: number }> {
   const { store, survey, endIndex, random, rules } = evidence
   const { log } = survey
   const range = { after: 0, through: Math.min(endIndex, log.contiguousThrough(0)) }
@@ -37,7 +46,8 @@ export async function recoverFromLog(
   )
   const settings = await replay.run(range, emptySettings)
   const { revision, compactRevision } = replay
-  if (!(await agreesWithReplay(stored, replay, store))) return undefined
+  const differsAt = await findContradiction(stored, replay, store)
+  if (differsAt !== undefined) return { differsAt }
   const disputed = replay.disputedAfter(
     stored.findLast((it) => it.firstMain <= revision)?.lastMain ?? 1,
   )
@@ -75,23 +85,20 @@ const createKeys = (store: LeafStore, candidates: KeyCandidates): LiveKeys =>
  * A request that is applied differently shifts all later revisions, whereas damage affects single
  * records and keeps their size.
  */
-async function agreesWithReplay(
+async function findContradiction(
   stored: readonly KeyLeaf[],
   { leaves: replayed, revision }: Replay,
   store: LeafStore,
-): Promise<boolean> {
-  let endsInAgreement = true
-  const hasSameSizes = await compareRecords(
-    { stored, others: replayed },
-    store,
-    (record, other) => {
-      if (record.main > revision) return true
-      if (other?.value.length !== record.value.length) return false
-      endsInAgreement = record.value.equals(other.value) || isSamePut(record, other)
-      return true
-    },
-  )
-  return hasSameSizes && endsInAgreement
+): Promise<number | undefined> {
+  let differsAt: number | undefined
+  await compareRecords({ stored, others: replayed }, store, (record, other) => {
+    if (record.main > revision) return true
+    const hasSameSize = other?.value.length === record.value.length
+    const agrees = hasSameSize && (record.value.equals(other.value) || isSamePut(record, other))
+    differsAt = agrees ? undefined : (differsAt ?? record.main)
+    return hasSameSize
+  })
+  return differsAt
 }
 
 function isSamePut(a: KeyRecord, b: KeyRecord): boolean {

@@ -21,3 +21,12 @@ test.each([
   const access = assessAccess([owned('dir', dir, 0o7), owned('db', db, 0o6)])
   expect([access.user.uid, access.denied.map(({ file }) => file)]).toEqual([uid, denied])
 })
+
+test('the owner of a parent directory is not taken to be the user of etcd', () => {
+  const parent = { ...owned('home', '6:6:700', 0o1), role: 'parent' as const }
+  expect(assessAccess([owned('db', '0:0:666', 0o6), parent]).user.uid).toBe(0)
+  expect(assessAccess([owned('db', '5:5:666', 0o6), parent])).toMatchObject({
+    user: { uid: 5 },
+    denied: [parent],
+  })
+})

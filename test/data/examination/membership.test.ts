@@ -30,7 +30,7 @@ function examine(confChanges: WalInfo['confChanges'], stored: Partial<DatabaseIn
   const members = [member(1n), member(2n)]
   const versions = { storageVersion: undefined, clusterVersion: '3.4.0' }
   const facts = examineMembership(
-    { consistentIndex: 10, ...versions, members, removedIds: [], ...stored },
+    { alarms: [], consistentIndex: 10, ...versions, members, removedIds: [], ...stored },
     {
       ...{ lastIndex: 30, commitIndex: 20, snapshotIndex: 2, memberId: 1n, v2Requests: [] },
       ...{ isTorn: false, endsInInvalidLength: false, unusableSnapFile: undefined },

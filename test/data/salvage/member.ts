@@ -31,6 +31,9 @@ export const put = (key: string, value: string, lease = '0') => ({
 })
 export const del = (key: string) => ({ delete_range: { key: bytes(key) } })
 export const compact = (revision: number) => ({ compaction: { revision: `${revision}` } })
+export const alarm = (action: number, type = 1) => ({
+  alarm: { action, memberID: '1', alarm: type },
+})
 export const grant = (id: number) => ({ lease_grant: { ID: `${id}`, TTL: '600' } })
 
 /** Puts the keys k2, k3 and so on. If they come first, each has its number as its revision. */
@@ -123,7 +126,7 @@ function apply(requests: readonly object[]) {
 }
 
 function bucketsOf(
-  { store, auth, lessor }: ReturnType<typeof apply>,
+  { store, auth, lessor, alarms }: ReturnType<typeof apply>,
   members: schema.MemberRecord[],
   index: number,
 ) {
@@ -135,6 +138,7 @@ function bucketsOf(
       key: schema.encodeRevision(it.main, it.sub, it.tombstone),
       value: it.encoded,
     })),
+    alarm: alarms.list().map((it) => ({ key: schema.encodeAlarmKey(it), value: Buffer.alloc(0) })),
     lease: encodeLeaseBucket(lessor.records()),
     members: members.map((it) => ({
       key: bytes(it.id.toString(16)),

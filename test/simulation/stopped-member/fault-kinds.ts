@@ -1,9 +1,16 @@
 // This module lists the faults of a stopped member, each with the way to follow its remedy.
 import assert from 'node:assert'
 import { chmodSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import type { Connection } from '../../../src/connection/connection.js'
 import { eventually } from '../../support/cluster.js'
 import { bytes, callOptions, type Drill, retry } from './drill.js'
-import { listSegments, startWithPurgedWal, startWithTwoSegments } from './healthy-kinds.js'
+import {
+  enableAuth,
+  listSegments,
+  raiseNoSpace,
+  startWithPurgedWal,
+  startWithTwoSegments,
+} from './healthy-kinds.js'
 import type { Kind } from './kind.js'
 import type { Member } from './member.js'
 
@@ -156,6 +163,66 @@ const damageKinds: readonly Kind[] = [
   },
 ]
 
+const writes = {
+  put: ({ kv }: Connection) => kv.put({ key: bytes('/app/lost'), value: bytes('new') }),
+  deletion: ({ kv }: Connection) => kv.deleteRange({ key: bytes('/app/lost') }),
+  transaction: ({ kv }: Connection) =>
+    kv.txn({
+      compare: [{ key: bytes('/app/lost'), version: '1' }],
+      success: [{ request_put: { key: bytes('/app/lost'), value: bytes('new') } }],
+    }),
+}
+
+/** As etcd 3.5.0 to 3.5.2 could, the member stores the consistent index of a write without it. */
+function lostWrite(
+  write: keyof typeof writes,
+  condition: string,
+  start: (drill: Drill) => Promise<Member>,
+): Kind {
+  return {
+    name: `lost ${write} with ${condition}`,
+    problem: 'wrongValues',
+    async create(drill) {
+      const subject = await start(drill)
+      subject.flags = [...subject.flags, '--snapshot-count=10000']
+      await drill.put(subject, '/app/lost', 'old')
+      await subject.stop()
+      const old = readFileSync(subject.database)
+      await subject.start()
+      await subject.call<unknown>(writes[write])
+      await drill.stop(subject)
+      const key = 'consistent_index'
+      let index = 0n
+      editAt(subject.database, key, (content, at) => {
+        const found = content.readBigUInt64BE(at + key.length)
+        if (found > index && found < 2n ** 32n) index = found
+      })
+      writeFileSync(subject.database, old)
+      editAt(subject.database, key, (content, at) =>
+        content.writeBigUInt64BE(index, at + key.length),
+      )
+      await subject.start()
+      for (const name of ['/later/1', '/later/2']) await drill.put(subject, name, name)
+      await subject.stop()
+      return subject
+    },
+    repair: salvage,
+  }
+}
+
+async function startWithDeniedWrite(drill: Drill): Promise<Member> {
+  const subject = await enableAuth(await drill.start())
+  await subject.call(({ kv }) => kv.put({ key: bytes('/guest') }).catch(() => {}), 'guest')
+  return subject
+}
+
+async function disarm(drill: Drill, subject: Member): Promise<void> {
+  subject.flags = [...subject.flags, '--quota-backend-bytes=100000000']
+  await subject.start()
+  await drill.shell(`tsctl --endpoints ${subject.clientUrl} alarm disarm`)
+  await subject.stop()
+}
+
 const nobody = 65_534
 
 function unusable(name: string, problem: string, command: string): Kind {
@@ -268,6 +335,32 @@ const v2Write = { method: 'PUT', path: '/v2/keys/network/config?value=1' }
 
 export const faultKinds: readonly Kind[] = [
   ...damageKinds,
+  lostWrite('put', 'a large WAL', startWithTwoSegments),
+  lostWrite('deletion', 'a purged WAL', startWithPurgedWal),
+  lostWrite('transaction', 'a purged WAL', startWithPurgedWal),
+  lostWrite('put', 'authentication', startWithDeniedWrite),
+  {
+    name: 'NOSPACE alarm',
+    problem: 'noSpace',
+    create: async (drill) => drill.stop(await raiseNoSpace(drill), { signal: 'SIGKILL' }),
+    repair: disarm,
+  },
+  {
+    name: 'CORRUPT alarm',
+    problem: 'corrupt',
+    async create(drill) {
+      const subject = await drill.start()
+      drill.expected = await drill.readKeys(subject)
+      await subject.call(({ maintenance }) =>
+        maintenance.alarm({ action: 1, alarm: 2, memberID: '1' }),
+      )
+      await subject.stop('SIGKILL')
+      return subject
+    },
+    repair: disarm,
+  },
+  unusable('.touch file of root', 'wrongOwner', 'touch member/snap/.touch'),
+  unusable('closed parent directory', 'closedParent', 'chmod 700 ..'),
   unusable('files of root', 'wrongOwner', 'chown -R 0:0 member'),
   unusable('data directory of root', 'wrongOwner', 'chown 0:0 . && chmod 755 .'),
   unusable('read-only database', 'wrongMode', 'chmod 400 member/snap/db'),

@@ -110,7 +110,7 @@ const observeReads: NonNullable<Kind['observe']> = async (drill, subject) => {
   return undefined
 }
 
-async function raiseNoSpace(drill: Drill): Promise<Member> {
+export async function raiseNoSpace(drill: Drill): Promise<Member> {
   const subject = await drill.start({ flags: ['--quota-backend-bytes=2000000'] })
   await subject.call(async ({ kv, maintenance }) => {
     const put = () => kv.put({ key: bytes('/load'), value: Buffer.alloc(200_000, 'x') })
@@ -120,6 +120,20 @@ async function raiseNoSpace(drill: Drill): Promise<Member> {
     })
     await kv.deleteRange({ key: bytes('/load') })
   })
+  return subject
+}
+
+/** Enables authentication, with the users root and guest. The guest has no permissions. */
+export async function enableAuth(subject: Member): Promise<Member> {
+  await subject.call(async ({ auth }) => {
+    for (const name of ['root', 'guest']) {
+      await auth.userAdd({ name, password })
+      await auth.roleAdd({ name })
+      await auth.userGrantRole({ user: name, role: name })
+    }
+    await auth.authEnable()
+  })
+  subject.usesAuth = true
   return subject
 }
 
@@ -182,15 +196,7 @@ export const healthyKinds: readonly Kind[] = [
     name: 'denied writes',
     async create(drill) {
       const subject = await drill.start()
-      await subject.call(async ({ auth }) => {
-        for (const name of ['root', 'guest']) {
-          await auth.userAdd({ name, password })
-          await auth.roleAdd({ name })
-          await auth.userGrantRole({ user: name, role: name })
-        }
-        await auth.authEnable()
-      })
-      subject.usesAuth = true
+      await enableAuth(subject)
       const tryPut = () =>
         subject.call(({ kv }) => kv.put({ key: bytes('/guest') }).catch(() => {}), 'guest')
       await tryPut()
@@ -199,11 +205,6 @@ export const healthyKinds: readonly Kind[] = [
       if (drill.choices.oneIn(2)) await tryPut()
       return finish(drill, subject)
     },
-  },
-  {
-    name: 'NOSPACE alarm',
-    create: async (drill) => drill.stop(await raiseNoSpace(drill), anySignal(drill)),
-    observe: observeReads,
   },
   {
     name: 'disarmed NOSPACE alarm',
@@ -221,6 +222,21 @@ export const healthyKinds: readonly Kind[] = [
     async create(drill) {
       const subject = await startWithPurgedWal(drill)
       if (drill.choices.oneIn(2)) await compact(drill, subject)
+      return finish(drill, subject)
+    },
+  },
+  {
+    name: 'purged WAL with changes of permissions',
+    async create(drill) {
+      const subject = await enableAuth(await startWithPurgedWal(drill))
+      for (const key of [bytes('/app/3'), bytes('/app/4')]) {
+        const tryPut = () => subject.call(({ kv }) => kv.put({ key }).catch(() => {}), 'guest')
+        await tryPut()
+        await drill.write(subject)
+        const perm = { permType: 2 as const, key }
+        await subject.call(({ auth }) => auth.roleGrantPermission({ name: 'guest', perm }))
+        if (drill.choices.oneIn(2)) await tryPut()
+      }
       return finish(drill, subject)
     },
   },

@@ -15,7 +15,7 @@ import { openBackupStore } from '../backup/folder.js'
 import { type FileFinding, okFileFinding, runFileCheck } from './finding.js'
 import { checkIntegrity } from './integrity.js'
 import type { CheckedPaths } from './recovery-remedy.js'
-import { checkRemoval, checkStartConditions } from './start-conditions.js'
+import { checkAlarms, checkRemoval, checkStartConditions } from './start-conditions.js'
 import { checkStoredTypes } from './stored-types.js'
 import { checkMemberUpgrade, checkSnapshotUpgrade } from './upgrade-problems.js'
 
@@ -41,6 +41,7 @@ async function checkDataDir(ctx: CommandContext, paths: CheckedPaths): Promise<F
   const findings = [
     ...integrity,
     ...checkStartConditions(paths, member),
+    ...checkAlarms(member),
     ...(await checkRemoval(ctx, paths, member)),
     ...checkMemberUpgrade(member),
   ]

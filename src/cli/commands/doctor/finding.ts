@@ -99,7 +99,7 @@ export function withRemedy({ observation, ...finding }: Finding, ctx: CommandCon
 /** The result of one `doctor --from` check on a data directory, snapshot or backup. */
 export interface FileFinding {
   readonly step:
-    | ('database' | 'log' | 'values' | 'space' | 'access')
+    | ('database' | 'log' | 'values' | 'space' | 'access' | 'alarms')
     | ('members' | 'version' | 'upgrade' | 'kubernetes')
   readonly result: 'ok' | 'warning' | 'failure'
   /** A stable identifier of the problem, for scripts. */

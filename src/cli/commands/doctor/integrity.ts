@@ -1,14 +1,18 @@
 // This module reports for `doctor --from` whether a database and its WAL are damaged. A finding
 // that passes says what was checked, because the database of a member has no checksums.
 import type { LogComparison, RecordComparison } from '../../../data/salvage/compare-with-log.js'
-import type { SnapshotInspection, WalInfo } from '../../../data/snapshot/checks/examine.js'
+import type {
+  DatabaseInfo,
+  SnapshotInspection,
+  WalInfo,
+} from '../../../data/snapshot/checks/examine.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
 import { humanSize } from '../../output/numbers.js'
 import { formatRanges } from '../snapshot/revision-ranges.js'
 import { type FileFinding, okFileFinding } from './finding.js'
-import { type CheckedPaths, chooseRemedy } from './recovery-remedy.js'
+import { type CheckedPaths, chooseComparison, chooseRemedy } from './recovery-remedy.js'
 
 type Inspection = SnapshotInspection & { readonly comparison?: LogComparison | undefined }
 
@@ -26,9 +30,32 @@ export async function checkIntegrity(
   if (comparison !== undefined && findings.every(({ result }) => result === 'ok'))
     findings.push(checkValues(comparison.records))
   if (findings.every(({ result }) => result === 'ok')) return findings
-  const remedy = await chooseRemedy(ctx, paths, inspection)
+  const remedy = await describeRemedy(ctx, paths, inspection)
   return findings.map((finding) => (finding.result === 'ok' ? finding : { ...finding, remedy }))
 }
+
+async function describeRemedy(ctx: CommandContext, paths: CheckedPaths, inspection: Inspection) {
+  const recovery = await chooseRemedy(ctx, paths, inspection)
+  if (paths.walDir !== undefined && replaysOntoOlderDatabase(inspection)) {
+    const restore = 'restore it again, with --wal-dir and an empty directory'
+    return `if the directory was restored, ${restore}\notherwise, ${recovery}`
+  }
+  if (inspection.comparison?.records?.divergence === undefined) return recovery
+  const comparison = await chooseComparison(ctx, paths, inspection)
+  return comparison === undefined ? recovery : `${comparison}\n${recovery}`
+}
+
+/** Up to 3.6, etcd ignores a Raft snapshot without a .snap file, as in a restored directory. */
+function replaysOntoOlderDatabase({ database, wal }: SnapshotInspection): boolean {
+  if (database === undefined || wal === undefined || 'problem' in wal) return false
+  const { consistentIndex } = database
+  if (!readsSnapFiles(database) || wal.unusableSnapFile !== undefined) return false
+  return consistentIndex < wal.snapshotIndex && consistentIndex >= (wal.snapFile?.index ?? 0)
+}
+
+/** etcd 3.7 and later do not read .snap files. */
+const readsSnapFiles = (database: DatabaseInfo | undefined): boolean =>
+  Number(database?.storageVersion?.split('.')[1] ?? 0) < 7
 
 const failure = (step: FileFinding['step'], problem: string, seen: string): FileFinding => ({
   step,
@@ -37,13 +64,8 @@ const failure = (step: FileFinding['step'], problem: string, seen: string): File
   seen,
 })
 
-function checkDatabase({
-  file,
-  report,
-  database,
-  wal,
-  sizeBytes,
-}: SnapshotInspection): FileFinding {
+function checkDatabase(inspection: SnapshotInspection): FileFinding {
+  const { file, report, database, wal, sizeBytes } = inspection
   if (report === undefined) return failure('database', 'missingDatabase', `${file} is missing`)
   const [first] = report.findings
   if (first !== undefined) {
@@ -54,6 +76,12 @@ function checkDatabase({
       'damagedDatabase',
       `${file} is damaged in ${places} (technical detail${location}: ${first.what})`,
     )
+  }
+  if (replaysOntoOlderDatabase(inspection)) {
+    const seen =
+      'the database is older than the WAL, whose newest .snap file is missing; etcd starts and ' +
+      'replays the old WAL, which gives wrong data if the directory was restored'
+    return failure('database', 'outdatedDatabase', seen)
   }
   const snapshotIndex = wal === undefined || 'problem' in wal ? 0 : wal.snapshotIndex
   if (database !== undefined && database.consistentIndex < snapshotIndex) {
@@ -96,8 +124,7 @@ function checkLog(
       'it fails to start with "max entry size limit exceeded"'
     return failure('log', 'damagedLog', seen)
   }
-  // etcd 3.7 and later do not read .snap files.
-  if (unusableSnapFile !== undefined && Number(database?.storageVersion?.split('.')[1] ?? 0) < 7) {
+  if (unusableSnapFile !== undefined && readsSnapFiles(database)) {
     const seen = `${unusableSnapFile} is missing or damaged, and no older one is usable`
     return failure('log', 'damagedSnapFile', seen)
   }
@@ -110,7 +137,7 @@ function checkLog(
 function checkValues(records: RecordComparison | undefined): FileFinding {
   const incomplete = (seen: string) => ({ ...okFileFinding('values', seen), isIncomplete: true })
   if (records === undefined) return incomplete('the database could not be compared with the WAL')
-  const { wrong, examples, doubtful, loggedFrom, revision } = records
+  const { wrong, examples, divergence, doubtful, loggedFrom, completeFrom, revision } = records
   if (wrong.length > 0) {
     const keys = examples.map(({ key }) => displayText(key)).join(', ')
     const seen =
@@ -118,17 +145,35 @@ function checkValues(records: RecordComparison | undefined): FileFinding {
       `etcd would serve wrong data${keys && `, for example for ${keys}`}`
     return failure('values', 'wrongValues', seen)
   }
-  const isComplete = loggedFrom === 1 || revision === 1
-  const checked = isComplete
-    ? `all match the WAL, up to revision ${revision}`
-    : loggedFrom === undefined
-      ? 'none was verified, because the WAL no longer has them and they have no checksums'
-      : `those of revisions ${loggedFrom} to ${revision} match the WAL; ` +
-        'the older ones have no checksums, and were not verified'
-  if (doubtful.length === 0)
-    return isComplete ? okFileFinding('values', checked) : incomplete(checked)
-  return incomplete(
-    'no damage is certain, but these revisions could not be verified, ' +
-      `or have a value with a disk sector of zeros: ${formatRanges(doubtful)}`,
-  )
+  if (divergence !== undefined) {
+    const seen = `from revision ${divergence.revision} on, the database differs from what the WAL's requests write`
+    if (divergence.isCertain)
+      return failure('values', 'wrongValues', `${seen}; it lacks a write or has an additional one`)
+    const cause = 'a write is lost, or etcd has judged a permission or an alarm differently'
+    return {
+      step: 'values',
+      result: 'warning',
+      problem: 'differentValues',
+      seen: `${seen}; ${cause}`,
+    }
+  }
+  if (revision === 1 || (completeFrom === 1 && doubtful.length === 0))
+    return okFileFinding('values', `all match the WAL, up to revision ${revision}`)
+  if (loggedFrom === undefined && doubtful.length === 0)
+    return incomplete(
+      'none was verified, because the WAL no longer has them and they have no checksums',
+    )
+  const parts = [
+    doubtful.length > 0
+      ? 'these revisions could not be verified, or have a value with a disk sector of zeros: ' +
+        formatRanges(doubtful)
+      : `those of revisions ${loggedFrom} to ${revision} match the WAL`,
+    (loggedFrom ?? 1) > 1 &&
+      `those before revision ${loggedFrom} have no checksums, and were not verified`,
+    completeFrom === undefined
+      ? 'whether a write is lost was not verified'
+      : completeFrom > (loggedFrom ?? 1) &&
+        `whether a write before revision ${completeFrom} is lost was not verified`,
+  ]
+  return incomplete(parts.filter(Boolean).join('; '))
 }

@@ -58,6 +58,24 @@ export async function chooseRemedy(
   return alternatives.join('\notherwise, ')
 }
 
+/**
+ * Returns the step that precedes the remedy for a divergence, if the cluster has other members.
+ * Most of them may have applied the request in the same way, and the others are then replaced.
+ */
+export async function chooseComparison(
+  ctx: CommandContext,
+  paths: CheckedPaths,
+  { database }: SnapshotInspection,
+): Promise<string | undefined> {
+  const cluster = await readCluster(ctx, paths, database)
+  if (cluster.members.length <= 1) return undefined
+  const compare = formatCommandOfOthers(['endpoint', 'hashkv', '--cluster'], cluster, ctx)
+  return (
+    `first start this member, and compare the members: ${compare}\n` +
+    'if it agrees with the majority, keep it, and replace any member that differs; if it does not:'
+  )
+}
+
 /** Reads the member's cluster from whatever is left of its files. */
 export async function readCluster(
   { files }: CommandContext,

@@ -1,9 +1,11 @@
 // This module reports for `doctor --from` what keeps etcd from starting on undamaged files: a full
-// disk, the owners and modes of the files, and the removal of the member.
+// disk, the owners and modes of the files, and the removal of the member. It also reports the
+// alarms, with which etcd starts but refuses writes.
 import path from 'node:path'
 import type { MemberExamination } from '../../../data/examination/examine-member.js'
-import type { FileAccess } from '../../../data/examination/file-access.js'
+import type { FileAccess, OwnedFile } from '../../../data/examination/file-access.js'
 import type { VolumeSpace } from '../../../data/examination/free-space.js'
+import { AlarmType } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'
 import { quoteForLocalShell as quote } from '../../framework/hints/suggested-command.js'
 import { humanSize } from '../../output/numbers.js'
@@ -15,7 +17,7 @@ export function* checkStartConditions(
   { volumes, access, hasProxyDir }: MemberExamination,
 ): Iterable<FileFinding> {
   yield* volumes.length === 0 ? [unchecked('space')] : volumes.map(checkSpace)
-  yield access === undefined ? unchecked('access') : checkAccess(access)
+  yield* access === undefined ? [unchecked('access')] : checkAccess(access)
   if (!hasProxyDir) return
   const proxyDir = path.join(paths.path, 'proxy')
   yield {
@@ -65,15 +67,49 @@ function checkSpace(volume: VolumeSpace): FileFinding {
   return okFileFinding('space', `${humanSize(freeBytes)} free at ${mountPoint}`)
 }
 
-function checkAccess({ user: { uid, gid }, denied }: FileAccess): FileFinding {
-  const [first] = denied
-  if (first === undefined) {
-    const seen =
-      uid === 0
-        ? 'all files belong to root, so etcd must run as root'
-        : `etcd can use the files if it runs as user ${uid}`
-    return okFileFinding('access', seen)
+function* checkAccess({ user, denied }: FileAccess): Iterable<FileFinding> {
+  const { uid } = user
+  const parents = denied.filter(({ role }) => role === 'parent')
+  const [parent] = parents
+  const [first, ...others] = denied.filter(({ role }) => role !== 'parent')
+  if (first !== undefined) yield describeDenied([first, ...others], user)
+  if (parent !== undefined) {
+    const commands = parents.map((it) => {
+      const who = it.uid === uid ? 'u' : it.gid === 0 ? 'o' : 'go'
+      return `chmod ${who}+x ${quote(it.file)}`
+    })
+    yield {
+      step: 'access',
+      result: 'warning',
+      problem: 'closedParent',
+      seen:
+        `${describeOwner(parent)}, so etcd fails with "permission denied" if it runs as ` +
+        `user ${uid} and uses this path; a container that mounts the directory is not affected`,
+      remedy: `let that user pass through it: ${commands.join(' && ')}`,
+    }
   }
+  if (denied.length > 0) return
+  const seen =
+    uid === 0
+      ? 'all files belong to root, so etcd must run as root'
+      : `etcd can use the files if it runs as user ${uid}`
+  yield okFileFinding('access', seen)
+}
+
+const describeOwner = ({ file, uid, mode }: OwnedFile): string =>
+  `${file} is owned by user ${uid} and has mode ${mode.toString(8)}`
+
+function describeDenied(
+  denied: readonly [OwnedFile, ...OwnedFile[]],
+  { uid, gid }: FileAccess['user'],
+): FileFinding {
+  const [first] = denied
+  const effect =
+    first.role === 'snapFile'
+      ? 'ignores this Raft snapshot, and starts only if the WAL reaches back to an older state'
+      : first.role === 'nextSegment'
+        ? 'starts, but exits with "permission denied" when it needs a new WAL file'
+        : 'fails with "permission denied"'
   // The commands are recursive, so they name only the outermost paths.
   const outermost = denied
     .map(({ file }) => file)
@@ -88,13 +124,38 @@ function checkAccess({ user: { uid, gid }, denied }: FileAccess): FileFinding {
   ]
   return {
     step: 'access',
-    result: 'failure',
+    result: first.role === undefined ? 'failure' : 'warning',
     problem: hasOtherOwner ? 'wrongOwner' : 'wrongMode',
     seen:
-      `${first.file} is owned by user ${first.uid} and has mode ${first.mode.toString(8)}, ` +
-      `so etcd fails with "permission denied" if it runs as user ${uid}, ` +
-      'who owns files of this member',
+      `${describeOwner(first)}; if etcd runs as user ${uid}, who owns files of this member, ` +
+      `it ${effect}`,
     remedy: `give that user access: ${commands.filter(Boolean).join(' && ')}`,
+  }
+}
+
+export function* checkAlarms({ alarms }: MemberExamination): Iterable<FileFinding> {
+  const membersWith = (type: AlarmType): string =>
+    alarms.flatMap((it) => (it.alarm === type ? it.memberId.toString(16) : [])).join(', ')
+  const corrupt = membersWith(AlarmType.CORRUPT)
+  const noSpace = membersWith(AlarmType.NOSPACE)
+  const doctor = 'start the member, and run `tsctl doctor` on the cluster'
+  if (corrupt !== '') {
+    yield {
+      step: 'alarms',
+      result: 'failure',
+      problem: 'corrupt',
+      seen: `the alarm CORRUPT is active for member ${corrupt}, so etcd refuses all writes`,
+      remedy: `${doctor}, which compares the members; replace one that differs before you disarm the alarm`,
+    }
+  }
+  if (noSpace !== '') {
+    yield {
+      step: 'alarms',
+      result: 'warning',
+      problem: 'noSpace',
+      seen: `the alarm NOSPACE is active for member ${noSpace}, so etcd refuses to store values`,
+      remedy: `${doctor}, which prints how to free space and disarm the alarm`,
+    }
   }
 }
 

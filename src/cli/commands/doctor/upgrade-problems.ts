@@ -1,6 +1,8 @@
 // This module reports for `doctor --from` which etcd versions can open the files, and whether an
 // upgrade would fail. The effect of each problem was confirmed by starting later versions of etcd
 // on an affected directory.
+//
+// The member still starts on its own version, so what v2 clients have left is only a warning.
 import type { MemberExamination } from '../../../data/examination/examine-member.js'
 import type { MembershipFacts } from '../../../data/examination/membership.js'
 import type { DatabaseInfo, WalInfo } from '../../../data/snapshot/checks/examine.js'
@@ -25,7 +27,9 @@ export function* checkMemberUpgrade({
   yield* checkMemberList(membership)
   yield* v2Findings
   // The advice on etcd 3.7 leads through 3.6, so it waits until no v2 client prevents that step.
-  if (v2Findings.some(({ result }) => result === 'failure')) return
+  // Every monitored member of etcd 3.4 has v2 reads, and its next version accepts them.
+  const isOld = minorVersion(database.clusterVersion) < 5
+  if (v2Findings.some(({ problem }) => problem !== 'v2Reads' || !isOld)) return
   const finding = checkMemberRequests(log)
   if (finding.result !== 'ok' || v2Findings.length === 0) yield finding
 }
@@ -91,10 +95,7 @@ function* checkMemberList(membership: MembershipFacts): Iterable<FileFinding> {
 const snapshotRemedy = 'start it once without --enable-v2 and with --snapshot-count=1'
 
 /** Reports what clients of the v2 API have left in the files, which etcd 3.6 refuses. */
-function* checkV2Clients(
-  log: WalInfo,
-  { members, clusterVersion }: DatabaseInfo,
-): Iterable<FileFinding> {
+function* checkV2Clients(log: WalInfo, { members }: DatabaseInfo): Iterable<FileFinding> {
   const v2Data = log.snapFile?.tree.v2Data
   if (v2Data !== undefined) {
     const [clientUrl = 'CLIENT-URL'] =
@@ -108,8 +109,7 @@ function* checkV2Clients(
   if (write === undefined) {
     yield {
       step: 'upgrade',
-      // Every monitored member of etcd 3.4 has them, and its next version accepts them.
-      result: minorVersion(clusterVersion) < 5 ? 'warning' : 'failure',
+      result: 'warning',
       problem: 'v2Reads',
       seen:
         `the WAL has ${formatCount(requests.length, 'read')} of the v2 API, ` +
@@ -121,7 +121,7 @@ function* checkV2Clients(
   const key = escapeControlCharacters(write.Path.replace(/^\/1/, ''))
   yield {
     step: 'upgrade',
-    result: 'failure',
+    result: 'warning',
     problem: 'v2Writes',
     seen:
       `the WAL has ${formatCount(requests.length, 'request')} of v2 clients, ` +
@@ -146,18 +146,22 @@ function describeV2Data({ names, hasAccounts }: V2Data, clientUrl: string): File
   const remedy = [
     'before you upgrade to 3.6, move the v2 clients and the data that they need to the v3 API',
     'then start this member with --enable-v2, and delete the v2 data with etcdctl 3.4 or 3.5:',
+    hasAccounts && `  ${etcdctl} --username root auth disable    # if v2 authentication is enabled`,
     ...keys.map((key) => `  ${etcdctl} rm --recursive ${quoteForLocalShell(key)}`),
-    ...(hasAccounts ? ['  and its `auth disable`, `user remove` and `role remove` commands'] : []),
+    hasAccounts && '  and its `user remove` and `role remove` commands for every user and role',
+    clientUrl.startsWith('https:') &&
+      'add --ca-file, --cert-file and --key-file after --endpoints; they are the v2 certificate flags',
     `then, for each member, ${snapshotRemedy}`,
+    more !== '' && 'check the member again, and repeat these steps until no v2 key is left',
   ]
   return {
     step: 'upgrade',
-    result: 'failure',
+    result: 'warning',
     problem: 'v2Keys',
     seen:
       `the member has ${contents.filter(Boolean).join(' and ')} of the v2 API, ` +
       'with which etcd 3.6 refuses to start; neither a snapshot nor a salvage keeps them',
-    remedy: remedy.join('\n'),
+    remedy: remedy.filter(Boolean).join('\n'),
   }
 }
 

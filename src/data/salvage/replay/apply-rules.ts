@@ -66,7 +66,8 @@ export class ApplyRules {
   }
 }
 
-function findRejection(
+/** Returns why the alarms or the permissions reject a request, if they do. */
+export function findRejection(
   state: AppliedState,
   request: InternalRaftRequest,
 ): EtcdError['code'] | undefined {

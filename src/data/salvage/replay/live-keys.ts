@@ -4,6 +4,7 @@ import { parseKeyValue } from '../../../storage/mvcc/key-value.js'
 import { KeyTable } from '../../snapshot/keys/key-table.js'
 import type { KeyLeaf } from '../database/key-leaf.js'
 import { type LeafStore, locationOf, revisionOf } from '../database/leaf-store.js'
+import type { RevisionRange } from '../report.js'
 import type { KeyCandidates } from './key-candidates.js'
 
 interface LiveKeysDeps {
@@ -56,21 +57,22 @@ export class LiveKeys {
     return location === deleted ? undefined : location
   }
 
-  /** Adds the next leaves of the history. */
-  async add(leaves: readonly KeyLeaf[]): Promise<void> {
+  /** Adds the next leaves of the history, or only their records in `range`. */
+  async add(leaves: readonly KeyLeaf[], range?: RevisionRange): Promise<void> {
     for await (const batch of this.#deps.store.scan(leaves)) {
       for (const leaf of batch) {
-        for (let index = 0; index < leaf.count; index++) this.#addRecord(leaf, index)
+        for (let index = 0; index < leaf.count; index++) this.#addRecord(leaf, index, range)
       }
     }
   }
 
-  #addRecord(leaf: Leaf, index: number): void {
+  #addRecord(leaf: Leaf, index: number, range: RevisionRange | undefined): void {
     const { bytes } = leaf
     const record = parseKeyValue(bytes, leaf.valueStart(index), leaf.valueEnd(index))
     if (record === undefined || record.keyStart === record.keyEnd) return
     const { keyStart: start, keyEnd: end, fields } = record
     const { main, tombstone } = revisionOf(leaf, index)
+    if (range !== undefined && (main < range.from || main > range.to)) return
     if (main > this.#deps.compactRevision && this.#firstContradiction === undefined) {
       const exists = this.locate(bytes, start, end) !== undefined
       if (exists === (fields.version === 1)) this.#firstContradiction = main

@@ -95,7 +95,7 @@ export class Replay {
     const loadedLeases = new Set<bigint>()
     for await (const batch of log.requests(range)) {
       const requests = batch.filter(({ request }) => !request.authenticate && isSelected(request))
-      const records = await this.#readDependencies(requests, loadedLeases)
+      const records = await readDependencies(requests, { keys: this.#keys, store, loadedLeases })
       const leaves = await store.append(this.#apply(state, records, requests))
       await this.#keys.add(leaves)
       for (const leaf of leaves) this.leaves.push(leaf)
@@ -123,30 +123,37 @@ export class Replay {
       value: encoded,
     }))
   }
+}
 
-  /** Returns the newest record of each key on which the requests depend, in revision order. */
-  async #readDependencies(
-    requests: readonly LoggedRequest[],
-    loadedLeases: Set<bigint>,
-  ): Promise<Item[]> {
-    const { candidates } = this.#keys
-    const { keys, ranges, leases } = findDependencies(requests)
-    for (const range of ranges) {
-      for (const key of candidates.inRange(range)) keys.set(key, keys.get(key) || range.needsValue)
-    }
-    for (const [id, isRevoked] of leases) {
-      // The lessor keeps the keys of a lease, so only their deletion needs their records again.
-      if (loadedLeases.has(id) && !isRevoked) continue
-      loadedLeases.add(id)
-      for (const key of candidates.ofLease(id)) keys.set(key, keys.get(key) ?? false)
-    }
-    const records: Item[] = []
-    for (const [key, needsValue] of keys) {
-      const location = this.#keys.locate(Buffer.from(key, 'latin1'))
-      if (location === undefined) continue
-      const record = await this.#deps.store.readItem(location)
-      records.push(needsValue ? record : withValue(record, noValue))
-    }
-    return sortByKey(records)
+interface DependencyDeps {
+  readonly keys: LiveKeys
+  readonly store: LeafStore
+  /** The leases whose keys the lessor already has. The call adds to them. */
+  readonly loadedLeases: Set<bigint>
+}
+
+/** Returns the newest record of each key on which the requests depend, in revision order. */
+export async function readDependencies(
+  requests: readonly LoggedRequest[],
+  { keys: liveKeys, store, loadedLeases }: DependencyDeps,
+): Promise<Item[]> {
+  const { candidates } = liveKeys
+  const { keys, ranges, leases } = findDependencies(requests)
+  for (const range of ranges) {
+    for (const key of candidates.inRange(range)) keys.set(key, keys.get(key) || range.needsValue)
   }
+  for (const [id, isRevoked] of leases) {
+    // The lessor keeps the keys of a lease, so only their deletion needs their records again.
+    if (loadedLeases.has(id) && !isRevoked) continue
+    loadedLeases.add(id)
+    for (const key of candidates.ofLease(id)) keys.set(key, keys.get(key) ?? false)
+  }
+  const records: Item[] = []
+  for (const [key, needsValue] of keys) {
+    const location = liveKeys.locate(Buffer.from(key, 'latin1'))
+    if (location === undefined) continue
+    const record = await store.readItem(location)
+    records.push(needsValue ? record : withValue(record, noValue))
+  }
+  return sortByKey(records)
 }

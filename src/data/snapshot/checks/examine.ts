@@ -5,6 +5,7 @@
 import type { Files } from '../../../platform/files.js'
 import { silentLog } from '../../../platform/log.js'
 import { type Entry, EntryType } from '../../../protocol/etcd/gen/raft.js'
+import type { AlarmRequest } from '../../../protocol/etcd/gen/rpc.js'
 import type { Request } from '../../../protocol/etcd/gen/v2.js'
 import { decodeBucket } from '../../../storage/apply/restore.js'
 import type { Database } from '../../../storage/bbolt/reader.js'
@@ -18,6 +19,7 @@ import { unpackSnapshot } from '../file/compressed.js'
 import { openSnapshot } from '../keys/key-bucket.js'
 import type { Progress } from '../progress.js'
 import { findStoppedDatabase } from '../wal/member-records.js'
+import { decodeRequest } from '../wal/operations.js'
 import { membersAtSnapshot, readSnapFile, type WalMember } from '../wal/wal-members.js'
 import { type SnapshotReport, verifySnapshot } from './verify.js'
 
@@ -49,6 +51,7 @@ export interface DatabaseInfo {
   readonly clusterVersion: string | undefined
   readonly members: readonly schema.MemberRecord[]
   readonly removedIds: readonly bigint[]
+  readonly alarms: readonly schema.AlarmRecord[]
 }
 
 export interface WalInfo {
@@ -69,6 +72,8 @@ export interface WalInfo {
   readonly snapFile: SnapFile | undefined
   /** The configuration changes after the newest Raft snapshot, committed or not. */
   readonly confChanges: readonly Entry[]
+  /** The alarm requests after the newest Raft snapshot, committed or not. */
+  readonly alarmRequests: readonly { readonly index: number; readonly request: AlarmRequest }[]
   /** The v2 API requests that the member replays at startup, without their values. */
   readonly v2Requests: readonly Pick<Request, 'Method' | 'Path'>[]
 }
@@ -123,6 +128,7 @@ async function readDatabaseInfo(file: string, files: Files): Promise<DatabaseInf
     storageVersion: (await database.get('meta', schema.metaKey.storageVersion))?.toString(),
     clusterVersion: (await database.get('cluster', schema.clusterKey.clusterVersion))?.toString(),
     members: await readMembers(database),
+    alarms: await decodeBucket(database, 'alarm', ({ key }) => schema.decodeAlarm(key)),
     removedIds: await decodeBucket(database, 'members_removed', ({ key }) =>
       schema.parseMemberHex(key.toString()),
     ),
@@ -136,7 +142,8 @@ async function readWalInfo(
   { snapDir, walDir }: { snapDir: string; walDir: string },
   files: Files,
 ): Promise<WalInfo> {
-  const keepsData = (entry: Entry): boolean => isConfChange(entry) || !!v2RequestOf(entry)
+  const keepsData = (entry: Entry): boolean =>
+    isConfChange(entry) || !!v2RequestOf(entry) || !!alarmRequestOf(entry)
   const options = { files, log: silentLog, keepsData }
   const records = await readWalSnapshots(walDir, options)
   const newest = records.at(-1) ?? { index: 0, term: 0 }
@@ -158,6 +165,10 @@ async function readWalInfo(
     snapshotMembers: await membersAtSnapshot(snapDir, newest, files),
     snapFile,
     confChanges: wal.entries.filter(isConfChange),
+    alarmRequests: wal.entries.flatMap((entry) => {
+      const request = alarmRequestOf(entry)
+      return request === undefined ? [] : [{ index: entry.Index, request }]
+    }),
     v2Requests: (replayed ?? wal).entries.flatMap((entry) => {
       const request = v2RequestOf(entry)
       return request === undefined ? [] : [{ Method: request.Method, Path: request.Path }]
@@ -166,6 +177,12 @@ async function readWalInfo(
 }
 
 const isConfChange = ({ Type }: Entry): boolean => Type === EntryType.EntryConfChange
+
+/** An alarm request has only a few numbers and a user name, so larger entries are not decoded. */
+const alarmEntryBytesMax = 512
+
+const alarmRequestOf = (entry: Entry): AlarmRequest | undefined =>
+  (entry.Data?.length ?? 0) <= alarmEntryBytesMax ? decodeRequest(entry)?.alarm : undefined
 
 const v2RequestOf = ({ Type, Data }: Entry): Request | undefined =>
   Type === EntryType.EntryNormal && Data !== undefined ? decodeV2Request(Data) : undefined
