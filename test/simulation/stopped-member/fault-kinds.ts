@@ -206,7 +206,12 @@ function lostWrite(
       await subject.stop()
       return subject
     },
-    repair: salvage,
+    async repair(drill, subject, remedy) {
+      await salvage(drill, subject, remedy)
+      // As the remedy says, the write stays lost.
+      await subject.start()
+      await drill.stop(subject)
+    },
   }
 }
 

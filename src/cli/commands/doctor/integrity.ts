@@ -42,7 +42,8 @@ async function describeRemedy(ctx: CommandContext, paths: CheckedPaths, inspecti
   }
   if (inspection.comparison?.records?.divergence === undefined) return recovery
   const comparison = await chooseComparison(ctx, paths, inspection)
-  return comparison === undefined ? recovery : `${comparison}\n${recovery}`
+  const limit = 'a salvage keeps these records as they are, and does not bring back a lost write'
+  return [comparison, recovery, limit].filter(Boolean).join('\n')
 }
 
 /** Up to 3.6, etcd ignores a Raft snapshot without a .snap file, as in a restored directory. */
@@ -146,7 +147,9 @@ function checkValues(records: RecordComparison | undefined): FileFinding {
     return failure('values', 'wrongValues', seen)
   }
   if (divergence !== undefined) {
-    const seen = `from revision ${divergence.revision} on, the database differs from what the WAL's requests write`
+    const seen =
+      `from revision ${divergence.revision} on, ` +
+      "the database differs from what the WAL's requests write"
     if (divergence.isCertain)
       return failure('values', 'wrongValues', `${seen}; it lacks a write or has an additional one`)
     const cause = 'a write is lost, or etcd has judged a permission or an alarm differently'

@@ -145,7 +145,9 @@ export function* checkAlarms({ alarms }: MemberExamination): Iterable<FileFindin
       result: 'failure',
       problem: 'corrupt',
       seen: `the alarm CORRUPT is active for member ${corrupt}, so etcd refuses all writes`,
-      remedy: `${doctor}, which compares the members; replace one that differs before you disarm the alarm`,
+      remedy:
+        `${doctor}, which compares the members; ` +
+        'replace one that differs before you disarm the alarm',
     }
   }
   if (noSpace !== '') {

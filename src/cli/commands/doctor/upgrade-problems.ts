@@ -150,7 +150,7 @@ function describeV2Data({ names, hasAccounts }: V2Data, clientUrl: string): File
     ...keys.map((key) => `  ${etcdctl} rm --recursive ${quoteForLocalShell(key)}`),
     hasAccounts && '  and its `user remove` and `role remove` commands for every user and role',
     clientUrl.startsWith('https:') &&
-      'add --ca-file, --cert-file and --key-file after --endpoints; they are the v2 certificate flags',
+      'for TLS, add the v2 flags --ca-file, --cert-file and --key-file after `etcdctl`',
     `then, for each member, ${snapshotRemedy}`,
     more !== '' && 'check the member again, and repeat these steps until no v2 key is left',
   ]

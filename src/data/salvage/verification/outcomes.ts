@@ -36,7 +36,7 @@ export class Outcomes {
   readonly #seenLeases = new Set<bigint>()
   /** The leases that `state` has, although the member may not have had them. */
   readonly #assumedLeases = new Set<bigint>()
-  /** The highest auth revision of a request so far, and that before the last change of the users. */
+  /** The highest auth revision of a request so far, and at the last change of the users. */
   #authRevisions = { newest: 0, outdated: 0 }
   #hasAuthDispute = false
 
