@@ -27,6 +27,7 @@ import {
   type RevisionRange,
 } from './report.js'
 import { findFirstLogged } from './verification/anchors.js'
+import { hasFallibleRead } from './verification/outcomes.js'
 import { type Divergence, verifyWrites } from './verification/verify-writes.js'
 
 export interface RecordComparison {
@@ -181,7 +182,11 @@ async function compareCommit(
   const differsAt =
     'differsAt' in replayed ? replayed.differsAt : Math.min(replayed.revision, revision) + 1
   const isCertain = !(await mayReplayDifferently(evidence))
-  return result({ loggedFrom, ...writes, divergence: { revision: differsAt, isCertain } })
+  let mayBeSkippedRead = false
+  for await (const requests of survey.log.requests({ after: 0, through: endIndex }))
+    mayBeSkippedRead ||= requests.some(({ request }) => hasFallibleRead(request))
+  const divergence = { revision: differsAt, isCertain, mayBeSkippedRead }
+  return result({ loggedFrom, ...writes, divergence })
 }
 
 /** Adds the stored records from revision `from` on that the recovery has replaced. */

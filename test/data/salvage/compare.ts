@@ -2,17 +2,7 @@
 import { compareWithLog } from '../../../src/data/salvage/compare-with-log.js'
 import { type Files, systemFiles } from '../../../src/platform/files.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
-import {
-  alarm,
-  compact,
-  createMember,
-  del,
-  grant,
-  type Member,
-  overwrite,
-  put,
-  puts,
-} from './member.js'
+import type { Member } from './member.js'
 
 const files: Files = {
   ...systemFiles,

@@ -28,7 +28,7 @@ export async function checkIntegrity(
     ...(wal === undefined ? [] : [checkLog(wal, inspection)]),
   ]
   if (comparison !== undefined && findings.every(({ result }) => result === 'ok'))
-    findings.push(checkValues(comparison.records))
+    findings.push(checkValues(comparison.records, inspection.database))
   if (findings.every(({ result }) => result === 'ok')) return findings
   const remedy = await describeRemedy(ctx, paths, inspection)
   return findings.map((finding) => (finding.result === 'ok' ? finding : { ...finding, remedy }))
@@ -135,7 +135,10 @@ function checkLog(
   return okFileFinding('log', `intact, up to entry ${lastIndex}${tornSuffix}`)
 }
 
-function checkValues(records: RecordComparison | undefined): FileFinding {
+function checkValues(
+  records: RecordComparison | undefined,
+  database: DatabaseInfo | undefined,
+): FileFinding {
   const incomplete = (seen: string) => ({ ...okFileFinding('values', seen), isIncomplete: true })
   if (records === undefined) return incomplete('the database could not be compared with the WAL')
   const { wrong, examples, divergence, doubtful, loggedFrom, completeFrom, revision } = records
@@ -150,9 +153,13 @@ function checkValues(records: RecordComparison | undefined): FileFinding {
     const seen =
       `from revision ${divergence.revision} on, ` +
       "the database differs from what the WAL's requests write"
-    if (divergence.isCertain)
+    // A skipped read does harm only if there are other members, which may not have skipped it.
+    const mayBeHarmless = divergence.mayBeSkippedRead && database?.members.length === 1
+    if (divergence.isCertain && !mayBeHarmless)
       return failure('values', 'wrongValues', `${seen}; it lacks a write or has an additional one`)
-    const cause = 'a write is lost, or etcd has judged a permission or an alarm differently'
+    const cause = mayBeHarmless
+      ? 'a write is lost, or etcd has applied a transaction whose read fails'
+      : 'a write is lost, or etcd has judged a permission or an alarm differently'
     return {
       step: 'values',
       result: 'warning',

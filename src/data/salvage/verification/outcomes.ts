@@ -75,7 +75,7 @@ export class Outcomes {
   assumeLeases(ids: Iterable<bigint>): void {
     if (this.#startIndex === 0) return
     for (const id of ids) {
-      if (this.#seenLeases.has(id)) continue
+      if (id === 0n || this.#seenLeases.has(id)) continue
       this.#seenLeases.add(id)
       if (this.state.lessor.has(id)) continue
       this.state.lessor.grant(id, 0)
@@ -163,6 +163,13 @@ function leasesOf(request: InternalRaftRequest): bigint[] {
   visitOperations(request, { onPut: ({ lease }) => lease !== '0' && ids.push(BigInt(lease)) })
   return ids
 }
+
+/**
+ * Returns whether the request is a transaction with a read that can fail. Up to etcd 3.6, a member
+ * skips the reads if no client waits for it, and then applies the writes regardless.
+ */
+export const hasFallibleRead = ({ txn }: InternalRaftRequest): boolean =>
+  txn !== undefined && readsBefore(txn, Number.POSITIVE_INFINITY)
 
 /** Returns whether the transaction reads a past revision below `revision`. */
 const readsBefore = ({ success, failure }: TxnRequest, revision: number): boolean =>

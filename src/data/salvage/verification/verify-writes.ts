@@ -19,13 +19,15 @@ import { LiveKeys } from '../replay/live-keys.js'
 import { readDependencies } from '../replay/replay.js'
 import { readSettings } from '../settings/stored-settings.js'
 import { confirms, findEntry } from './anchors.js'
-import { type OutcomeDeps, Outcomes } from './outcomes.js'
+import { hasFallibleRead, type OutcomeDeps, Outcomes } from './outcomes.js'
 
 export interface Divergence {
   /** The first revision whose records are not those of the log. */
   readonly revision: number
   /** It is false if a permission or an alarm can explain the difference. */
   readonly isCertain: boolean
+  /** Whether the member may have applied a transaction although one of its reads fails. */
+  readonly mayBeSkippedRead: boolean
 }
 
 export interface WriteVerification {
@@ -99,6 +101,7 @@ interface Progress {
   hasGuess: boolean
   /** Whether the member can have applied a request since the last anchor in another way. */
   hasDispute: boolean
+  mayBeSkippedRead: boolean
 }
 
 class Verifier {
@@ -126,13 +129,15 @@ class Verifier {
       confirmations: isLogComplete ? confirmationsMin : Number(isConfirmed),
       hasGuess: false,
       hasDispute: false,
+      mayBeSkippedRead: false,
     }
     this.#revision = start.revision
     const agrees = (await this.#applyEntries(start, progress)) && this.#revision === lastRevision
-    const { completeFrom, confirmations, hasGuess, hasDispute } = progress
+    const { completeFrom, confirmations, hasGuess, hasDispute, mayBeSkippedRead } = progress
     if (agrees) return { completeFrom }
     if (hasGuess || confirmations < confirmationsMin) return undefined
-    return { completeFrom, divergence: { revision: this.#revision + 1, isCertain: !hasDispute } }
+    const divergence = { revision: this.#revision + 1, isCertain: !hasDispute, mayBeSkippedRead }
+    return { completeFrom, divergence }
   }
 
   /** Returns false at the first entry that writes other records than the database has. */
@@ -172,6 +177,7 @@ class Verifier {
       const outcome = outcomes.applyWrite(logged)
       if (outcome === 'disputed' || (outcome === 'rejected' && (couldWrite || mayBeWriter())))
         progress.hasDispute = true
+      if (hasFallibleRead(request) && mayBeWriter()) progress.mayBeSkippedRead = true
     } else {
       const isAccepted = mayBeWriter()
       if (isAccepted) progress.hasGuess = true
@@ -185,7 +191,8 @@ class Verifier {
     if (written.length !== stored.length || !stored.every(isSame)) return false
     this.#revision++
     if (confirms(request, stored)) progress.confirmations++
-    if (writer === index) Object.assign(progress, { hasGuess: false, hasDispute: false })
+    if (writer === index)
+      Object.assign(progress, { hasGuess: false, hasDispute: false, mayBeSkippedRead: false })
     return true
   }
 

@@ -118,3 +118,21 @@ test('etcd is not said to fail on a database from before a Raft snapshot without
   const { rows } = await runDoctor(await createMember(puts(20), { stored: 5, snapshot: 15 }))
   expect(rows[0]?.seen).toContain('etcd starts and replays the old WAL')
 })
+
+test.each([
+  [1, 0, 'differentValues'],
+  [3, 1, 'wrongValues'],
+])(
+  'a transaction that was applied despite a failed read, with %i voters',
+  async (voters, code, problem) => {
+    const write = put('k', 'x')
+    const read = { key: Buffer.from('k'), revision: '99' }
+    const txn = { success: [{ request_range: read }, { request_put: write.put }] }
+    const storedRequests = [...puts(9), write, ...puts(12, 11)]
+    const member = await createMember([...puts(9), { txn }, ...puts(12, 11)], {
+      voters,
+      storedRequests,
+    })
+    expect(await runDoctor(member)).toMatchObject({ code, problems: [problem] })
+  },
+)

@@ -100,7 +100,7 @@ test('no healthy history differs, wherever its WAL begins', async () => {
     { weight: 3, arbitrary: fc.tuple(key, fc.nat(2), value).map((args) => txn(...args)) },
     { weight: 2, arbitrary: key.map(del) },
     lease.map(grant),
-    lease.map((id) => ({ lease_revoke: { ID: `${id}` } })),
+    fc.nat(3).map((id) => ({ lease_revoke: { ID: `${id}` } })),
     fc.nat(20).map(compact),
     fc.oneof(key.map(permit), fc.constantFrom(alarm(1), alarm(2), alarm(2), alarm(2))),
   )
