@@ -3,7 +3,7 @@
 // optional read, none of the requests needs a leader, so this also works without a quorum.
 // `assessCluster` interprets the results.
 
-import type { Clock } from '../../platform/clock.js'
+import type { Clock, Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -204,7 +204,10 @@ const portCheckIntervalMs = 20
  * A call normally waits for a server to come up. For a query of one member, a closed port is
  * already the result, so `signal` aborts as soon as one is detected. The caller cancels `timer`.
  */
-export function abortOnClosedPort(clock: Clock, getConnection: () => Connection | undefined) {
+export function abortOnClosedPort(
+  clock: Clock,
+  getConnection: () => Connection | undefined,
+): { signal: AbortSignal; timer: Timer } {
   const controller = new AbortController()
   const timer = clock.every(portCheckIntervalMs, () => {
     if (isPortClosed(getConnection()?.lastConnectError)) controller.abort()
