@@ -1,5 +1,5 @@
 // This module prepares `snapshot restore` for a moment of a continuous backup: it saves the moment
-// as a snapshot file, describes it, and bases --bump-revision on all that the backup knows.
+// as a snapshot file, describes it, and bases the new revision on all that the backup knows.
 
 import { isBeingWritten } from '../../../data/backup/chain/activity.js'
 import { highestRevisionOf, readChain } from '../../../data/backup/chain/chain.js'
@@ -15,6 +15,7 @@ import { saveMomentAsSnapshot } from '../../../data/keyspace/sources/save-source
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { KeyReader } from '../../../data/snapshot/keys/key-reader.js'
 import { parseInitialMembers, type RestoreOptions } from '../../../data/snapshot/member/restore.js'
+import { findStartRevisionProblem } from '../../../data/snapshot/member/start-revision.js'
 import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/terminal/progress-line.js'
@@ -49,6 +50,7 @@ export async function prepareRestore(
   try {
     if (memberCount > 1 && restore.bumpRevision > 0) await requireStoppedBackup(ctx, spec)
     const saved = await saveMomentAsSnapshot(tempFile, spec, ctx, { memberCount, confirmUsers })
+    checkStartRevision(restore, saved, ctx.clock.wall())
     const summary = await summarize(saved)
     const history = describeEarlierHistory(saved.chain, { path: spec.path, history: saved.history })
     const bump = raiseBump(restore, saved, { memberCount })
@@ -71,8 +73,22 @@ async function requireStoppedBackup(ctx: CommandContext, { path }: MomentSpec): 
   const problem =
     `${path} is still being written, ` +
     'so --bump-revision could give each member a different revision'
-  const advice = 'stop `backup follow` until all members are restored'
+  const advice = 'use --start-revision, or stop `backup follow` until all members are restored'
   throw new CommandError(`nothing restored: ${problem}; ${advice}`)
+}
+
+const highestSeenRevision = ({ chain, moment }: ResolvedMoment): number =>
+  Math.max(highestRevisionOf(chain), moment.revision)
+
+function checkStartRevision(
+  { startRevision }: RestoreOptions,
+  saved: ResolvedMoment,
+  nowMs: number,
+): void {
+  if (startRevision === undefined) return
+  const known = { revision: highestSeenRevision(saved), holder: 'the backup' }
+  const problem = findStartRevisionProblem(startRevision, known, nowMs)
+  if (problem !== undefined) throw new CommandError(problem)
 }
 
 async function summarize(saved: ResolvedMoment): Promise<string> {
@@ -86,12 +102,12 @@ async function summarize(saved: ResolvedMoment): Promise<string> {
 /** Returns the amount for --bump-revision, counted from the highest revision of the backup. */
 function raiseBump(
   { bumpRevision }: RestoreOptions,
-  { chain, moment }: ResolvedMoment,
+  saved: ResolvedMoment,
   { memberCount }: { memberCount: number },
 ): { amount: number; notices: string[] } {
   if (bumpRevision === 0) return { amount: 0, notices: [] }
-  const highest = Math.max(highestRevisionOf(chain), moment.revision)
-  const amount = bumpRevision + highest - moment.revision
+  const highest = highestSeenRevision(saved)
+  const amount = bumpRevision + highest - saved.moment.revision
   const notices: string[] = []
   if (amount > bumpRevision) {
     notices.push(

@@ -6,11 +6,13 @@ import { parseS3Location } from '../../../data/s3/location.js'
 import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
 import {
   findBumpProblem,
+  parseInitialMembers,
   type RestoreOptions,
   restoreDefaults,
   restoreSnapshot,
 } from '../../../data/snapshot/member/restore.js'
-import { parseLocalPath, parseUint64 } from '../../framework/arguments/flag-values.js'
+import { clockRevisionAt, startRevisionAt } from '../../../data/snapshot/member/start-revision.js'
+import { parseLocalPath, parseUint64, ValueError } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   CommandError,
@@ -25,6 +27,8 @@ import type { RestoreReport } from './restore-backup.js'
 export interface RestoreCommandOptions {
   file: string
   restore: RestoreOptions
+  /** Whether the start revision is still to be read from the clock. */
+  startsAtClock: boolean
   /** Whether to accept other users and roles than the moment of a backup had. */
   yes: boolean
 }
@@ -68,6 +72,11 @@ export const restoreCommand = defineCommand({
       )
       .option('--bump-revision <uint>', 'amount to add to the latest revision', parseUint64, 0n)
       .option('--mark-compacted', 'mark all revisions up to the bumped one as compacted', false)
+      .option(
+        '--start-revision <revision>',
+        'start at this revision, compacted up to it; `clock`: microseconds since 1970',
+        parseStartRevision,
+      )
       .option(...yesFlag)
       .option(
         '--initial-memory-map-size <uint>',
@@ -94,15 +103,18 @@ export const restoreCommand = defineCommand({
       // A `bumpRevision` that would overflow the revision is rejected later, once the snapshot's
       // last revision is known.
       bumpRevision: Number(flags.bumpRevision),
+      // `run` replaces the 0 with the clock's revision.
+      startRevision: flags.startRevision === 'clock' ? 0 : flags.startRevision,
     }
     const problem = findBumpProblem(restore)
     if (problem !== undefined) throw new UsageError(problem)
-    return { file, restore, yes: flags.yes }
+    return { file, restore, startsAtClock: flags.startRevision === 'clock', yes: flags.yes }
   },
-  async run(ctx, { file, restore, yes }) {
+  async run(ctx, { file, restore: given, startsAtClock, yes }) {
+    const restore = startsAtClock ? withClockRevision(given, ctx.clock.wall()) : given
     // Catch Ctrl-C, so that the partly restored directory is removed before the command exits.
     ctx.catchInterrupts()
-    const { files, signal } = ctx
+    const { files, clock, signal } = ctx
     const log = createEtcdutlLog(ctx)
     const report: RestoreReport = { warnings: [] }
     try {
@@ -113,6 +125,7 @@ export const restoreCommand = defineCommand({
           withSpinner(ctx, `Restoring ${file}`, (showProgress) =>
             restoreSnapshot(snapshot, options, {
               files,
+              clock,
               signal,
               ...(log && { log }),
               progress: ({ readBytes, totalBytes }) =>
@@ -133,6 +146,21 @@ export const restoreCommand = defineCommand({
   },
 })
 
+function parseStartRevision(text: string): number | 'clock' {
+  if (text === 'clock') return text
+  if (!/^\d{1,20}$/.test(text)) throw new ValueError('must be a revision or `clock`')
+  return Number(text)
+}
+
+function withClockRevision(restore: RestoreOptions, nowMs: number): RestoreOptions {
+  if (parseInitialMembers(restore).length === 1)
+    return { ...restore, startRevision: clockRevisionAt(nowMs) }
+  throw new UsageError(
+    '--start-revision clock would give each member a different revision; ' +
+      `restore every member with --start-revision ${startRevisionAt(nowMs, 0)}`,
+  )
+}
+
 /**
  * The default of --initial-memory-map-size. etcd memory-maps the file, but tsctl reads it, so the
  * flag is ignored.
@@ -146,7 +174,12 @@ const memoryMapBytes = 10n * 1024n ** 3n
  */
 async function withSnapshotFile<T>(
   ctx: CommandContext,
-  { file, restore, yes, report }: RestoreCommandOptions & { report: RestoreReport },
+  {
+    file,
+    restore,
+    yes,
+    report,
+  }: Omit<RestoreCommandOptions, 'startsAtClock'> & { report: RestoreReport },
   work: (file: string, options: RestoreOptions) => Promise<T>,
 ): Promise<T> {
   const { parseBackupSpec } = await import('../../../data/keyspace/sources/save-source.js')

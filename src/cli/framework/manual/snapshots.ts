@@ -118,6 +118,10 @@ restored to the same revision, such as /backup/prod@h1:1756, so for several memb
 is refused and its revision is printed. Users and roles are those of the backup's last snapshot
 before that revision. If that snapshot is lost and its users differ from those of the snapshot that
 replaces it, the restore needs a confirmation or --yes.
+Clients may have seen revisions that the snapshot lacks. With --start-revision, none is used again:
+the member starts at that revision, and all earlier ones are compacted. \`clock\` is the time in
+microseconds since 1970, which is also above the revisions of every earlier restore. Several members
+need the same number, so for them \`clock\` is refused and the number is printed.
 - restore a single member
 < tsctl snapshot save backup.db
 $ tsctl snapshot restore backup.db --data-dir restored.etcd
@@ -126,6 +130,6 @@ $ tsctl snapshot restore backup.db --name m1 --data-dir m1.etcd \\
 $   --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 \\
 $   --initial-advertise-peer-urls http://10.0.0.1:2380
 - avoid reusing revisions, for clients that cache them, such as Kubernetes
-$ tsctl snapshot restore backup.db --data-dir later.etcd --bump-revision 1000000000 --mark-compacted
+$ tsctl snapshot restore backup.db --data-dir later.etcd --start-revision clock
 * An existing data directory is never overwritten; the exit code is then 1.
 `

@@ -12,8 +12,12 @@ interface RebuildOptions {
   members: readonly schema.MemberRecord[]
   /** The position of the last log entry that the new cluster starts with. */
   raft: { index: number; term: number }
-  /** The amount to add to the last revision; 0 leaves the revisions unchanged. */
-  bumpRevision: number
+  /**
+   * Returns the revision at which the new store starts, compacted up to there, or undefined to
+   * leave the revisions unchanged. A compaction can have removed the last records, so
+   * `compactRevision` may be the higher one.
+   */
+  chooseRevision(source: { lastRevision: number; compactRevision: number }): number | undefined
   /**
    * Resolves when the source file has been verified. The new file becomes a valid database only
    * after that, and never if this promise rejects.
@@ -41,6 +45,7 @@ class DatabaseCopier {
    * The revision of the last record copied from the `key` bucket, which is copied before `meta`.
    */
   #lastRevision = 1
+  #newRevisionKey: Buffer | undefined
   #readBytes = 0
 
   constructor(database: Database, options: RebuildOptions) {
@@ -89,8 +94,13 @@ class DatabaseCopier {
       for (const leaf of leaves) if (leaf.count > 0) this.#lastRevision = this.#lastRevisionIn(leaf)
       yield leaves
     }
-    if (this.#options.bumpRevision > 0)
-      yield [{ key: this.#bumpedRevisionKey(), value: Buffer.alloc(0) }]
+    const revision = this.#options.chooseRevision({
+      lastRevision: this.#lastRevision,
+      compactRevision: await readCompactRevision(this.#database),
+    })
+    if (revision === undefined) return
+    this.#newRevisionKey = schema.encodeRevision(revision, 0)
+    yield [{ key: this.#newRevisionKey, value: Buffer.alloc(0) }]
   }
 
   /** Returns the revision of the last record in `leaf`. */
@@ -109,31 +119,28 @@ class DatabaseCopier {
     for await (const leaf of this.#database.leaves('meta')) {
       for (const item of leaf) items.set(item.key.toString('latin1'), item)
     }
-    const { raft, bumpRevision } = this.#options
+    const { raft } = this.#options
     const replacements: Item[] = [
       { key: schema.metaKey.consistentIndex, value: schema.encodeUint64(raft.index) },
       { key: schema.metaKey.term, value: schema.encodeUint64(raft.term) },
     ]
-    // Schedule a compaction at the bumped revision. A server executes a scheduled compaction at
+    // Schedule a compaction at the new revision. A server executes a scheduled compaction at
     // startup, so reads of all older revisions then fail as compacted.
-    if (bumpRevision > 0) {
+    if (this.#newRevisionKey !== undefined) {
       replacements.push({
         key: schema.metaKey.scheduledCompactRevision,
-        value: this.#bumpedRevisionKey(),
+        value: this.#newRevisionKey,
       })
     }
     for (const item of replacements) items.set(Buffer.from(item.key).toString('latin1'), item)
     yield [...items.values()].sort((a, b) => Buffer.compare(a.key, b.key))
     await this.#options.verified
   }
+}
 
-  #bumpedRevisionKey(): Buffer {
-    const main = this.#lastRevision + this.#options.bumpRevision
-    if (Number.isSafeInteger(main)) return schema.encodeRevision(main, 0)
-    throw new SnapshotError(
-      `--bump-revision would result in revision ${main}, which exceeds the maximum`,
-    )
-  }
+async function readCompactRevision(database: Database): Promise<number> {
+  const value = await database.get('meta', schema.metaKey.scheduledCompactRevision)
+  return (value && schema.decodeRevision(value)?.main) ?? 0
 }
 
 async function* once<T>(batch: T): AsyncGenerator<T> {

@@ -11,6 +11,7 @@
 // removed.
 
 import path from 'node:path'
+import { type Clock, systemClock } from '../../../platform/clock.js'
 import type { FileHandle, Files } from '../../../platform/files.js'
 import { type Log, silentLog } from '../../../platform/log.js'
 import {
@@ -35,6 +36,7 @@ import { unpackSnapshot } from '../file/compressed.js'
 import { diagnoseFile } from '../file/diagnose-file.js'
 import { digestMismatchMessage, hasDigest, readDigest } from '../file/digest.js'
 import { rebuildDatabase } from './rebuild.js'
+import { findStartRevisionProblem } from './start-revision.js'
 
 export interface RestoreOptions extends BootstrapConfig {
   /** The default is NAME.etcd. */
@@ -53,6 +55,11 @@ export interface RestoreOptions extends BootstrapConfig {
    * `bumpRevision`.
    */
   markCompacted: boolean
+  /**
+   * The revision at which the restored store starts, compacted up to there. It must be above the
+   * snapshot's revision, and excludes `bumpRevision`.
+   */
+  startRevision?: number | undefined
 }
 
 /** The default values of the restore flags. */
@@ -68,6 +75,8 @@ export const restoreDefaults: RestoreOptions = {
 
 interface RestoreDeps {
   files: Files
+  /** Used to suggest a start revision. The default is the system's clock. */
+  clock?: Clock
   /** By default nothing is logged. */
   log?: Log
   /** Reports how many bytes of the database have been read, and its total size. */
@@ -85,12 +94,16 @@ export interface RestoredMember {
 }
 
 /**
- * Returns an error message unless `bumpRevision` and `markCompacted` are both set or both unset.
- * The text is etcd's, including its misspelling of --bump-revision. This is the only flag check
- * that is a usage error (exit code 128).
+ * Returns an error message unless `bumpRevision`, `markCompacted` and `startRevision` agree. Where
+ * etcd has the check, the text is etcd's, including its misspelling of --bump-revision. These are
+ * the only flag checks that are usage errors (exit code 128).
  */
 export function findBumpProblem(options: RestoreOptions): string | undefined {
-  const { bumpRevision, markCompacted } = options
+  const { bumpRevision, markCompacted, startRevision } = options
+  if (startRevision !== undefined) {
+    if (!Number.isInteger(startRevision)) return '--start-revision must be a whole number'
+    return bumpRevision > 0 ? '--start-revision and --bump-revision exclude each other' : undefined
+  }
   const isComplete = bumpRevision > 0 === markCompacted
   return isComplete ? undefined : '--mark-compacted required if --revision-bump > 0'
 }
@@ -246,8 +259,8 @@ async function writeDataDir(
   file: string,
   { memberId, clusterId: cluster, members }: RestoredMember,
   { dataDir, snapDir, walDir }: RestorePaths,
-  { bumpRevision, verified }: RestoreOptions & { verified: Promise<void> },
-  { files, log = silentLog, progress, signal }: RestoreDeps,
+  { verified, ...options }: RestoreOptions & { verified: Promise<void> },
+  { files, log = silentLog, clock = systemClock, progress, signal }: RestoreDeps,
 ): Promise<void> {
   await files.makeDir(snapDir)
   const raft = { index: members.length, term: 1 }
@@ -255,7 +268,14 @@ async function writeDataDir(
   await rebuildDatabase(
     file,
     dbFile,
-    { members, raft, bumpRevision, verified, progress, signal },
+    {
+      members,
+      raft,
+      verified,
+      progress,
+      signal,
+      chooseRevision: (source) => chooseRevision(source, options, clock),
+    },
     files,
   )
   const wal = await createWal(walDir, { nodeId: memberId, clusterId: cluster }, { files, log })
@@ -272,6 +292,25 @@ async function writeDataDir(
   }
   const dirs = [snapDir, walDir, path.dirname(walDir), path.join(dataDir, 'member'), dataDir]
   for (const dir of [...dirs, path.dirname(path.resolve(dataDir))]) await files.syncDir(dir)
+}
+
+function chooseRevision(
+  { lastRevision, compactRevision }: { lastRevision: number; compactRevision: number },
+  { startRevision, bumpRevision }: RestoreOptions,
+  clock: Clock,
+): number | undefined {
+  if (startRevision !== undefined) {
+    const known = { revision: Math.max(lastRevision, compactRevision), holder: 'the snapshot' }
+    const problem = findStartRevisionProblem(startRevision, known, clock.wall())
+    if (problem !== undefined) throw new SnapshotError(problem)
+    return startRevision
+  }
+  if (bumpRevision === 0) return undefined
+  const revision = lastRevision + bumpRevision
+  if (Number.isSafeInteger(revision)) return revision
+  throw new SnapshotError(
+    `--bump-revision would result in revision ${revision}, which exceeds the maximum`,
+  )
 }
 
 const confStateOfVoters = (members: readonly MemberRecord[]): ConfState =>

@@ -11,6 +11,7 @@ import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import { addSnapshot, changesFrom } from '../../../data/backup/changes.js'
+import { recordedFile } from '../../../data/snapshot/snapshot-files.js'
 import { type RunOptions, run } from '../../framework/run.js'
 
 const start = Date.parse('2026-12-23T14:00:00Z')
@@ -350,4 +351,40 @@ test('a file that is named like an archive is saved with a warning', async () =>
   await writeBackup('b')
   const stderr = expect.stringContaining('D/new.db.gz is not compressed')
   expect(await cli('snapshot save D/new.db.gz --from D/b')).toMatchObject({ code: 0, stderr })
+})
+
+describe('--start-revision', () => {
+  const clockRevision = (start + 10 * minuteMs) * 1000
+  const advice = `restore every member with --start-revision ${clockRevision}\n`
+  const members =
+    '--name a --initial-cluster a=http://localhost:2380,b=http://localhost:2381 ' +
+    '--initial-advertise-peer-urls http://localhost:2380'
+  const restoredRevision = async (): Promise<unknown> =>
+    JSON.parse((await cli('snapshot status D/new/member/snap/db -w json')).stdout).revision
+
+  test.each([
+    ['D/b@3 --start-revision 5', 5],
+    ['D/b@3 --start-revision clock --mark-compacted', clockRevision],
+    [`D/b@h1:3 --start-revision 900 ${members}`, 900],
+    [`${recordedFile} --start-revision 118`, 118],
+  ])('%s starts at %d', async (args, revision) => {
+    await writeBackup('b')
+    expect((await restore(args)).code).toBe(0)
+    expect(await restoredRevision()).toBe(revision)
+  })
+
+  test.each([
+    ['D/b@3 --start-revision 4', `the backup has reached revision 4; ${advice}`],
+    [`${recordedFile} --start-revision 117`, `the snapshot has reached revision 117; ${advice}`],
+    [`${recordedFile} --start-revision ${2 ** 53 - 1}`, `well below 2^53; ${advice}`],
+    [`${recordedFile} --start-revision clock ${members}`, `a different revision; ${advice}`],
+    ['D/b --start-revision 9 --bump-revision 1 --mark-compacted', 'exclude each other'],
+    ['D/b --start-revision now', 'must be a revision or `clock`'],
+  ])('%s is refused', async (args, message) => {
+    await writeBackup('b')
+    const { code, stderr } = await restore(args)
+    expect(stderr).toContain(message)
+    expect(code).not.toBe(0)
+    expect(await readdir(dir)).toEqual(['b'])
+  })
 })

@@ -1,0 +1,42 @@
+// This module chooses the revision at which a restored cluster starts. It is the time in
+// microseconds since 1970. No cluster writes a million revisions a second, so a later restore
+// starts above every revision that an earlier one has led to, even if nothing records them.
+
+/** The clock reaches this in the year 2223. It leaves 10^15 revisions below 2^53. */
+export const startRevisionMax = 8e15
+
+/** A machine that has lost its time reports an earlier date than this, usually 1970. */
+const plausibleTimeMsMin = Date.UTC(2020, 0)
+
+/** More revisions than a cluster writes between its last backup and its failure. */
+const revisionMargin = 1e9
+
+export const clockRevisionAt = (nowMs: number): number => Math.floor(nowMs * 1000)
+
+/** Returns the clock's revision, or one far above `highestKnownRevision` if the clock is wrong. */
+export function startRevisionAt(nowMs: number, highestKnownRevision: number): number {
+  const revision = clockRevisionAt(nowMs)
+  const isUsable =
+    nowMs >= plausibleTimeMsMin && revision > highestKnownRevision && revision <= startRevisionMax
+  return isUsable ? revision : highestKnownRevision + revisionMargin
+}
+
+/**
+ * Returns why `startRevision` cannot be used, and a revision that can. `known` is the highest
+ * revision that clients may have seen, and what has it, such as "the snapshot".
+ */
+export function findStartRevisionProblem(
+  startRevision: number,
+  known: { revision: number; holder: string },
+  nowMs: number,
+): string | undefined {
+  if (startRevision > known.revision && startRevision <= startRevisionMax) return undefined
+  const problem =
+    startRevision > startRevisionMax
+      ? `--start-revision must be at most ${startRevisionMax}, to stay well below 2^53`
+      : `--start-revision ${startRevision} would reuse revisions, ` +
+        `because ${known.holder} has reached revision ${known.revision}`
+  const usable = startRevisionAt(nowMs, known.revision)
+  if (usable > startRevisionMax) return `${problem}; use --bump-revision instead`
+  return `${problem}; restore every member with --start-revision ${usable}`
+}

@@ -1,0 +1,15 @@
+// Tests the choice of the revision at which a restored cluster starts.
+import { expect, test } from 'vitest'
+import { startRevisionAt } from '../../../../src/data/snapshot/member/start-revision.js'
+
+const nowMs = Date.parse('2026-12-23T14:00:00Z')
+
+test.each([
+  ['a correct clock', nowMs, 117, nowMs * 1000],
+  ['a restore one second ago', nowMs, (nowMs - 1000) * 1000, nowMs * 1000],
+  ['a clock behind the last restore', nowMs, nowMs * 1000, nowMs * 1000 + 1e9],
+  ['a clock that began at 1970', 5000, 117, 1e9 + 117],
+  ['a clock in the year 2300', Date.UTC(2300, 0), 117, 1e9 + 117],
+])('the start revision with %s', (_, timeMs, highest, expected) => {
+  expect(startRevisionAt(timeMs, highest)).toBe(expected)
+})
