@@ -23,6 +23,11 @@ export interface FileStat {
   posix?: { uid: number; gid: number; device: bigint; allocatedBytes: number }
 }
 
+export interface FileOwner {
+  readonly uid: number
+  readonly gid: number
+}
+
 export interface FileSystemStat {
   /** The space that any user can allocate. */
   availableBytes: number
@@ -59,6 +64,8 @@ export interface Files {
    * owners.
    */
   copyOwner?(from: string, to: string): Promise<void>
+  /** Changes the owner or the permission bits. It is absent if the implementation has neither. */
+  setAccess?(file: string, access: { owner?: FileOwner; mode?: number | undefined }): Promise<void>
   /** Describes the file system that holds `dir`. It is absent if the files are on no disk. */
   statFileSystem?(dir: string): Promise<FileSystemStat>
   /** The system's file locks. They are absent if no other process can use these files. */
@@ -123,6 +130,10 @@ export const systemFiles: Files = {
   async copyOwner(from, to) {
     const { uid, gid } = await fs.stat(from)
     await fs.chown(to, uid, gid)
+  },
+  async setAccess(file, { owner, mode }) {
+    if (owner !== undefined) await fs.chown(file, owner.uid, owner.gid)
+    if (mode !== undefined) await fs.chmod(file, mode)
   },
   async statFileSystem(dir) {
     const { bsize, bavail, bfree, files, ffree } = await fs.statfs(dir).catch(rethrowWithPath(dir))

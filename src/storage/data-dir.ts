@@ -17,6 +17,7 @@ import type { Log } from '../platform/log.js'
 import { acquireLock, currentProcessOwner, type LockOwner } from './dir-lock.js'
 import { DataDirError, toDataDirError } from './errors.js'
 import { describeHolder, findFileLockedByEtcd } from './etcd-lock.js'
+import { checkNotBeingReplaced, keptMemberPattern } from './replacement-marker.js'
 import { parseSegmentName, tempSegmentName } from './wal/segment.js'
 
 export { DataDirError } from './errors.js'
@@ -71,6 +72,7 @@ export async function openDataDir(dir: string, options: DataDirOptions): Promise
   const owner = options.owner ?? (await currentProcessOwner(files))
   const unlock = await acquireLock(`${memberDir}/tsctl.lock`, owner, files)
   try {
+    await checkNotBeingReplaced({ dataDir: dir, walDir }, files)
     await checkNotUsedByEtcd(paths, options)
     await removeLeftovers(paths, files)
     const contents = await checkComplete(paths, options)
@@ -105,7 +107,9 @@ async function checkDirEntries(paths: Paths, { files, log }: DataDirOptions): Pr
     )
   }
   const knownNames = new Set([...ignoredNames, 'member', 'fixtures'])
-  const unknownNames = names.filter((name) => !knownNames.has(name) && `${dir}/${name}` !== walDir)
+  const unknownNames = names.filter(
+    (name) => !knownNames.has(name) && !keptMemberPattern.test(name) && `${dir}/${name}` !== walDir,
+  )
   if (unknownNames.length > 0)
     log.warn('found unexpected files in the data directory', { dir, names: unknownNames })
   await listIfExists(walDir, 'wal-dir', files)

@@ -91,7 +91,7 @@ export function parseS3Location(text: string): S3Location | undefined {
 export function withBuckets(files: Files, loadBucketFiles: () => Promise<Files>): Files {
   const filesFor = async (file: string): Promise<Files> =>
     parseS3Location(file) === undefined ? files : loadBucketFiles()
-  const { copyOwner, statFileSystem, locks } = files
+  const { copyOwner, setAccess, statFileSystem, locks } = files
   return {
     open: async (file, mode) => (await filesFor(file)).open(file, mode),
     readFile: async (file) => (await filesFor(file)).readFile(file),
@@ -104,6 +104,7 @@ export function withBuckets(files: Files, loadBucketFiles: () => Promise<Files>)
     remove: async (file) => (await filesFor(file)).remove(file),
     syncDir: async (dir) => (await filesFor(dir)).syncDir(dir),
     ...(copyOwner && { copyOwner: copyOwner.bind(files) }),
+    ...(setAccess && { setAccess: setAccess.bind(files) }),
     ...(statFileSystem && { statFileSystem: statFileSystem.bind(files) }),
     ...(locks && { locks }),
   }

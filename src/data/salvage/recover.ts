@@ -1,13 +1,12 @@
 // This module recovers a data directory or a single file, and adds the losses that follow from the
 // kind of source: a log that may lack its end, or a snapshot that fails its checksum.
 import type { Files } from '../../platform/files.js'
-import { decodeMember, type MemberRecord } from '../../storage/schema.js'
+import type { MemberRecord } from '../../storage/schema.js'
 import { blockSize, hasDigest, readDigest } from '../snapshot/file/digest.js'
 import { chooseRecovery, withLostRange, withUnknownEnd } from './choose.js'
-import { readBucketOrOlder } from './database/commits.js'
 import { SuspectValues } from './database/suspect-values.js'
 import type { Evidence, Recovery } from './evidence.js'
-import { findCluster } from './log/cluster.js'
+import { findClusterIn } from './log/cluster.js'
 import { findLogEnd } from './log/log-end.js'
 import { isExact, type Losses } from './report.js'
 
@@ -24,13 +23,7 @@ export async function recoverMember(
   evidence: Evidence,
   files: Files,
 ): Promise<{ recovery: Recovery; member: MemberRecord | undefined }> {
-  const [commit] = evidence.commits
-  const bucket = commit && (await readBucketOrOlder(evidence, commit, 'members'))
-  const stored = {
-    members: bucket?.items.flatMap(({ value }) => decodeMember(`${value}`) ?? []) ?? [],
-    index: commit?.consistentIndex ?? 0,
-  }
-  const { members, local: member } = await findCluster(evidence.survey, { ...dirs, stored }, files)
+  const { members, local: member } = await findClusterIn(evidence, dirs.snapDir, files)
   const voterCount = members.filter(({ isLearner }) => !isLearner).length
   const facts = {
     ...dirs,

@@ -72,11 +72,7 @@ export async function withStoppedMember<T>(
       action({ files, clock, signal, timeoutMs, progress, assumesStopped }),
     )
   try {
-    return await run(ctx.env.TSCTL_ASSUME_STOPPED === '1').catch(async (error) => {
-      if (!(error instanceof UnknownUseError)) throw error
-      await confirmStopped(ctx, error)
-      return run(true)
-    })
+    return await confirmingStopped(ctx, run)
   } catch (error) {
     if (!signal.aborted) throw error
     throw new CommandError('interrupted, nothing was changed', {
@@ -84,6 +80,18 @@ export async function withStoppedMember<T>(
       cause: error,
     })
   }
+}
+
+/** Calls `run`, and calls it again if only the user can tell that the member is stopped. */
+export function confirmingStopped<T>(
+  ctx: CommandContext,
+  run: (assumesStopped: boolean) => Promise<T>,
+): Promise<T> {
+  return run(ctx.env.TSCTL_ASSUME_STOPPED === '1').catch(async (error) => {
+    if (!(error instanceof UnknownUseError)) throw error
+    await confirmStopped(ctx, error)
+    return run(true)
+  })
 }
 
 /** Throws unless an interactive user confirms that the member is stopped. */

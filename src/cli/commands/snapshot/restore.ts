@@ -5,6 +5,7 @@ import path from 'node:path'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
 import {
+  dataDirOf,
   findBumpProblem,
   parseInitialMembers,
   type RestoreOptions,
@@ -29,6 +30,8 @@ export interface RestoreCommandOptions {
   restore: RestoreOptions
   /** Whether the start revision is still to be read from the clock. */
   startsAtClock: boolean
+  /** Whether to replace the member in an existing data directory. */
+  replaces: boolean
   /** Whether to accept other users and roles than the moment of a backup had. */
   yes: boolean
 }
@@ -77,6 +80,7 @@ export const restoreCommand = defineCommand({
         'start at this revision, compacted up to it; `clock`: microseconds since 1970',
         parseStartRevision,
       )
+      .option('--replace', 'restore into an existing --data-dir, and keep its old files', false)
       .option(...yesFlag)
       .option(
         '--initial-memory-map-size <uint>',
@@ -108,31 +112,39 @@ export const restoreCommand = defineCommand({
     }
     const problem = findBumpProblem(restore)
     if (problem !== undefined) throw new UsageError(problem)
-    return { file, restore, startsAtClock: flags.startRevision === 'clock', yes: flags.yes }
+    return {
+      file,
+      restore,
+      startsAtClock: flags.startRevision === 'clock',
+      replaces: flags.replace,
+      yes: flags.yes,
+    }
   },
-  async run(ctx, { file, restore: given, startsAtClock, yes }) {
+  async run(ctx, { file, restore: given, startsAtClock, replaces, yes }) {
     const restore = startsAtClock ? withClockRevision(given, ctx.clock.wall()) : given
     // Catch Ctrl-C, so that the partly restored directory is removed before the command exits.
     ctx.catchInterrupts()
     const { files, clock, signal } = ctx
     const log = createEtcdutlLog(ctx)
     const report: RestoreReport = { warnings: [] }
-    try {
-      const { dataDir } = await withSnapshotFile(
-        ctx,
-        { file, restore, yes, report },
-        (snapshot, options) =>
-          withSpinner(ctx, `Restoring ${file}`, (showProgress) =>
-            restoreSnapshot(snapshot, options, {
-              files,
-              clock,
-              signal,
-              ...(log && { log }),
-              progress: ({ readBytes, totalBytes }) =>
-                showProgress({ doneBytes: readBytes, totalBytes }),
-            }),
-          ),
+    const restoreNew = (source: string, target: RestoreOptions): Promise<unknown> =>
+      withSnapshotFile(ctx, { file: source, restore: target, yes, report }, (snapshot, options) =>
+        withSpinner(ctx, `Restoring ${file}`, (showProgress) =>
+          restoreSnapshot(snapshot, options, {
+            files,
+            clock,
+            signal,
+            ...(log && { log }),
+            progress: ({ readBytes, totalBytes }) =>
+              showProgress({ doneBytes: readBytes, totalBytes }),
+          }),
+        ),
       )
+    const dataDir = dataDirOf(restore)
+    try {
+      if (replaces)
+        await restoreInPlace(ctx, { file, restore: { ...restore, dataDir } }, restoreNew)
+      else await restoreNew(file, restore)
       // The moment that a time or the end of a backup stood for is the result, not a notice.
       if (report.summary !== undefined) ctx.writeStderr(`${report.summary}\n`)
       for (const warning of report.warnings) ctx.warning(warning)
@@ -145,6 +157,20 @@ export const restoreCommand = defineCommand({
     }
   },
 })
+
+async function restoreInPlace(
+  ctx: CommandContext,
+  { file, restore }: { file: string; restore: RestoreOptions & { dataDir: string } },
+  restoreNew: (source: string, target: RestoreOptions) => Promise<unknown>,
+): Promise<void> {
+  const { replaceMember } = await import('../../../data/snapshot/replace/replace.js')
+  const { confirmingStopped } = await import('../defrag/offline.js')
+  const { files, clock, signal } = ctx
+  const keptPaths = await confirmingStopped(ctx, (assumesStopped) =>
+    replaceMember(file, restore, { files, clock, signal, assumesStopped, restore: restoreNew }),
+  )
+  for (const keptPath of keptPaths) ctx.writeStderr(`the old files are kept in ${keptPath}\n`)
+}
 
 function parseStartRevision(text: string): number | 'clock' {
   if (text === 'clock') return text
@@ -179,12 +205,12 @@ async function withSnapshotFile<T>(
     restore,
     yes,
     report,
-  }: Omit<RestoreCommandOptions, 'startsAtClock'> & { report: RestoreReport },
+  }: Pick<RestoreCommandOptions, 'file' | 'restore' | 'yes'> & { report: RestoreReport },
   work: (file: string, options: RestoreOptions) => Promise<T>,
 ): Promise<T> {
   const { parseBackupSpec } = await import('../../../data/keyspace/sources/save-source.js')
   const backupSpec = await parseBackupSpec(file, ctx)
-  const target = path.resolve(restore.dataDir || `${restore.name}.etcd`)
+  const target = path.resolve(dataDirOf(restore))
   const existingEntries = await ctx.files.list(target).catch(() => [])
   // The restore will reject a non-empty data directory, so do not write a temporary file first.
   if (existingEntries.length > 0) return work(file, restore)

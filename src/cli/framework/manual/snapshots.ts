@@ -122,6 +122,11 @@ Clients may have seen revisions that the snapshot lacks. With --start-revision, 
 the member starts at that revision, and all earlier ones are compacted. \`clock\` is the time in
 microseconds since 1970, which is also above the revisions of every earlier restore. Several members
 need the same number, so for them \`clock\` is refused and the number is printed.
+With --replace, a stopped member is restored in its own data directory, which must exist. Give the
+--wal-dir that etcd runs with, if any. The old files move to member.DATE in the data directory;
+owner, mode, links and mount points stay. If the command is interrupted while it moves files, etcd
+does not start until you run it again. It refuses a --start-revision that the old member has passed,
+and the --name of another member of the old cluster.
 - restore a single member
 < tsctl snapshot save backup.db
 $ tsctl snapshot restore backup.db --data-dir restored.etcd
@@ -131,5 +136,8 @@ $   --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://
 $   --initial-advertise-peer-urls http://10.0.0.1:2380
 - avoid reusing revisions, for clients that cache them, such as Kubernetes
 $ tsctl snapshot restore backup.db --data-dir later.etcd --start-revision clock
-* An existing data directory is never overwritten; the exit code is then 1.
+- restore a stopped member in place
+$ tsctl snapshot restore backup.db --data-dir /var/lib/etcd --replace --start-revision clock
+! needs a stopped member
+* Without --replace, a data directory that is not empty is refused; the exit code is then 1.
 `

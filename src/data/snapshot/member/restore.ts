@@ -14,6 +14,7 @@ import path from 'node:path'
 import { type Clock, systemClock } from '../../../platform/clock.js'
 import type { FileHandle, Files } from '../../../platform/files.js'
 import { type Log, silentLog } from '../../../platform/log.js'
+import { hasErrorCode } from '../../../platform/operating-error.js'
 import {
   formatSystemError,
   originalError,
@@ -35,6 +36,7 @@ import { SnapshotError } from '../errors.js'
 import { unpackSnapshot } from '../file/compressed.js'
 import { diagnoseFile } from '../file/diagnose-file.js'
 import { digestMismatchMessage, hasDigest, readDigest } from '../file/digest.js'
+import { findOwner, giveToOwner, listPaths } from './ownership.js'
 import { rebuildDatabase } from './rebuild.js'
 import { findStartRevisionProblem } from './start-revision.js'
 
@@ -181,8 +183,10 @@ export function parseInitialMembers(options: RestoreOptions): MemberRecord[] {
   }
 }
 
+export const dataDirOf = ({ dataDir, name }: RestoreOptions): string => dataDir || `${name}.etcd`
+
 async function resolveTargetPaths(options: RestoreOptions, files: Files): Promise<RestorePaths> {
-  const dataDir = options.dataDir || `${options.name}.etcd`
+  const dataDir = dataDirOf(options)
   const walDir = options.walDir || path.join(dataDir, 'member', 'wal')
   const names = await listIfExists(dataDir, files)
   if (names !== undefined && names.length > 0)
@@ -258,7 +262,7 @@ async function openSource(file: string, files: Files): Promise<FileHandle> {
 async function writeDataDir(
   file: string,
   { memberId, clusterId: cluster, members }: RestoredMember,
-  { dataDir, snapDir, walDir }: RestorePaths,
+  { dataDir, snapDir, walDir, hadDataDir }: RestorePaths,
   { verified, ...options }: RestoreOptions & { verified: Promise<void> },
   { files, log = silentLog, clock = systemClock, progress, signal }: RestoreDeps,
 ): Promise<void> {
@@ -290,8 +294,25 @@ async function writeDataDir(
   } finally {
     await wal.close()
   }
+  if (hadDataDir) await inheritOwner({ dataDir, snapDir, walDir }, files)
   const dirs = [snapDir, walDir, path.dirname(walDir), path.join(dataDir, 'member'), dataDir]
   for (const dir of [...dirs, path.dirname(path.resolve(dataDir))]) await files.syncDir(dir)
+}
+
+/** Gives the new files to the owner of the data directory, as whom the member will run. */
+async function inheritOwner(
+  { dataDir, snapDir, walDir }: Omit<RestorePaths, 'hadDataDir'>,
+  files: Files,
+): Promise<void> {
+  const owner = await findOwner([dataDir], files)
+  const paths = [...(await listPaths(snapDir, files)), ...(await listPaths(walDir, files))]
+  try {
+    for (const file of [...paths, snapDir, walDir, path.dirname(snapDir)])
+      await giveToOwner(file, owner, files)
+  } catch (error) {
+    // Root in a container may lack the capability, and etcdutl succeeds there.
+    if (!hasErrorCode(error, 'EPERM')) throw error
+  }
 }
 
 function chooseRevision(

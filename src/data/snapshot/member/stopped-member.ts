@@ -15,6 +15,7 @@ import { segmentPaths } from '../../../storage/data-dir.js'
 import { acquireLock, currentProcessOwner } from '../../../storage/dir-lock.js'
 import { DataDirError } from '../../../storage/errors.js'
 import { describeHolder, findFileLockedByEtcd } from '../../../storage/etcd-lock.js'
+import { checkNotBeingReplaced } from '../../../storage/replacement-marker.js'
 import { SnapshotError } from '../errors.js'
 
 export interface StoppedMemberDeps {
@@ -67,6 +68,7 @@ export async function withLockedDatabase<T>(
 ): Promise<T> {
   const { files } = deps
   const file = databasePath(dataDir)
+  await checkNotBeingReplaced({ dataDir, walDir: `${dataDir}/member/wal` }, files)
   if (!(await files.exists(file))) {
     throw new SnapshotError(`stat ${file}: no such file or directory`)
   }
@@ -136,16 +138,17 @@ async function replaceDatabase(database: Database, buckets: readonly BucketStrea
 }
 
 /** Locks the data directory, and returns a function that unlocks it. */
-async function lockDataDir(
+export async function lockDataDir(
   dataDir: string,
-  { files, clock, timeoutMs = 0, signal, assumesStopped = false }: StoppedMemberDeps,
+  deps: StoppedMemberDeps & { walDir?: string },
 ): Promise<() => Promise<void>> {
+  const { files, clock, timeoutMs = 0, signal } = deps
   const owner = await currentProcessOwner(files)
   const startedMs = clock.now()
   for (;;) {
     try {
       const unlock = await acquireLock(`${dataDir}/member/tsctl.lock`, owner, files)
-      await checkNotUsedByEtcd(dataDir, { files, assumesStopped }).catch(async (error) => {
+      await checkNotUsedByEtcd(dataDir, deps).catch(async (error) => {
         await unlock()
         throw error
       })
@@ -159,12 +162,13 @@ async function lockDataDir(
   }
 }
 
-async function checkNotUsedByEtcd(
+export async function checkNotUsedByEtcd(
   dataDir: string,
-  { files, assumesStopped }: { files: Files; assumesStopped: boolean },
-): Promise<void> {
+  { files, assumesStopped, walDir }: StoppedMemberDeps & { walDir?: string },
+): Promise<undefined> {
   // Check the WAL too, because Linux hides the database lock of an etcd in another container.
   const segments = await segmentPaths(`${dataDir}/member/wal`, files)
+  if (walDir !== undefined) segments.push(...(await segmentPaths(walDir, files)))
   const locked = await findFileLockedByEtcd([databasePath(dataDir), ...segments], files)
   if (typeof locked === 'object') {
     throw new DataDirError(`data-dir "${dataDir}" is in use by ${describeHolder(locked)}`)

@@ -17,6 +17,7 @@ import { segmentPaths } from '../../../storage/data-dir.js'
 import { currentProcessOwner, pidFromIdentity } from '../../../storage/dir-lock.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { describeHolder, findFileLockedByEtcd } from '../../../storage/etcd-lock.js'
+import { checkNotBeingReplaced } from '../../../storage/replacement-marker.js'
 import { decodeMember, decodeUint64, metaKey } from '../../../storage/schema.js'
 import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
 import { SnapshotError } from '../errors.js'
@@ -58,6 +59,7 @@ export async function findStoppedDatabase(
   if (!(await files.exists(`${dataDir}/member`))) {
     throw new SnapshotError(`${dataDir} is not an etcd data directory: it has no "member" folder`)
   }
+  await checkNotBeingReplaced({ dataDir, walDir }, files)
   const file = await findNewestDatabase(`${dataDir}/member/snap`, files)
   await checkStopped({ dataDir, file, walDir }, files)
   return file
