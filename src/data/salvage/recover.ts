@@ -1,12 +1,11 @@
 // This module recovers a data directory or a single file, and adds the losses that follow from the
 // kind of source: a log that may lack its end, or a snapshot that fails its checksum.
 import type { Files } from '../../platform/files.js'
-import type { MemberRecord } from '../../storage/schema.js'
 import { blockSize, hasDigest, readDigest } from '../snapshot/file/digest.js'
 import { chooseRecovery, withLostRange, withUnknownEnd } from './choose.js'
 import { SuspectValues } from './database/suspect-values.js'
 import type { Evidence, Recovery } from './evidence.js'
-import { findClusterIn } from './log/cluster.js'
+import { findClusterIn, type MemberCluster } from './log/cluster.js'
 import { findLogEnd } from './log/log-end.js'
 import { isExact, type Losses } from './report.js'
 
@@ -19,22 +18,20 @@ const withNotices = (recovery: Recovery, ...notices: string[]): Recovery => ({
 })
 
 export async function recoverMember(
-  dirs: { snapDir: string; walDir: string },
+  dirs: { snapDir: string; walDir: string; includesUncommitted: boolean },
   evidence: Evidence,
   files: Files,
-): Promise<{ recovery: Recovery; member: MemberRecord | undefined }> {
-  const { members, local: member } = await findClusterIn(evidence, dirs.snapDir, files)
+): Promise<{ recovery: Recovery; cluster: MemberCluster; uncommittedCount: number }> {
+  const cluster = await findClusterIn(evidence, dirs.snapDir, files)
+  const { members, local: member } = cluster
   const voterCount = members.filter(({ isLearner }) => !isLearner).length
   const facts = {
     ...dirs,
     voterCount: member?.isLearner ? 0 : voterCount,
     consistentIndex: newestIndex(evidence),
   }
-  const { endIndex, reachedIndex, startsEmpty, problem, notices } = await findLogEnd(
-    evidence.survey,
-    facts,
-    files,
-  )
+  const { endIndex, uncommittedCount, reachedIndex, startsEmpty, problem, notices } =
+    await findLogEnd(evidence.survey, facts, files)
   const chosen = await chooseRecovery({ ...evidence, endIndex, startsEmpty }, reachedIndex)
   const caveats =
     chosen.base === 'emptyStore'
@@ -46,8 +43,8 @@ export async function recoverMember(
   const losesV2Keys = evidence.survey.hasV2Keys || (await hasV2KeysInSnapFile(dirs.snapDir, files))
   const losses: Losses = losesV2Keys ? { ...chosen.losses, v2Keys: true } : chosen.losses
   const recovery = withNotices({ ...chosen, losses }, ...notices, ...caveats)
-  if (problem === undefined) return { recovery, member }
-  return { recovery: withNotices(withUnknownEnd(recovery), problem), member }
+  if (problem === undefined) return { recovery, cluster, uncommittedCount }
+  return { recovery: withNotices(withUnknownEnd(recovery), problem), cluster, uncommittedCount }
 }
 
 /** The keys of the v2 API are in the JSON tree of a .snap file, below the path /1. */

@@ -1,7 +1,7 @@
 // `SalvageReport` says what a salvaged snapshot contains, and what it may lack.
 
 import { countWhile } from '../../platform/count-while.js'
-import type { MemberRecord } from '../../storage/schema.js'
+import type { MemberCluster } from './log/cluster.js'
 
 /** An inclusive range of revisions. `to` is infinite if the member's last revision is unknown. */
 export interface RevisionRange {
@@ -40,8 +40,8 @@ export interface SalvageReport {
   readonly losses: Losses
   readonly damagedValues: readonly DamagedValue[]
   readonly isAuthEnabled: boolean
-  /** The member to which the data directory belongs, if it is known. */
-  readonly member: MemberRecord | undefined
+  /** The cluster of a data directory. It has no members if the source is a file. */
+  readonly cluster: MemberCluster
   /** Sentences about the causes of losses, and about what was changed or could not be checked. */
   readonly notices: readonly string[]
 }

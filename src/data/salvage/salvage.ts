@@ -11,6 +11,7 @@
 // A salvage trusts the log, and verifies the database against it. Log entries have checksums but no
 // revisions, and records have revisions but no checksums. A put that occurs in both relates the
 // two, so even a purged log can be replayed across a lost page.
+import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
@@ -18,13 +19,15 @@ import { SnapshotError } from '../snapshot/errors.js'
 import { unpackSnapshot } from '../snapshot/file/compressed.js'
 import { findStoppedDatabase } from '../snapshot/wal/member-records.js'
 import { storeBytesMax } from './database/leaf-store.js'
+import type { Evidence, Recovery } from './evidence.js'
 import { gatherEvidence } from './gather-evidence.js'
+import type { MemberCluster } from './log/cluster.js'
 import { recoverFile, recoverMember } from './recover.js'
 import { isExact, type SalvageReport } from './report.js'
 import { checkPaths, type SalvageSource } from './source-paths.js'
 import { makeRestorable, writeRecovery } from './write-snapshot.js'
 
-interface SalvageDeps {
+export interface SalvageDeps {
   readonly files: Files
   readonly random: Random
   readonly signal?: AbortSignal
@@ -36,13 +39,82 @@ export async function salvage(
   source: SalvageSource,
   deps: SalvageDeps,
 ): Promise<SalvageReport> {
-  const { random, signal } = deps
   const files = cancelable(deps)
   const isMember = await checkPaths(target, source, files)
+  const job = { source, isMember, tempFile: `${target}.records.part` }
+  return withRecovery(job, { ...deps, files }, async ({ recovery: found, evidence, cluster }) => {
+    if (!hasData(found)) {
+      const problem = `nothing was saved: no etcd key could be read from ${source.path}`
+      const advice = 'without a backup, the member can only start with an empty data directory'
+      throw new SnapshotError(isMember ? `${problem}; ${advice}` : problem)
+    }
+    const recovery = makeRestorable(found)
+    await writeRecovery(target, recovery, { evidence, files })
+    const { revision, keyCount, base, replayedEntryCount, losses, settings, notices } = recovery
+    const isAuthEnabled = settings.auth.enabled === true
+    const { damagedValues } = recovery
+    return {
+      damagedValues,
+      revision,
+      keyCount,
+      base,
+      replayedEntryCount,
+      losses,
+      isAuthEnabled,
+      cluster,
+      notices,
+    }
+  })
+}
+
+/** What a salvage of a data directory would save, and where the member's log ends. */
+export interface SalvageAssessment
+  extends Pick<SalvageReport, 'revision' | 'keyCount' | 'losses' | 'cluster'> {
+  /** False if the salvage would save nothing. */
+  readonly hasData: boolean
+  readonly log: {
+    readonly clusterId: bigint | undefined
+    readonly lastTerm: number
+    readonly lastIndex: number
+    readonly uncommittedCount: number
+  }
+}
+
+/** Salvages a data directory without saving the result. */
+export function assessSalvage(
+  source: SalvageSource,
+  deps: SalvageDeps,
+): Promise<SalvageAssessment> {
+  const tempFile = path.join(tmpdir(), `tsctl-salvage-${deps.random.bytes(8).toString('hex')}`)
+  const job = { source, isMember: true, tempFile }
+  return withRecovery(job, { ...deps, files: cancelable(deps) }, async (result) => {
+    const { recovery, cluster, uncommittedCount } = result
+    const { revision, keyCount, losses } = recovery
+    const { clusterId, lastTerm, log } = result.evidence.survey
+    const position = { clusterId, lastTerm, lastIndex: log.lastIndex, uncommittedCount }
+    return { revision, keyCount, losses, cluster, hasData: hasData(recovery), log: position }
+  })
+}
+
+const hasData = ({ leaves, losses }: Recovery): boolean => leaves.length > 0 || isExact(losses)
+
+interface RecoveryResult {
+  readonly recovery: Recovery
+  readonly evidence: Evidence
+  readonly cluster: MemberCluster
+  readonly uncommittedCount: number
+}
+
+/** Calls `use` while the files to which the recovery refers are open. */
+async function withRecovery<T>(
+  { source, isMember, tempFile }: { source: SalvageSource; isMember: boolean; tempFile: string },
+  { files, random, signal }: SalvageDeps,
+  use: (result: RecoveryResult) => Promise<T>,
+): Promise<T> {
   const file = isMember ? await findStoppedDatabase(source.path, files, source.walDir) : source.path
   const walDir = isMember ? (source.walDir ?? `${source.path}/member/wal`) : undefined
   await using unpacked = await unpackSnapshot(file, { files, signal })
-  await using temp = await createTempFile(`${target}.records.part`, files)
+  await using temp = await createTempFile(tempFile, files)
   await using database = (await files.exists(file))
     ? await unpacked.files.open(file, 'read')
     : undefined
@@ -54,31 +126,14 @@ export async function salvage(
     { database: database ?? temp, walDir },
     { files, random, scratch: temp },
   )
-  const { recovery: found, member } =
-    walDir === undefined
-      ? { recovery: await recoverFile(file, evidence), member: undefined }
-      : await recoverMember({ snapDir: path.dirname(file), walDir }, evidence, files)
-  if (found.leaves.length === 0 && !isExact(found.losses)) {
-    const problem = `nothing was saved: no etcd key could be read from ${source.path}`
-    const advice = 'without a backup, the member can only start with an empty data directory'
-    throw new SnapshotError(isMember ? `${problem}; ${advice}` : problem)
+  if (walDir === undefined) {
+    const cluster = { members: [], local: undefined, localRecord: undefined }
+    const recovery = await recoverFile(file, evidence)
+    return await use({ recovery, evidence, cluster, uncommittedCount: 0 })
   }
-  const recovery = makeRestorable(found)
-  await writeRecovery(target, recovery, { evidence, files })
-  const { revision, keyCount, base, replayedEntryCount, losses, settings, notices } = recovery
-  const isAuthEnabled = settings.auth.enabled === true
-  const { damagedValues } = recovery
-  return {
-    damagedValues,
-    revision,
-    keyCount,
-    base,
-    replayedEntryCount,
-    losses,
-    isAuthEnabled,
-    member,
-    notices,
-  }
+  const { includesUncommitted = false } = source
+  const dirs = { snapDir: path.dirname(file), walDir, includesUncommitted }
+  return await use({ evidence, ...(await recoverMember(dirs, evidence, files)) })
 }
 
 /** The file holds secrets. Without a name, it disappears however this process ends. */

@@ -8,6 +8,8 @@ export interface SalvageSource {
   readonly path: string
   /** The WAL of a data directory, if it is not in `member/wal`. */
   readonly walDir?: string | undefined
+  /** Whether to replay the entries that the member does not know to be committed. */
+  readonly includesUncommitted?: boolean | undefined
 }
 
 /** Refuses a target that is part of the source. Returns whether the source is a directory. */

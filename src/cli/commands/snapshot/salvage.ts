@@ -32,10 +32,12 @@ export async function runSalvage(
   for (const line of describeSalvage(report)) ctx.writeStderr(`${line}\n`)
   const oldDataDir = (await ctx.files.stat(source.path))?.isDirectory ? source.path : undefined
   const command = formatRestoreCommand(
-    { source: file, oldDataDir, oldWalDir: source.walDir, member: report.member },
+    { source: file, oldDataDir, oldWalDir: source.walDir, member: report.cluster.local },
     ctx,
   )
-  const advice = !report.member?.name ? ', and add the name and peer URLs of your member' : ''
+  const advice = !report.cluster.local?.name
+    ? ', and add the name and peer URLs of your member'
+    : ''
   // The command is the last part of the report, in a pipe too.
   ctx.writeStderr(
     `To create a new data directory from the snapshot, run this command${advice}:\n  ${command}\n`,

@@ -47,11 +47,20 @@ export const saveCommand = defineCommand({
         '--wal-dir <dir>',
         "with --salvage, the member's WAL if it is not in its data directory",
       )
+      .option(
+        '--include-uncommitted',
+        'with --salvage, also apply the WAL entries that the member does not know to be committed',
+        false,
+      )
       .option(...yesFlag),
-  options({ from, yes, salvage, walDir }, args) {
+  options({ from, yes, salvage, walDir, includeUncommitted: includesUncommitted }, args) {
     if (yes && from === undefined) throw new UsageError('--yes needs --from')
     if (walDir !== undefined && !salvage) throw new UsageError('--wal-dir needs --salvage')
-    const damaged = salvage ? { path: parseSalvagePath(from), walDir } : undefined
+    if (includesUncommitted && !salvage)
+      throw new UsageError('--include-uncommitted needs --salvage')
+    const damaged = salvage
+      ? { path: parseSalvagePath(from), walDir, includesUncommitted }
+      : undefined
     return { ...parseSaveOptions(args, from), yes, damaged }
   },
   async run(ctx, { file, from, yes, damaged }) {

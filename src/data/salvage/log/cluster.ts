@@ -41,7 +41,7 @@ export async function findClusterIn(
 }
 
 export async function findCluster(
-  { log, events, snapshots, memberId }: LogSurvey,
+  { log, events, snapshots, memberId, attributes }: LogSurvey,
   { snapDir, stored }: { snapDir: string; stored: MemberList },
   files: Files,
 ): Promise<MemberCluster> {
@@ -59,7 +59,10 @@ export async function findCluster(
   const added = changes.flatMap(({ entry }) => {
     return (entry.Data && decodeMember(`${ConfChange.decode(entry.Data).context}`)) ?? []
   })
-  const records = [...stored.members, ...(snapFile?.members ?? []), ...added]
+  const records = [...stored.members, ...(snapFile?.members ?? []), ...added].map((record) => ({
+    ...record,
+    ...attributes.get(record.id),
+  }))
   const members = [...applyConfChanges(start.members, later).values()].map((member) => {
     const {
       name = '',

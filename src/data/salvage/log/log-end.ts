@@ -4,8 +4,10 @@ import type { Files } from '../../../platform/files.js'
 import type { LogSurvey } from './survey.js'
 
 export interface LogEnd {
-  /** The last entry of the log that is committed. */
+  /** The last entry of the log that is replayed. */
   readonly endIndex: number
+  /** The number of entries up to `endIndex` that the member does not know to be committed. */
+  readonly uncommittedCount: number
   /** The highest index that the member is known to have committed. */
   readonly reachedIndex: number
   /** Whether the log begins with the first entry of a cluster that was not restored. */
@@ -22,6 +24,7 @@ interface MemberFacts {
   readonly consistentIndex: number
   /** The number of voters, or 0 if it is unknown. */
   readonly voterCount: number
+  readonly includesUncommitted: boolean
 }
 
 export async function findLogEnd(
@@ -37,7 +40,8 @@ export async function findLogEnd(
     Math.max(survey.commitIndex, facts.consistentIndex),
   )
   // The only voter commits its whole log when it starts. Other voters may have replaced an entry.
-  const endIndex = voterCount === 1 ? log.lastIndex : Math.min(log.lastIndex, reachedIndex)
+  const committedIndex = voterCount === 1 ? log.lastIndex : Math.min(log.lastIndex, reachedIndex)
+  const endIndex = facts.includesUncommitted ? log.lastIndex : committedIndex
   // A snapshot from the leader replaces the entries up to its index.
   const loggedIndex = Math.max(log.lastIndex, snapshots.at(-1)?.index ?? 0)
   const problems = [
@@ -61,6 +65,7 @@ export async function findLogEnd(
   ]
   return {
     endIndex,
+    uncommittedCount: endIndex - committedIndex,
     reachedIndex,
     startsEmpty: await logStartsEmpty(survey, facts.snapDir, files),
     problem: problems.find((it) => it !== false),

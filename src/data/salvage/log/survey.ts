@@ -4,7 +4,8 @@ import { silentLog } from '../../../platform/log.js'
 import { Entry, EntryType, HardState } from '../../../protocol/etcd/gen/raft.js'
 import { AlarmRequest_AlarmAction as AlarmAction } from '../../../protocol/etcd/gen/rpc.js'
 import { Metadata, SnapshotRecord } from '../../../protocol/etcd/gen/wal.js'
-import { decodeV2Request } from '../../../storage/v2-request.js'
+import { decodeMember, type MemberRecord } from '../../../storage/schema.js'
+import { decodeV2Request, parseAttributesPath } from '../../../storage/v2-request.js'
 import { type LogRecord, RecordType, type SnapshotPosition } from '../../../storage/wal/record.js'
 import { listSegments } from '../../../storage/wal/segment.js'
 import {
@@ -27,9 +28,16 @@ export type LogEvent = { readonly index: number } & (
   | { readonly kind: 'members'; readonly entry: Entry }
 )
 
+type MemberAttributes = Pick<MemberRecord, 'name' | 'clientUrls'>
+
 export interface LogSurvey {
   readonly log: MemberLog
   readonly memberId: bigint | undefined
+  readonly clusterId: bigint | undefined
+  /** The term of the last entry, or 0 if there is none. */
+  readonly lastTerm: number
+  /** The name and the client URLs that each member has published last, by its ID. */
+  readonly attributes: ReadonlyMap<bigint, MemberAttributes>
   readonly puts: LoggedPuts
   readonly events: readonly LogEvent[]
   readonly snapshots: readonly SnapshotPosition[]
@@ -78,7 +86,9 @@ class Surveyor {
   readonly #puts = new LoggedPuts()
   readonly #events: LogEvent[] = []
   readonly #snapshots: SnapshotPosition[] = []
-  #memberId: bigint | undefined
+  readonly #attributes = new Map<bigint, MemberAttributes>()
+  #metadata: Metadata | undefined
+  #lastTerm = 0
   #hasV2Keys = false
   #hardState: HardState = { term: 0, vote: 0n, commit: 0 }
   #end: LogSurvey['end'] = 'clean'
@@ -91,7 +101,7 @@ class Surveyor {
       if (type === RecordType.entry) this.#addEntry(Entry.decode(data), file, frame.start)
       else if (type === RecordType.state) this.#addState(HardState.decode(data))
       else if (type === RecordType.snapshot) this.#addSnapshot(SnapshotRecord.decode(data))
-      else if (type === RecordType.metadata) this.#memberId ??= Metadata.decode(data).NodeID
+      else if (type === RecordType.metadata) this.#metadata ??= Metadata.decode(data)
       else this.addDamage({ isTorn: false })
     } catch {
       // The checksum does not cover the type, so a verified record can still fail to decode.
@@ -109,7 +119,10 @@ class Surveyor {
     const log = new MemberLog(this.#chunks, files)
     return {
       log,
-      memberId: this.#memberId,
+      memberId: this.#metadata?.NodeID,
+      clusterId: this.#metadata?.ClusterID,
+      lastTerm: this.#lastTerm,
+      attributes: this.#attributes,
       puts: this.#puts,
       events: this.#events,
       snapshots: this.#snapshots,
@@ -127,6 +140,7 @@ class Surveyor {
 
   #addSnapshot({ index, term, conf_state: confState }: SnapshotRecord): void {
     this.#snapshots.push({ index, term, confState })
+    this.#lastTerm = Math.max(this.#lastTerm, term)
   }
 
   #addEntry(entry: Entry, file: string, start: number): void {
@@ -139,6 +153,7 @@ class Surveyor {
     }
     if (index <= lastIndex) this.#discardFrom(index)
     this.#addContents(entry)
+    this.#lastTerm = entry.Term
     this.#end = 'clean'
     const chunk = this.#openChunk
     if (chunk !== undefined && index === lastIndex + 1 && start - chunk.start < chunkBytesMax) {
@@ -166,7 +181,17 @@ class Surveyor {
     if (request === undefined) {
       const v2Request = Type === EntryType.EntryNormal && Data ? decodeV2Request(Data) : undefined
       this.#hasV2Keys ||= /^(PUT|POST) \/1\//.test(`${v2Request?.Method} ${v2Request?.Path}`)
+      const id = parseAttributesPath(v2Request?.Path ?? '')
+      // The value is the JSON of a member without its ID.
+      const member = id && decodeMember(`{"id":${id},${v2Request?.Val.slice(1)}`)
+      if (member) this.#attributes.set(id, { name: member.name, clientUrls: member.clientUrls })
       return
+    }
+    const { member_ID: memberId = 0, member_attributes: attributes } =
+      request.cluster_member_attr_set ?? {}
+    if (attributes !== undefined) {
+      const { name, client_urls: clientUrls } = attributes
+      this.#attributes.set(BigInt(memberId), { name, clientUrls })
     }
     const { lease_grant: grant, lease_revoke: revoke, compaction, alarm } = request
     if (revoke) this.#events.push({ kind: 'revoke', index, lease: BigInt(revoke.ID) })

@@ -78,6 +78,17 @@ test('--wal-dir names a log outside the data directory', async () => {
   expect((await run(['doctor', '--from', dir, '--wal-dir', `${parent}/wal`])).code).toBe(0)
 })
 
+test('--include-uncommitted applies the end of the log, which other voters may have committed', async () => {
+  const { dir, target } = await createMember(puts(9), { voters: 3, stored: 4, committed: 6 })
+  const committed = await salvage(target, dir)
+  expect([committed.code, `${committed.stdout}`]).toEqual([
+    7,
+    expect.stringContaining('Revision 7'),
+  ])
+  const all = await salvage(target, dir, '--include-uncommitted')
+  expect([all.code, `${all.stdout}`]).toEqual([0, expect.stringContaining('Revision 9')])
+})
+
 test('a target within the source and a source without keys are refused', async () => {
   const { dir, db, parent, target } = await createMember(puts(4))
   for (const from of [dir, db]) {
