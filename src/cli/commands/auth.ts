@@ -6,6 +6,7 @@ import type { Connection } from '../../connection/connect.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import { defineCommand, defineGroup, subcommand, UsageError } from '../framework/command.js'
+import { forceFlag } from '../framework/flags/input-flags.js'
 import { parseSourceFlag } from '../framework/flags/source-flag.js'
 import { canICommand } from './auth/can-i.js'
 import { whoCanCommand } from './auth/who-can.js'
@@ -99,6 +100,7 @@ export const authCommand = defineGroup({
         command
           .argument('<file>')
           .option('--prune', 'delete users and roles that are not in the file', false)
+          .option(...forceFlag)
           .option('--reset-passwords', 'also set the passwords of existing users', false)
           .option('--dry-run', 'print the changes without applying them', false)
           .option('--exit-code', 'with --dry-run: exit with code 7 if there are changes', false)

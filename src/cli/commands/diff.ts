@@ -22,7 +22,7 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
-import { inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
+import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
 import { type NamedKeys, type Side, withSide } from '../framework/sources/diff-sides.js'
 import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
 import { changeColumns, createChangeWriter } from '../output/change-rows.js'
@@ -30,7 +30,7 @@ import { displayText } from '../output/display-text.js'
 import type { Decode } from '../output/value.js'
 import type { ValueChange, ValueDiff } from '../output/value-diff.js'
 
-export interface DiffOptions extends DecodeOptions, Pick<Side, 'format' | 'lists'> {
+export interface DiffOptions extends DecodeOptions, Pick<Side, 'format' | 'lists' | 'force'> {
   /** The prefix on the new side, and also on the old side unless `before` is set. */
   directory: KeyDirectory
   /** The prefix on the old side. It is set only if two prefixes were given. */
@@ -72,6 +72,7 @@ export const diffCommand = defineCommand({
       .option('--to-prefix <prefix>', 'same as --file-prefix')
       .option(...inputFormatFlag)
       .option(...listsFlag)
+      .option(...forceFlag)
       .option('--keys-only', 'print only the keys that differ', false)
       .option('--exit-code', 'exit with code 7 if there are differences', false)
       .option('--separator <string>', 'separator between key path segments', '/')
@@ -110,6 +111,7 @@ export const diffCommand = defineCommand({
       acceptsPlainFolder: flags.files,
       format: flags.format,
       lists: flags.lists,
+      force: flags.force,
       keysOnly,
       failsOnDifference,
       ...parseDecodeOptions(flags),
@@ -124,8 +126,9 @@ export const diffCommand = defineCommand({
     const { decode, decodeForDisplay } = (await loadValueDecoder(ctx, options)) ?? {}
     const valueDiff = keysOnly ? undefined : await loadValueDiff({ decode: decodeForDisplay })
     let count = 0
-    const { directory, filePrefix: toPrefix, acceptsPlainFolder, format, lists } = options
-    const newSide = { spec: options.to, directory, toPrefix, acceptsPlainFolder, format, lists }
+    const { directory, filePrefix: toPrefix, acceptsPlainFolder, format, lists, force } = options
+    const fileOptions = { toPrefix, acceptsPlainFolder, format, lists, force }
+    const newSide = { spec: options.to, directory, ...fileOptions }
     const oldSide = { ...newSide, spec: options.from, directory: options.before ?? directory }
     await withSide(ctx, oldSide, (before, oldKeys) =>
       withSide(ctx, newSide, async (after, newKeys) => {

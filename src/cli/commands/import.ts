@@ -2,6 +2,7 @@
 // of `tsctl export` as well as common formats such as JSON, YAML, JSON Lines and `.env`. The file
 // name `-` means standard input.
 
+import { createMistakeReporter } from '../../data/documents/likely-mistakes.js'
 import {
   type ImportInput,
   type InputOptions,
@@ -12,12 +13,9 @@ import {
   planImport,
   relocateInput,
 } from '../../data/keyspace/import/plan-import.js'
-import {
-  requirePrunableInput,
-  requirePrunablePrefix,
-} from '../../data/keyspace/import/prune-guards.js'
+import { checkPrunePlan, requirePrunableInput } from '../../data/keyspace/import/prune-guards.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import { inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
+import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
 import {
   declarePlanFlags,
   executePlan,
@@ -28,7 +26,7 @@ import { openDestination } from '../framework/sources/destination.js'
 import { parseSeparator, printNotices, withSource } from '../framework/sources/sources.js'
 import { displayText } from '../output/display-text.js'
 
-export interface ImportOptions extends PlanFlags, Pick<InputOptions, 'format' | 'lists'> {
+export interface ImportOptions extends PlanFlags, Pick<InputOptions, 'format' | 'lists' | 'force'> {
   file: string
   /**
    * The prefix that replaces the original prefix of the keys, or undefined to keep the keys as they
@@ -62,6 +60,7 @@ export const importCommand = defineCommand({
         )
         .option(...inputFormatFlag)
         .option(...listsFlag)
+        .option(...forceFlag)
         .option('--exit-code', 'with --dry-run: exit with code 7 if there are changes', false)
         .option('--separator <string>', 'separator that joins nested field names', '/'),
     ),
@@ -87,11 +86,12 @@ export const importCommand = defineCommand({
 })
 
 async function importFrom(ctx: CommandContext, input: ImportInput, options: ImportOptions) {
-  const { prune, onlyNew, leases, toPrefix } = options
+  const { prune, onlyNew, leases, toPrefix, force } = options
+  const report = createMistakeReporter({ isWholeState: prune, force }, (text) => ctx.warning(text))
   const target = relocateInput(input, toPrefix)
   if (prune && input.kind === 'export' && target.directory.prefix.length === 0)
     throw new UsageError('--prune needs a prefix: without one it could delete every key')
-  if (prune) await requirePrunableInput(input, target.directory.prefix)
+  if (prune) await requirePrunableInput(input, target.directory.prefix, report)
   const destination = await openDestination(ctx, undefined, { isSpread: true })
   await withSource(ctx, destination, async (current) => {
     let notableKeys: NotableKeys | undefined
@@ -102,7 +102,7 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
         notableKeys = keys
       },
     )
-    if (prune) await requirePrunablePrefix({ current, input, target, toPrefix, changes })
+    if (prune) await checkPrunePlan({ current, input, target, toPrefix, changes }, report)
     const ttlOf = (lease: bigint) => input.source.ttlOf(lease)
     const plan = {
       destination,

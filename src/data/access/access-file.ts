@@ -82,10 +82,21 @@ export async function parseAccessFile(
       roles: roles && readRoles(roles),
       users: users && new Map(readNamed(users, 'users').map((user) => [user.name, readUser(user)])),
     }
+    for (const line of findEmptyBlocks(document))
+      mistakes.push({ line, message: emptyBlockMessage })
     for (const { line, message, fallback } of mistakes)
       onMistake?.(`${name}, line ${line}: ${message}`, fallback)
     return file
   })
+}
+
+const emptyBlockMessage =
+  'the value is empty, because YAML reads > or | as the start of a block; write "" if you mean that'
+
+/** Returns the lines of the empty blocks. As a prefix, such a block would grant every key. */
+function findEmptyBlocks(node: DocumentNode): number[] {
+  if (node.kind === 'text') return node.isEmptyBlock ? [node.line] : []
+  return (node.kind === 'list' ? node.items : [...node.values.values()]).flatMap(findEmptyBlocks)
 }
 
 interface NamedNode {

@@ -22,6 +22,13 @@ export interface ScalarNode extends SourcePosition {
   readonly literal?: string | undefined
   /** The decoded bytes, if the scalar holds binary data. */
   readonly bytes?: Buffer | undefined
+  /**
+   * Set if the text starts a line and looks like a mistyped field, as `port:5432` does. It is the
+   * name of that field. Such text is often intended, so it is not a likely mistake by itself.
+   */
+  readonly possibleField?: string | undefined
+  /** Set if the text is empty because it is a YAML block, `|` or `>`, without lines. */
+  readonly isEmptyBlock?: boolean
 }
 
 export interface ListNode extends SourcePosition {
@@ -105,6 +112,8 @@ export interface FlatSettings {
   readonly entries: ImportEntry[]
   /** The names that yield no entry, because their value is an empty collection. */
   readonly emptyNames: WrittenName[]
+  /** The names whose values have a `possibleField`, each with the joined name of that field. */
+  readonly possibleFields: (WrittenName & { readonly fieldName: string })[]
 }
 
 /**
@@ -116,7 +125,8 @@ export function flattenMapping(
   root: MappingNode,
   { separator, lists = 'json' }: { separator: string; lists?: ListRule | undefined },
 ): FlatSettings {
-  const { entries, emptyNames }: FlatSettings = { entries: [], emptyNames: [] }
+  const settings: FlatSettings = { entries: [], emptyNames: [], possibleFields: [] }
+  const { entries, emptyNames, possibleFields } = settings
   function addFields({ values }: MappingNode, prefix: string): void {
     for (const [name, value] of values) {
       if (name === '') {
@@ -129,6 +139,8 @@ export function flattenMapping(
   }
   function add(name: string, node: DocumentNode): void {
     const { line } = node
+    if (node.kind === 'text' && node.possibleField !== undefined)
+      possibleFields.push({ name, line, fieldName: name + separator + node.possibleField })
     if (node.kind === 'names') {
       if (node.values.size === 0) emptyNames.push({ name, line })
       addFields(node, name + separator)
@@ -138,7 +150,7 @@ export function flattenMapping(
     } else entries.push({ key: Buffer.from(name), value: valueBytes(node), line })
   }
   addFields(root, '')
-  return { entries, emptyNames }
+  return settings
 }
 
 const valueBytes = (value: ScalarNode | ListNode): Buffer =>

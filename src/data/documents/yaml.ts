@@ -1,6 +1,9 @@
 // This module parses hand-written YAML files. It keeps every scalar as text instead of converting
 // it to a number, a date or null. The library handles the syntax, aliases and merge keys. Anything
 // that cannot be represented as keys and values, such as an application-specific tag, is rejected.
+//
+// A likely mistake is reported only for text that YAML libraries do not write. They wrap unquoted
+// text at any space, so the start of a wrapped line is no evidence of a mistake.
 import * as yaml from 'yaml'
 import {
   checkWellFormed,
@@ -27,7 +30,6 @@ import {
   unknownAliasMessage,
 } from './yaml-errors.js'
 import { type Field, type YamlPair, YamlReferences } from './yaml-references.js'
-import { describeTypo } from './yaml-typos.js'
 
 /**
  * The limit on alias expansion. Without it, a few lines could expand to more than the available
@@ -99,6 +101,9 @@ const textTags = ['str', 'int', 'float', 'bool', 'null', 'timestamp'].map(coreTa
 const valueLikeCommentPattern = /[ \t]*#+[^\s#]/y
 
 const colonOnNextLinePattern = /[ \t]*(#.*)?\r?\n *:(?=\s)/y
+
+/** Matches `name:value` and `name=value`. */
+const fieldLikePattern = /^([\p{L}\d_./-]+)[ \t]*[:=]/u
 
 interface ConverterOptions {
   readonly text: string
@@ -177,7 +182,8 @@ class YamlConverter {
     const fields = new Map<string, Field>()
     const merges: YamlPair[] = []
     const isFlow = map.flow === true
-    for (const pair of map.items as YamlPair[]) {
+    const pairs = map.items as YamlPair[]
+    for (const [index, pair] of pairs.entries()) {
       const { key, value } = pair
       const nameLine = this.lineOf(key)
       if (!isFlow) this.#checkColonColumn(key)
@@ -186,7 +192,8 @@ class YamlConverter {
         merges.push(pair)
         continue
       }
-      const name = this.#convertName(key, isFlow)
+      const isNearHeading = [value, pairs[index - 1]?.value].some(isOmitted)
+      const name = this.#convertName(key, { isFlow, isNearHeading })
       if (fields.has(name)) throw new WrittenProblem(nameLine, duplicateNameMessage(name))
       fields.set(name, { nameLine, value: this.#convertValue(value, { nameLine, isFlow }) })
     }
@@ -212,28 +219,42 @@ class YamlConverter {
     if (colon.col !== questionMark.col) throw new WrittenProblem(colon.line, indentMessage)
   }
 
-  #convertName(key: yaml.Node, isFlow: boolean): string {
+  /** `isNearHeading` says whether this name or the one before it has nothing after its colon. */
+  #convertName(
+    key: yaml.Node,
+    { isFlow, isNearHeading }: { isFlow: boolean; isNearHeading: boolean },
+  ): string {
     const line = this.lineOf(key)
     const name = this.convert(key, isFlow)
     if (name.kind !== 'text' || name.bytes)
       throw new WrittenProblem(line, 'a mapping key must be a string')
-    const isPlain = yaml.isScalar(key) && key.type === 'PLAIN'
+    if (!isPlain(key)) return name.text
     // The library reads `a: [b]: c` as two fields, the second of them without a name.
-    if (isPlain && name.text === '')
+    if (name.text === '')
       this.#reportMistake(line, 'a colon has no name before it; quote text that contains a colon')
-    if (isPlain && /^[^\S\ufeff]/.test(name.text))
+    if (isNearHeading && /^[^\S\ufeff]/.test(name.text))
       this.#reportMistake(
         line,
         'a name starts with a no-break or other special space; indent with ordinary spaces',
       )
+    const [from, to] = key.range ?? [0, 0]
+    const hasSlashComment = isFlow && /(^|\s)\/\/.*\r?\n/.test(this.#source.slice(from, to))
+    // A library writes `?` before a name of several lines.
+    if (hasSlashComment && !/\?\s+$/.test(this.#textBefore(from)))
+      throw new WrittenProblem(line, 'a comment begins with #, not with //')
     return name.text
+  }
+
+  /** Returns the part of a line that precedes `offset`. */
+  #textBefore(offset: number): string {
+    return this.#source.slice(offset - this.#lineCounter.linePos(offset).col + 1, offset)
   }
 
   #convertValue(
     value: yaml.Node | null,
     { nameLine, isFlow }: { nameLine: number; isFlow: boolean },
   ): DocumentNode {
-    if (yaml.isScalar(value) && this.#aliasDepth === 0) this.#checkScalarValue(value, isFlow)
+    if (isPlain(value)) this.#checkPlainValue(value)
     if (value !== null) return this.convert(value, isFlow)
     this.#reportMistake(
       nameLine,
@@ -259,38 +280,28 @@ class YamlConverter {
     this.#checkTag(node, line, textTags)
     if (node.type === 'QUOTE_DOUBLE') checkWellFormed(text, line)
     if (node.type === 'PLAIN' && text === '') this.#checkEmptyScalar(node, line)
+    if (text === '' && node.type?.startsWith('BLOCK'))
+      return { kind: 'text', line, text, isEmptyBlock: true }
     if (node.type !== 'PLAIN' || tag === coreTag('str')) return { kind: 'text', line, text }
-    if (isFlow && /(^|\s)\/\/(\s|.*\n)/.test(written)) {
-      throw new WrittenProblem(line, 'a comment begins with #, not with //')
-    }
-    return { kind: 'text', line, text, literal: toJsonLiteral(text) }
+    const [, name] = fieldLikePattern.exec(text) ?? []
+    const isLikeField = name !== undefined && !isFlow && this.#textBefore(from).trim() === ''
+    const possibleField = isLikeField ? name : undefined
+    return { kind: 'text', line, text, literal: toJsonLiteral(text), possibleField }
   }
 
   /** Reports a value of a mapping or a list that YAML reads differently from how it looks. */
-  #checkScalarValue(node: yaml.Scalar, isFlow: boolean): void {
-    const { type, tag, source, range } = node
-    const [from, to] = range ?? [0, 0]
-    const { line, col } = this.#lineCounter.linePos(from)
-    if (source === '' && (type === 'BLOCK_FOLDED' || type === 'BLOCK_LITERAL'))
-      this.#reportMistake(
-        line,
-        'the value is empty, because YAML reads > or | as the start of a block of text; ' +
-          'if you mean the character itself, quote it',
-      )
-    if (type !== 'PLAIN') return
-    if (tag === '!')
+  #checkPlainValue(node: yaml.Scalar): void {
+    const line = this.lineOf(node)
+    if (node.tag === '!')
       this.#reportMistake(
         line,
         'a leading ! is a YAML tag, not part of the value; quote text that starts with !',
       )
-    // Between brackets, an ordinary item such as `db1:2379` may start a line.
-    const startsLine = !isFlow && /^[ \t]*$/.test(this.#source.slice(from - col + 1, from))
-    for (const [index, text] of this.#source.slice(from, to).split(/\r?\n/).entries()) {
-      const typo = index > 0 || startsLine ? describeTypo(text.trimStart()) : undefined
-      if (typo === undefined) continue
-      this.#reportMistake(line + index, typo)
-      return
-    }
+    // A library aligns a wrapped line with the text of its list item, two columns after the hyphen.
+    const [from, to] = node.range ?? [0, 0]
+    const [, indent] = /^.*\r?\n( +)- /.exec(this.#source.slice(from, to)) ?? []
+    if (indent !== undefined && this.#textBefore(from) === `${indent.slice(1)}- `)
+      this.#reportMistake(line + 1, 'the list item is indented too far, so YAML reads it as text')
   }
 
   /** Reports a value that is empty only because YAML gives its first character a meaning. */
@@ -311,6 +322,10 @@ class YamlConverter {
     throw new WrittenProblem(line, tagMessage)
   }
 }
+
+const isPlain = (node: unknown): node is yaml.Scalar => yaml.isScalar(node) && node.type === 'PLAIN'
+
+const isOmitted = (node: unknown): boolean => isPlain(node) && node.source === ''
 
 /** Checks the value of a merge key, because the library's own error has no line number. */
 function checkMergeable(value: DocumentNode, line: number): void {

@@ -72,20 +72,9 @@ test.each(['a: # none', 'a: ## none', 'a: #', 'a: "" #none', 'a:\n  #b: 1', 'a: 
 )
 
 test.each([
-  ['db:\n  port:5433', '2: a space is missing after the colon'],
-  ['db:\r\n  port:5432\r\n  host:s3cret', '2: a space is missing after the colon'],
-  ['host: db1\n\n  port:5432', '3: a space is missing after the colon'],
-  ['db:\n  url:http://s3cret', '2: a space is missing after the colon'],
-  ['l:\n- a\n  b:s3cret', '3: a space is missing after the colon'],
-  ['db:\n  port=5432\n  host=s3cret', '2: the name is followed by ='],
-  ['db:\n  größe = 1', '2: the name is followed by ='],
-  ['b:\n  c:\u00a02', '2: a no-break or other special space'],
-  ['l:\n  -a\n  -b', '2: a space is missing after the hyphen'],
-  ['l:\n  -10.0.0.1', '2: a space is missing after the hyphen'],
   ['l:\n  - a\n   - b', '3: the list item is indented too far'],
   ['a: ! s3cret', '1: a leading ! is a YAML tag, not part of the value'],
   ['a: !', '1: a leading ! is a YAML tag, not part of the value'],
-  ['a: >\nb: 1', '1: the value is empty, because YAML reads > or |'],
 ])('%j is the likely mistake %s', (text, expected) => {
   const [mistake, entry] = read(text)
   expect(mistake).toContain(expected)
@@ -107,6 +96,13 @@ test.each([
   'a: YWJj\n  ZA==',
   'a:\n  "port:5433"',
   'a: |\n  port:5433',
+  'a: |',
+  'a: >-\n',
+  'a:\n  registry.example.com/shop:1.27',
+  'a: -Xms1g\n  -Duser.timezone=UTC',
+  'a:\n  host=db1\n  sslmode=require',
+  'a:\n- b\n  - c',
+  'a: [b // c,\n  d]',
 ])('%j is no mistake', (text) => {
   expect(read(text)).toEqual([expect.stringMatching(/^a(:b)?=/)])
 })

@@ -8,6 +8,7 @@ import { parseAccessFile } from '../../../data/access/access-file.js'
 import { type AccessChange, planAccess } from '../../../data/access/access-plan.js'
 import { applyAccessChange, readClusterAccess } from '../../../data/access/cluster-access.js'
 import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
+import { createMistakeReporter } from '../../../data/documents/likely-mistakes.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatCount } from '../../../platform/plural.js'
 import { findCaller, readCertificateUser } from '../../framework/cluster/caller.js'
@@ -24,16 +25,14 @@ export interface AuthImportOptions {
   dryRun: boolean
   exitCode: boolean
   prune: boolean
+  force: boolean
   resetPasswords: boolean
   yes: boolean
 }
 
 export async function importAccess(ctx: CommandContext, options: AuthImportOptions): Promise<void> {
-  const onMistake = (message: string, fallback = 'continuing anyway'): void => {
-    // A misread name would make --prune delete the intended user or role.
-    if (options.prune) throw new CommandError(message)
-    ctx.warning(`Warning: ${message} (${fallback})`)
-  }
+  const policy = { isWholeState: options.prune, force: options.force }
+  const onMistake = createMistakeReporter(policy, (text) => ctx.warning(text))
   const file =
     options.file === '-'
       ? await parseAccessFile(await ctx.readStdin(), 'standard input', onMistake)

@@ -18,3 +18,9 @@ export const listsFlag = [
   parseListRule,
   'json',
 ] as const
+
+export const forceFlag = [
+  '--force',
+  'only warn of likely mistakes in the input, instead of refusing it',
+  false,
+] as const

@@ -95,9 +95,10 @@ By default, a key that has a lease, in the file or in the cluster, is neither wr
 Only an export has a marker that shows that it is complete. With any other input, --prune needs
 --to-prefix and deletes no leased key, whatever --leases says. A plan shows values only with --diff.
 
-A likely mistake is an error with --prune, and otherwise a warning. Examples are a \`.json\` file
-that is not JSON, names that already start with the prefix, and an empty subfolder. With
---to-prefix /, --prune deletes keys only if one of the file's keys already exists.
+A likely mistake is an error with --prune, unless --force is given, and otherwise a warning.
+Examples are a \`.json\` file that is not JSON, names that already start with the prefix, and an
+empty subfolder. If --to-prefix ends with the separator, as /$APP does if APP is not set, --prune
+deletes no subdirectory that the file does not name until one of the file's keys exists.
 
 Keys that are modified concurrently are skipped. After an interruption, run the same command again
 to finish.

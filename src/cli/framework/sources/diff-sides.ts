@@ -11,7 +11,7 @@ import { resolveLocation } from './location.js'
 import { printNotices, withSource } from './sources.js'
 
 export interface Side
-  extends Pick<InputOptions, 'toPrefix' | 'acceptsPlainFolder' | 'format' | 'lists'> {
+  extends Pick<InputOptions, 'toPrefix' | 'acceptsPlainFolder' | 'format' | 'lists' | 'force'> {
   spec: SourceSpec | undefined
   /** The compared prefix, under which a file of settings is placed unless `toPrefix` is set. */
   directory: KeyDirectory
@@ -26,7 +26,7 @@ export async function withSide(
   side: Side,
   action: (source: Source, namedKeys: NamedKeys) => Promise<void>,
 ): Promise<void> {
-  const { directory, toPrefix, acceptsPlainFolder, format, lists } = side
+  const { directory, toPrefix, acceptsPlainFolder, format, lists, force } = side
   const location = await resolveLocation(ctx, side.spec)
   const file = location.kind === 'path' && !formatMoment(location) ? location.path : undefined
   if (file === undefined || !(await isImportInput(ctx.files, file, side)))
@@ -41,6 +41,7 @@ export async function withSide(
     format,
     lists,
     isWholeState: true,
+    force,
   })
   try {
     if (kind === 'export' && toPrefix !== undefined) {

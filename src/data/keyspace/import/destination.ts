@@ -1,5 +1,5 @@
 // This module applies --to-prefix to a file that is not an export, and so has no prefix of its own.
-import type { WrittenName } from '../../documents/document.js'
+import type { ImportEntry, WrittenName } from '../../documents/document.js'
 import { childPrefix, type KeyDirectory, startsWith } from '../key-directory.js'
 
 /** Returns the directory that the keys are imported into. An empty `toPrefix` means the root. */
@@ -34,4 +34,35 @@ export function findWholeKey(
       ? stripSeparator(name + separator).startsWith(prefix)
       : !hasOwnName && name.startsWith(prefix),
   )
+}
+
+/**
+ * A key of a file whose author may have meant `otherKey`. That is a likely mistake only if a plan
+ * creates `key` and deletes `otherKey`.
+ */
+export interface AmbiguousKey {
+  readonly key: Buffer
+  readonly otherKey: Buffer
+  readonly line: number
+  readonly cause: string
+}
+
+/**
+ * Returns the keys of `entries` if all of them repeat the prefix, as `/shop/shop/mode` does. Such a
+ * file holds whole keys, or its only section has the name of the prefix by chance.
+ */
+export function findRepeatedPrefix(
+  entries: readonly ImportEntry[],
+  directory: KeyDirectory,
+): AmbiguousKey[] {
+  const { prefix } = directory
+  const doubledPrefix = keyBelow(directory, prefix)
+  if (doubledPrefix.equals(prefix) || !entries.every(({ key }) => startsWith(key, doubledPrefix)))
+    return []
+  return entries.map(({ key, line }) => ({
+    key,
+    otherKey: Buffer.concat([prefix, key.subarray(doubledPrefix.length)]),
+    line,
+    cause: 'the names already start with the prefix, so --to-prefix would add that prefix twice',
+  }))
 }

@@ -158,18 +158,20 @@ function fromDocument(root: DocumentNode, text: string, options: ParseOptions): 
   if (root.kind === 'text') throw new WrittenProblem(root.line, notAMappingMessage)
   if (text.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)
   const topNames = Array.from(root.nameLines, ([name, line]) => ({ name, line }))
-  const { entries, emptyNames } = flattenMapping(root, options)
-  return { entries: entries.map(withoutLease), emptyNames, origin: 'settings', topNames }
+  const { entries, ...names } = flattenMapping(root, options)
+  return { entries: entries.map(withoutLease), ...names, origin: 'settings', topNames }
 }
+
+const noNames = { emptyNames: [], possibleFields: [] }
 
 function flatSettings(entries: ImportEntry[]): ParsedEntries {
   const topNames = entries.map(({ key, line }) => ({ name: `${key}`, line }))
-  return { entries: entries.map(withoutLease), emptyNames: [], origin: 'settings', topNames }
+  return { entries: entries.map(withoutLease), ...noNames, origin: 'settings', topNames }
 }
 
 /** A file of settings has no syntax for a lease. */
 const withoutLease = (entry: ImportEntry): KeyEntry => ({ ...entry, lease: 0n })
 
 function keyList(origin: 'get' | 'consul', entries: KeyEntry[]): ParsedEntries {
-  return { entries, emptyNames: [], origin, topNames: [] }
+  return { entries, ...noNames, origin, topNames: [] }
 }

@@ -4,10 +4,17 @@ import path from 'node:path'
 import type { Files } from '../../../platform/files.js'
 import type { ListRule, WrittenName } from '../../documents/document.js'
 import { decodeTextFile, InputError } from '../../documents/file-text.js'
+import { createMistakeReporter, type MistakeReporter } from '../../documents/likely-mistakes.js'
 import type { ExportSource } from '../export/export-source.js'
 import { metadataFileName } from '../export/file-names.js'
 import { type ClosableText, openExport, openExportFromBuffer } from '../export/open-export.js'
-import { destinationDirectory, findWholeKey, keyBelow } from './destination.js'
+import {
+  type AmbiguousKey,
+  destinationDirectory,
+  findRepeatedPrefix,
+  findWholeKey,
+  keyBelow,
+} from './destination.js'
 import { createEntrySource } from './entry-source.js'
 import { formatOfFileName, type InputFormat } from './input-format.js'
 
@@ -31,6 +38,8 @@ export interface InputOptions {
    * keys in order, an export folder must have all of its files, and a likely mistake is an error.
    */
   isWholeState: boolean
+  /** Whether a likely mistake is only a warning even so (--force). */
+  force?: boolean | undefined
 }
 
 export interface InputDeps {
@@ -57,13 +66,13 @@ export interface ImportInput {
    * Such a key is not deleted either.
    */
   readonly isIgnoredKey?: (key: Buffer) => boolean
+  readonly ambiguousKeys?: readonly AmbiguousKey[]
 }
 
 /** Receives the messages about an input, each of which starts with the name of the file. */
 interface Findings {
   warn(message: string): void
-  /** Reports input that is valid, but almost certainly does not mean what its author intended. */
-  reportMistake(message: string, fallback?: string): void
+  reportMistake: MistakeReporter
 }
 
 const noPrefix = Buffer.alloc(0)
@@ -75,12 +84,7 @@ const noPrefix = Buffer.alloc(0)
 export async function openInput(deps: InputDeps, options: InputOptions): Promise<ImportInput> {
   const warnings: string[] = []
   const warn = (message: string): void => void warnings.push(`Warning: ${message}`)
-  const reportMistake = (message: string, fallback = 'continuing anyway'): void => {
-    // A misread name would make --prune delete the intended key. A plain import only warns,
-    // because released versions accept such files.
-    if (options.isWholeState) throw new InputError(message)
-    warn(`${message} (${fallback})`)
-  }
+  const reportMistake = createMistakeReporter(options, (message) => warnings.push(message))
   const input = await openAnyInput(deps, options, { warn, reportMistake })
   const notices = [...(input.source.notices ?? []), ...warnings]
   return { ...input, source: { ...input.source, notices, isExport: input.kind === 'export' } }
@@ -184,7 +188,7 @@ async function parseInMemory(
   const { file, toPrefix, settingsPrefix, separator, format, lists } = options
   const locate = (line: number, message: string): string => `${file}, line ${line}: ${message}`
   const { parseEntries } = await import('./entries.js')
-  const { entries, origin, topNames, emptyNames } = await parseEntries(text, {
+  const { entries, origin, topNames, emptyNames, possibleFields } = await parseEntries(text, {
     file,
     separator: `${separator}`,
     format,
@@ -215,9 +219,17 @@ async function parseInMemory(
   }
   if (origin === 'consul') warnOfUnusedOptions(`${file} is a Consul export`, { lists }, findings)
   const relocated = entries.map((entry) => ({ ...entry, key: keyBelow(directory, entry.key) }))
+  const mistypedFields = possibleFields.map((field) => ({
+    key: toKey(field),
+    otherKey: keyBelow(directory, Buffer.from(field.fieldName)),
+    line: field.line,
+    cause: 'YAML reads the line as text, because the name is not followed by a colon and a space',
+  }))
+  const repeatedPrefixes = origin === 'settings' ? findRepeatedPrefix(relocated, directory) : []
   return {
     source: createEntrySource(file, relocated, directory),
     kind: origin === 'settings' ? 'settings' : 'keyList',
     untouchedKeys: emptyNames.map(toKey),
+    ambiguousKeys: [...mistypedFields, ...repeatedPrefixes],
   }
 }

@@ -63,7 +63,7 @@ const requestBytesMax = 1.5 * 1024 * 1024
 
 /** Yields the batches of a plan without the skipped keys, which are passed to `onSkipped`. */
 export async function* effectiveChanges(
-  plan: PlannedChanges,
+  plan: Pick<PlannedChanges, 'changes'>,
   onSkipped: (skipped: SkippedKey) => void = () => undefined,
 ): AsyncGenerator<readonly PlannedChange[], void, undefined> {
   for await (const batch of plan.changes()) {

@@ -2,8 +2,11 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { caseCount } from '../../../data/documents/generated-text.js'
+import { libraryFiles } from '../../../data/documents/library-yaml.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import { run } from '../../framework/run.js'
@@ -126,11 +129,7 @@ test.each([
   ['a', `{${header},${kvs},"more":true}`, 'saved from `get --limit`'],
   ['a.yaml', 'A=1', 'expected an object'],
   ['a.jsonl', '{"a":1}', 'expected JSON Lines'],
-  [
-    'a.yaml',
-    'db:\n  port:5433',
-    'line 2: a space is missing after the colon, so YAML reads the line as text',
-  ],
+  ['a.yaml', 'a: #x7', '# starts a comment'],
   ['a.env', 'PW = #x7', '# starts a comment'],
   ['a.properties', 're=^\\d+\\.txt$', 'a backslash is not part of a valid escape'],
   ['a.properties', 'dir=C:\\new', 'Windows path'],
@@ -140,15 +139,18 @@ test.each([
   ['a.yaml', '# c\rb: 2\nc: 1\n', 'line 1: a comment has a CR without LF'],
   ['a.env', '# c\rb=2\nc=1\n', 'line 1: a comment has a CR without LF'],
 ])(
-  'the likely mistake in %s, %j, is an error for --prune and diff',
+  'the likely mistake in %s, %j, is an error for --prune and diff, unless --force is given',
   async (name, content, cause) => {
     const file = await write(name, content)
-    const refusal = expect.stringMatching(/^1 \| Error: /)
+    const refusal = expect.stringMatching(/^1 \| Error: .*--force/)
     expect(await tsctl('import', file, ...prune('/app'))).toEqual(refusal)
     expect(await tsctl('diff', '/app', '--to', file)).toEqual(refusal)
     const output = await tsctl('import', file)
     expect(output).toMatch(/^0 \| 1 written, 0 deleted \| Warning: /)
     expect(output).toContain(cause)
+    expect(await tsctl('import', file, ...prune('/app'), '--force')).toBe(output)
+    const drift = await tsctl('diff', '--to-prefix=/app', '/app', '--to', file, '--force')
+    expect(drift).toMatch(/^0 \| Warning: /)
   },
 )
 
@@ -188,11 +190,36 @@ test.each(['shop: {name: x}', 'shop: 1\nshop/name: x', '/shopping/name: x'])(
   },
 )
 
-test('--prune does not move keys into a section that repeats the prefix', async () => {
-  await putAll('/shop/mode')
-  const file = await write('a.yaml', 'shop: {mode: live}')
-  expect(await tsctl('import', file, ...prune('/shop'))).toMatch(/^1 .*would add that prefix twice/)
-  expect(await allKeys()).toBe('/shop/mode=old')
+test.each([
+  ['/shop/mode', 'shop: {mode: live}', '/shop/shop/mode=live', 'would add that prefix twice'],
+  ['/shop/db/port', 'db:\n  port:5433', '/shop/db=port:5433', 'YAML reads the line as text'],
+  ['/shop/db/port', 'db:\n  port=1\n  b=2', '/shop/db=port=1 b=2', 'YAML reads the line as text'],
+])('--prune replaces %s with a misreading of %j only with --force', async (...row) => {
+  const [key, content, result, cause] = row
+  await putAll(key)
+  const args = ['import', await write('a.yaml', content), ...prune('/shop')]
+  expect(await tsctl(...args)).toMatch(RegExp(`^1 .*replace ${key} with .*${cause}.*--force`))
+  expect(await allKeys()).toBe(`${key}=old`)
+  expect(await tsctl(...args, '--force')).toMatch(/^0 \| 1 written, 1 deleted \| Warning: /)
+  expect(await allKeys()).toBe(result)
+  // Once the key exists, the file is known to mean it.
+  await putAll(key)
+  expect(await tsctl(...args)).toBe('0 | 0 written, 1 deleted')
+})
+
+test('whatever a YAML library writes is imported unchanged, also with --prune', async () => {
+  const property = fc.asyncProperty(libraryFiles, fc.boolean(), async (file, isPruned) => {
+    await etcd.deletePrefix('')
+    if (isPruned) await putAll('/app/stale/key')
+    const flags = isPruned ? prune('/app') : ['--to-prefix', '/app']
+    const output = await tsctl('import', await write('a.yaml', file.text), ...flags)
+    expect(output).toMatch(/^0 \| \d+ written, \d deleted$/)
+    const values: Record<string, string> = {}
+    for await (const { key, valueBytes } of etcd.list(''))
+      values[key.slice('/app/'.length)] = `${valueBytes}`
+    expect(values).toEqual(file.values)
+  })
+  await fc.assert(property, { numRuns: caseCount(60), endOnFailure: true })
 })
 
 describe('a prefix of only separators', () => {
@@ -263,6 +290,9 @@ describe('a prefix that ends with the separator', () => {
     const file = await write('a.yaml', 'mode: live')
     const refusal = /^1 \| Error: .*delete \/prod\/billing\/mode.*is a shell variable unset/
     expect(await tsctl('import', file, ...prune('/prod/'))).toMatch(refusal)
+    expect(await tsctl('import', file, ...prune('/prod/'), '--force', '--dry-run')).toMatch(
+      /^0 .*- \/prod\/billing\/mode.*Warning: /s,
+    )
     await putAll('/prod/mode')
     expect(await tsctl('import', file, ...prune('/prod/'))).toBe('0 | 1 written, 2 deleted')
   })
@@ -362,5 +392,6 @@ test.each([
 ])('auth import treats %s with %j as a likely mistake', async (name, content, cause) => {
   const args = ['auth', 'import', await write(name, content), '--dry-run']
   expect(await tsctl(...args, '--prune')).toMatch(RegExp(`^1 \\| Error: .*${cause}`))
+  expect(await tsctl(...args, '--prune', '--force')).not.toContain('--force')
   expect(await tsctl(...args)).toMatch(RegExp(`^0 .*Warning: .*${cause}`, 's'))
 })

@@ -1,0 +1,13 @@
+// Checks that the files which YAML libraries write are read unchanged, and without likely mistakes.
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { caseCount } from './generated-text.js'
+import { libraryFiles } from './library-yaml.js'
+import { readSettings } from './read-settings.js'
+
+test('what a library writes is read unchanged', async () => {
+  const property = fc.asyncProperty(libraryFiles, async ({ text, values }) => {
+    expect(await readSettings(text, 'a.yaml')).toEqual({ values, problems: [] })
+  })
+  await fc.assert(property, { numRuns: caseCount(600), endOnFailure: true })
+})
