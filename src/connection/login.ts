@@ -26,6 +26,8 @@ import { attemptTimeoutMs, waitAtMost } from './retry.js'
 export interface User {
   name: string
   password: string
+  /** Fetches the password again, after a login has failed with one that was valid before. */
+  refreshPassword?(): Promise<string>
 }
 
 /**
@@ -90,6 +92,8 @@ export class Login {
   /** The last attempt whose token this connection has used or tried to use. */
   #lastAttempt: Attempt | undefined
   #failureCount = 0
+  /** The last password that was accepted, also if another connection logged in with it. */
+  #password: string | undefined
 
   constructor(deps: LoginDeps) {
     this.#deps = deps
@@ -136,6 +140,7 @@ export class Login {
       const token = await this.#obtainToken(options)
       this.#state = { name: 'loggedIn', token, disconnectCount: this.#deps.getDisconnectCount() }
       this.#failureCount = 0
+      this.#password ??= this.#deps.user.password
       return token
     } catch (error) {
       if (gotNoResponse(error)) this.#failureCount++
@@ -159,16 +164,30 @@ export class Login {
       const token = await waitAtMost(other.token, { clock, ms: sharedWaitMs }).catch(() => {})
       if (token?.text !== undefined) return token
     }
-    this.#lastAttempt = { token: this.#authenticate(options), startedAtMs }
+    this.#lastAttempt = { token: this.#authenticateOrRefresh(options), startedAtMs }
     shared.lastAttempt = this.#lastAttempt
     return this.#lastAttempt.token
   }
 
-  async #authenticate(options: AttemptOptions): Promise<Token> {
+  /** A password may be rotated while a long-running command uses it. */
+  async #authenticateOrRefresh(options: AttemptOptions): Promise<Token> {
+    const { user } = this.#deps
+    try {
+      return await this.#authenticate(this.#password ?? user.password, options)
+    } catch (error) {
+      const isRejected = error instanceof RpcError && etcdErrorCode(error.details) === 'authFailed'
+      const mayBeRotated = isRejected && this.#password !== undefined
+      if (!mayBeRotated || user.refreshPassword === undefined) throw error
+      return this.#authenticate(await user.refreshPassword(), options)
+    }
+  }
+
+  async #authenticate(password: string, options: AttemptOptions): Promise<Token> {
     const { user, send } = this.#deps
-    const request = AuthenticateRequest.encode(user).finish()
+    const request = AuthenticateRequest.encode({ name: user.name, password }).finish()
     try {
       const response = await send('/etcdserverpb.Auth/Authenticate', request, options)
+      this.#password = password
       return { text: AuthenticateResponse.decode(response).token }
     } catch (error) {
       const code = error instanceof RpcError ? etcdErrorCode(error.details) : undefined

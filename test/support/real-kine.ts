@@ -24,14 +24,17 @@ export interface RealKine extends AsyncDisposable {
   readonly endpoint: string
   /** The URL of the database, which another kine can share. */
   readonly database: string
+  readonly port: number
+  /** Ends the process, and keeps the database. */
+  stop(): Promise<void>
 }
 
 /** Starts kine, which writes its own two keys at the revisions 1 and 2. */
 export async function startKine(
-  options: { database?: string; minRetain?: number } = {},
+  options: { database?: string; minRetain?: number; port?: number } = {},
 ): Promise<RealKine> {
   const dir = await mkdtemp(path.join(tmpdir(), 'real-kine-'))
-  const [port] = await freePorts(1)
+  const port = options.port ?? (await freePorts(1))[0] ?? 0
   const endpoint = `127.0.0.1:${port}`
   const { database = `sqlite://${path.join(dir, 'kine.db')}`, minRetain = 0 } = options
   const args = [
@@ -52,12 +55,17 @@ export async function startKine(
     child.on('close', (code) => reject(new Error(`kine ended with ${code}:\n${log.join('\n')}`)))
   })
   const closed = once(child, 'close')
+  async function stop(): Promise<void> {
+    child.kill('SIGKILL')
+    await closed
+  }
   return {
     endpoint,
     database,
+    port,
+    stop,
     async [Symbol.asyncDispose]() {
-      child.kill('SIGKILL')
-      await closed
+      await stop()
       await rm(dir, { recursive: true, force: true })
     },
   }

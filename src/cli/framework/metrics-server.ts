@@ -39,7 +39,7 @@ export async function serveMetrics(
   { host, port }: { host: string; port: number },
 ): Promise<Server> {
   const server = createServer((request, response) => {
-    const isMetricsRequest = request.method === 'GET' && request.url === '/metrics'
+    const isMetricsRequest = request.method === 'GET' && request.url?.split('?')[0] === '/metrics'
     response.statusCode = isMetricsRequest ? 200 : 404
     response.setHeader('Content-Type', 'text/plain; version=0.0.4')
     response.end(isMetricsRequest ? format() : '')

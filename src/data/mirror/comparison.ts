@@ -2,9 +2,11 @@
 // constant memory.
 
 import type { CallOptions } from '../../connection/calls.js'
+import { prefixRange, rangesOverlap } from '../../connection/key-range.js'
 import { readRangePages } from '../../connection/whole-range.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { startsWith } from '../keyspace/key-directory.js'
 import { decodeKeyValues } from '../keyspace/key-values.js'
 import { mergeByKey } from '../keyspace/plans/compare.js'
 import {
@@ -12,6 +14,7 @@ import {
   type KeyChange,
   type Mirror,
   type MirrorConnection,
+  positionDirectory,
   type Side,
   skipsLeasedKey,
 } from './mirror.js'
@@ -59,19 +62,27 @@ export async function* compareKeys(
 const hasPermanentValue = (kv: KeyValueView, value: Buffer | undefined): boolean =>
   value !== undefined && kv.lease === 0n && kv.value.equals(value)
 
+export interface KeyCounts {
+  readonly keyCount: number
+  /** The number of source keys that have a lease, whether they are copied or not. */
+  readonly leasedCount: number
+}
+
 /** Returns the first key that differs, or the number of keys if both sides are equal. */
 export async function findDifference(
   mirror: Mirror,
   revisions: ComparedRevisions,
-): Promise<{ quotedKey: string } | { keyCount: number }> {
+): Promise<{ quotedKey: string } | KeyCounts> {
   let keyCount = 0
+  let leasedCount = 0
   for await (const batch of compareKeys(mirror, revisions)) {
-    for (const { suffix, copy, isEqual } of batch) {
+    for (const { suffix, original, copy, isEqual } of batch) {
       if (!isEqual) return { quotedKey: mirror.destination.quoteKey(suffix) }
       if (copy !== undefined) keyCount++
+      if (original !== undefined && original.lease !== 0n) leasedCount++
     }
   }
-  return { keyCount }
+  return { keyCount, leasedCount }
 }
 
 export async function isCopyEmpty(mirror: Mirror, revision: number): Promise<boolean> {
@@ -119,7 +130,10 @@ async function* readKeys(
 }
 
 /** Returns the header of a linearizable read. */
-export async function fetchHeader({ call }: Mirror, { connection, watchRange }: Side) {
+export async function fetchHeader(
+  { call }: Pick<Mirror, 'call'>,
+  { connection, watchRange }: Side,
+) {
   const { header } = await connection.kv.range({ key: watchRange.key, count_only: true }, call)
   return {
     clusterId: BigInt(header?.cluster_id ?? 0).toString(16),
@@ -131,7 +145,7 @@ export async function fetchHeader({ call }: Mirror, { connection, watchRange }: 
 /** Returns the number of keys at a revision, or undefined if that revision is compacted or 0. */
 export async function countKeysAt(
   { call }: Pick<Mirror, 'call'>,
-  { connection, ranges }: Side,
+  { connection, ranges }: Pick<Side, 'connection' | 'ranges'>,
   revision: number,
 ): Promise<number | undefined> {
   if (revision === 0) return undefined
@@ -145,6 +159,23 @@ export async function countKeysAt(
     if (isEtcdError(error, 'compacted')) return undefined
     throw error
   }
+}
+
+/** Returns the current number of keys in a copy, without the positions among them. */
+export async function countCurrentKeys(
+  deps: Pick<Mirror, 'call'>,
+  copy: Side,
+  positionKey: Buffer,
+): Promise<number | undefined> {
+  const { revision } = await fetchHeader(deps, copy)
+  const count = await countKeysAt(deps, copy, revision)
+  if (count === undefined || !copy.mayHavePositions) return count
+  const ownKey = { key: positionKey, range_end: Buffer.alloc(0) }
+  const others = startsWith(positionKey, positionDirectory) ? [] : [ownKey]
+  const ranges = [prefixRange(positionDirectory), ...others].filter((range) =>
+    copy.ranges.some((copied) => rangesOverlap(range, copied)),
+  )
+  return count - ((await countKeysAt(deps, { ...copy, ranges }, revision)) ?? 0)
 }
 
 /** The limit of a search for modified keys. It leaves room for positions, which do not count. */

@@ -41,6 +41,7 @@ export interface Mirror extends PositionDeps {
   readonly destination: Side
   /** The context or the endpoints of the source. */
   readonly sourceName: string
+  readonly destinationName: string
   readonly clock: Clock
   /** Reports what is skipped or cannot be checked. The same message may be reported repeatedly. */
   warn(message: string): void
@@ -96,16 +97,23 @@ export class Side {
   }
 }
 
+/** Returns the side of the destination. */
+export const openCopy = (
+  connection: MirrorConnection,
+  { destinationPrefix: prefix, separator }: MirrorSettings,
+  positionKey: Buffer,
+): Side => new Side(connection, { prefix, separator, positionKey })
+
 export function createMirror(
   options: Omit<Mirror, 'source' | 'destination'>,
   connections: { source: MirrorConnection; destination: MirrorConnection },
 ): Mirror {
   const { positionKey, settings } = options
-  const { sourcePrefix, destinationPrefix: prefix, separator } = settings
+  const { sourcePrefix, separator } = settings
   return {
     ...options,
     source: new Side(connections.source, { prefix: sourcePrefix, separator }),
-    destination: new Side(connections.destination, { prefix, separator, positionKey }),
+    destination: openCopy(connections.destination, settings, positionKey),
   }
 }
 
@@ -117,10 +125,12 @@ export function isMirroredKey({ source, destination, warn }: Mirror, key: Buffer
   return false
 }
 
+export const skippedLeasesWarning =
+  'source keys that have a lease are skipped, because the mirror uses --leases skip'
+
 /** Returns whether keys with a lease are left out, and warns if they are. */
 export function skipsLeasedKey({ settings, warn }: Mirror): boolean {
-  if (settings.leases === 'skip')
-    warn('source keys that have a lease are skipped, because the mirror uses --leases skip')
+  if (settings.leases === 'skip') warn(skippedLeasesWarning)
   return settings.leases === 'skip'
 }
 
@@ -135,9 +145,19 @@ export class MirrorError extends OperatingError {
   readonly code: string = 'mirrorRefused'
 }
 
+/** Persisted format: why a mirror has stopped. */
+export type StopCause = 'sourceHistory' | 'foreignWrite' | 'valueSize' | 'unfinishedReset'
+
 /** The mirror cannot continue without `mirror reset`. An agent stores the message as the reason. */
 export class ResetRequiredError extends MirrorError {
   override readonly code = 'mirrorResetRequired'
+  /** It is undefined if either cluster may be the cause. */
+  readonly stopCause: StopCause | undefined
+
+  constructor(message: string, stopCause?: StopCause) {
+    super(message)
+    this.stopCause = stopCause
+  }
 }
 
 /** The work of an agent was interrupted, and can resume from the stored position. */
@@ -146,4 +166,7 @@ export class InterruptedError extends OperatingError {
 }
 
 export const foreignWriteError = (key: Buffer): ResetRequiredError =>
-  new ResetRequiredError(`another client changed the key ${quoteGoString(key)} in the destination`)
+  new ResetRequiredError(
+    `another client changed the key ${quoteGoString(key)} in the destination`,
+    'foreignWrite',
+  )

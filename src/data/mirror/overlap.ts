@@ -1,10 +1,10 @@
 // This module keeps two mirrors from writing to the same keys of a destination.
 
 import { isTransientFailure } from '../../connection/failure-rules.js'
-import { prefixRange, rangesOverlap } from '../../connection/key-range.js'
+import { rangesOverlap } from '../../connection/key-range.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { listPositions } from './lookup.js'
 import { type Mirror, MirrorError, positionDirectory, Side } from './mirror.js'
-import { type Position, PositionFormatError, parsePosition } from './position.js'
 
 /** Throws if another active mirror writes to the same keys, which would stop both of them. */
 export async function requireNoOverlap({
@@ -14,20 +14,18 @@ export async function requireNoOverlap({
   warn,
 }: Mirror): Promise<void> {
   const { connection, ranges } = destination
-  const response = await connection.kv
-    .range(prefixRange(positionDirectory), call)
-    .catch((error) => {
-      const isDenied = isEtcdError(error, 'permissionDenied')
-      if (!isDenied && !isTransientFailure(error)) throw error
-      // The agent then still detects the other mirror, by its writes.
-      const cause = isDenied
-        ? `the user may not read ${positionDirectory} in the destination`
-        : 'the destination is unavailable'
-      warn(`continuing without checking whether another mirror writes to the same keys: ${cause}`)
-    })
-  for (const kv of response?.kvs.filter(({ key }) => !key.equals(positionKey)) ?? []) {
-    const { destinationPrefix: prefix, separator, state } = tryParsePosition(kv) ?? {}
-    if (prefix === undefined || separator === undefined || state === 'promoted') continue
+  const list = await listPositions(connection, call).catch((error) => {
+    const isDenied = isEtcdError(error, 'permissionDenied')
+    if (!isDenied && !isTransientFailure(error)) throw error
+    // The agent then still detects the other mirror, by its writes.
+    const cause = isDenied
+      ? `the user may not read ${positionDirectory} in the destination`
+      : 'the destination is unavailable'
+    warn(`continuing without checking whether another mirror writes to the same keys: ${cause}`)
+  })
+  for (const { key, position } of list?.positions ?? []) {
+    const { destinationPrefix: prefix, separator, state } = position
+    if (key.equals(positionKey) || state === 'promoted') continue
     const others = new Side(connection, { prefix, separator }).ranges
     if (ranges.some((range) => others.some((other) => rangesOverlap(range, other)))) {
       throw new MirrorError(
@@ -35,15 +33,5 @@ export async function requireNoOverlap({
           'to which another mirror writes',
       )
     }
-  }
-}
-
-/** An unreadable position of another mirror must not keep this one from starting. */
-function tryParsePosition(kv: { key: Buffer; value: Buffer }): Position | undefined {
-  try {
-    return parsePosition(kv)
-  } catch (error) {
-    if (error instanceof PositionFormatError) return undefined
-    throw error
   }
 }

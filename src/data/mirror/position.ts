@@ -29,6 +29,8 @@ export interface Position extends SourceIdentity {
   readonly leases: 'skip' | 'drop'
   readonly state: (typeof mirrorStates)[number]
   readonly reason?: string | undefined
+  /** A `StopCause`. If it is missing or has another value, the cause is unknown. */
+  readonly cause?: string | undefined
   /** The last source revision that was copied completely, or 0. */
   readonly revision: number
   /** Whether the copy may also contain a part of the changes after `revision`. */
@@ -88,6 +90,7 @@ const validators: Readonly<Record<keyof Position, Validator>> = {
   leases: (value) => value === 'skip' || value === 'drop',
   state: (value) => mirrorStates.some((state) => state === value),
   reason: optional(isText),
+  cause: optional(isText),
   revision: isNatural,
   partial: (value) => typeof value === 'boolean',
   reachedMs: optional(isNatural),

@@ -1,11 +1,20 @@
 // This module ends a mirror. The state `promoted` makes every later transaction of an agent fail,
 // so applications may then write to the copy.
 import { pause } from '../../connection/retry.js'
-import { findDifference, isUnchanged } from './comparison.js'
-import { type Mirror, MirrorError, type PositionDeps, Side } from './mirror.js'
+import { findDifference, isUnchanged, type KeyCounts } from './comparison.js'
+import {
+  type Mirror,
+  MirrorError,
+  type MirrorSettings,
+  openCopy,
+  type PositionDeps,
+  ResetRequiredError,
+} from './mirror.js'
 import { type Position, withoutAgent } from './position.js'
 import { readPosition, type StoredPosition, updatePosition } from './position-store.js'
-import { requireRecordedSource, sampleSource } from './source-checks.js'
+import { findRevisionGap } from './revision-gap.js'
+import { checkClusters, sampleSource } from './source-checks.js'
+import { type RevisionGap, requireAllowed } from './state.js'
 
 const pollIntervalMs = 100
 /** A promotion competes with the agent for the position, and gives up after so many attempts. */
@@ -13,60 +22,90 @@ const maxAttempts = 100
 
 const promoted = { state: 'promoted', ...withoutAgent } as const
 
-/** Promotes the copy once it equals the source. `timeoutMs` limits the wait for the agent. */
+/**
+ * Promotes the copy once it equals the source. A copy that is already promoted is compared again.
+ * `timeoutMs` limits the wait for the agent.
+ */
 export async function promoteMirror(
   mirror: Mirror,
-  timeoutMs: number,
-): Promise<{ keyCount: number; revision: number }> {
+  { timeoutMs, dryRun }: { timeoutMs: number; dryRun: boolean },
+): Promise<KeyCounts & { revision: number }> {
   const { source, destination } = mirror
-  const first = await readActivePosition(mirror)
-  await requireRecordedSource(mirror, first)
+  const first = await readPromotable(mirror, 'promote')
+  await checkClusters(mirror, 'promote', first)
   const { identity, timeMs: reachedMs } = await sampleSource(mirror, first.position)
   const revision = identity.seenRevision
+  const requireNoGap = async (sourceRevision: number): Promise<void> => {
+    const revisionGap = await findRevisionGap(mirror, { keysIn: source, sourceRevision })
+    requireAllowed('promote', { position: first.position, revisionGap })
+  }
+  // This comes first so that a dry run reports it while the writers of the source are running.
+  await requireNoGap(revision)
   const { readRevision } = await waitForRevision(mirror, { revision, timeoutMs })
   const revisions = { sourceRevision: revision, destinationRevision: readRevision }
   const result = await findDifference(mirror, revisions)
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
     const { seenRevision } = (await sampleSource(mirror, identity)).identity
-    requireIdle('source', await isUnchanged(mirror, source, { from: revision, to: seenRevision }))
+    const isSourceIdle = await isUnchanged(mirror, source, { from: revision, to: seenRevision })
+    // An agent may already have copied a later change, which then explains a difference.
+    if (first.position.state !== 'promoted') requireIdle('source', isSourceIdle)
     if ('quotedKey' in result) {
-      throw new MirrorError(`the key ${result.quotedKey} differs between the source and the copy`)
+      throw new ResetRequiredError(
+        `the key ${result.quotedKey} differs between the source and the copy`,
+      )
     }
-    const stored = await readActivePosition(mirror)
+    requireIdle('source', isSourceIdle)
+    if (result.keyCount === 0) throw emptyError(mirror)
+    if (seenRevision > revision) await requireNoGap(seenRevision)
+    const stored = await readPromotable(mirror, 'promote')
     const span = { from: readRevision, to: stored.readRevision }
     requireIdle('destination', await isUnchanged(mirror, destination, span))
     const fields = { ...promoted, revision, partial: false, reachedMs }
-    if (await updatePosition(mirror, stored, fields)) return { ...result, revision }
+    const needsWrite = !dryRun && stored.position.state !== 'promoted'
+    if (!needsWrite || (await updatePosition(mirror, stored, fields)))
+      return { ...result, revision }
   }
   throw contentionError()
 }
 
-/**
- * Promotes the copy as it is, without the source. Returns the position before the promotion, and
- * whether the copy is unchanged since that was written, unless a compaction hides it.
- */
+export interface ForcedPromotion {
+  /** The position before the promotion. */
+  readonly position: Position
+  /** Whether the copy is unchanged since that was written, unless a compaction hides it. */
+  readonly isIntact: boolean | undefined
+  readonly revisionGap: RevisionGap | undefined
+}
+
+/** Promotes the copy as it is, without the source. */
 export async function forcePromotion(
-  deps: PositionDeps,
-): Promise<{ position: Position; isIntact: boolean | undefined }> {
+  deps: PositionDeps & { readonly settings: MirrorSettings },
+  { dryRun }: { dryRun: boolean },
+): Promise<ForcedPromotion> {
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
-    const stored = await readExistingPosition(deps)
-    const commit = await updatePosition(deps, stored, promoted)
-    if (commit === undefined) continue
+    const stored = await readPromotable(deps, 'forcePromote')
     const { position } = stored
-    const { destinationPrefix: prefix, separator } = position
-    const copy = new Side(deps.destination.connection, {
-      prefix,
-      separator,
-      positionKey: deps.positionKey,
-    })
-    const span = { from: stored.modRevision, to: commit.modRevision - 1 }
-    return { position, isIntact: await isUnchanged(deps, copy, span) }
+    const copy = openCopy(deps.destination.connection, position, deps.positionKey)
+    const revisionGap = await findRevisionGap(
+      { ...deps, destination: copy },
+      { keysIn: copy, sourceRevision: position.seenRevision },
+    )
+    const commit = dryRun ? undefined : await updatePosition(deps, stored, promoted)
+    if (commit === undefined && !dryRun) continue
+    const to = commit === undefined ? stored.readRevision : commit.modRevision - 1
+    const isIntact = await isUnchanged(deps, copy, { from: stored.modRevision, to })
+    return { position, isIntact, revisionGap }
   }
   throw contentionError()
 }
 
 const contentionError = (): Error =>
   new MirrorError('the agent is still copying changes; stop it, and run the command again')
+
+const emptyError = ({ settings: { sourcePrefix, separator } }: Mirror): Error =>
+  new MirrorError(
+    `the source has no keys to mirror under "${sourcePrefix}", which matches whole segments up ` +
+      `to the separator "${separator}"; --force promotes the empty copy`,
+  )
 
 function requireIdle(side: 'source' | 'destination', isIdle: boolean | undefined): void {
   if (isIdle) return
@@ -77,21 +116,17 @@ function requireIdle(side: 'source' | 'destination', isIdle: boolean | undefined
   )
 }
 
-async function readExistingPosition(deps: PositionDeps): Promise<StoredPosition> {
+async function readPromotable(
+  deps: PositionDeps & { readonly settings: MirrorSettings },
+  action: 'promote' | 'forcePromote',
+): Promise<StoredPosition> {
   const stored = await readPosition(deps)
   if (stored === undefined) throw new MirrorError('the progress record of the mirror was deleted')
+  requireAllowed(action, { position: stored.position, settings: deps.settings })
   return stored
 }
 
-async function readActivePosition(deps: PositionDeps): Promise<StoredPosition> {
-  const stored = await readExistingPosition(deps)
-  const { state, reason } = stored.position
-  if (state === 'promoted') throw new MirrorError('the mirror has already been promoted')
-  if (state !== 'stopped') return stored
-  throw new MirrorError(`the mirror has stopped (${reason}); --force promotes the copy as it is`)
-}
-
-/** Waits until the copy has all changes up to a revision of the source. */
+/** Waits until the copy has all changes up to a revision of the source, or no agent can copy. */
 async function waitForRevision(
   mirror: Mirror,
   { revision, timeoutMs }: { revision: number; timeoutMs: number },
@@ -100,8 +135,9 @@ async function waitForRevision(
   const deadline = clock.now() + timeoutMs
   let testedRevision: number | undefined
   for (;;) {
-    const stored = await readActivePosition(mirror)
-    const { revision: from, partial } = stored.position
+    const stored = await readPromotable(mirror, 'promote')
+    const { revision: from, partial, state } = stored.position
+    if (state === 'promoted') return stored
     // An agent records revisions that do not change the prefix only with its next heartbeat.
     if (!partial && from !== testedRevision) {
       if (await isUnchanged(mirror, source, { from, to: revision })) return stored

@@ -1,7 +1,10 @@
 // This module resets a mirror: it plans the changes that make the copy equal to the source,
 // whatever the copy contains. The caller executes the plan between `begin` and `finish`. The mirror
 // is stopped meanwhile, so no agent writes, and an interrupted reset leaves it stopped.
-import type { PlannedChange } from '../keyspace/plans/plan.js'
+import { formatCount } from '../../platform/plural.js'
+import { displayText } from '../../protocol/etcd/quote.js'
+import { KeySample } from '../keyspace/key-sample.js'
+import { isSkipped, type PlanItem, planChange } from '../keyspace/plans/plan.js'
 import {
   type ComparedRevisions,
   compareKeys,
@@ -17,11 +20,15 @@ import {
   type StoredPosition,
   updatePosition,
 } from './position-store.js'
-import { createPosition, requireSeparateSource, sampleSource } from './source-checks.js'
+import { checkClusters, createPosition, sampleSource } from './source-checks.js'
+import type { Assessment } from './state.js'
 
 export interface Reset {
   readonly sourceRevision: number
-  changes(): AsyncIterable<readonly PlannedChange[]>
+  readonly assessment: Assessment
+  /** Why the plan may only be previewed. */
+  readonly obstacle: string | undefined
+  changes(): AsyncIterable<readonly PlanItem[]>
   /** Stops the mirror. It must precede the first write of the plan. */
   begin(): Promise<void>
   /** Verifies the copy, and stores a position from which an agent can follow. */
@@ -37,7 +44,7 @@ export async function planReset(
   previous: StoredPosition | undefined,
 ): Promise<Reset> {
   const { destination } = mirror
-  if (previous !== undefined) await requireSeparateSource(mirror, previous)
+  const assessment = await checkClusters(mirror, 'reset', previous)
   const { identity, timeMs: reachedMs } = await sampleSource(mirror)
   const sourceRevision = identity.seenRevision
   const planned: ComparedRevisions = {
@@ -45,11 +52,12 @@ export async function planReset(
     destinationRevision: (await fetchHeader(mirror, destination)).revision,
     checkSource: () => sampleSource(mirror, identity),
   }
-  await requireNonEmptySource(mirror, planned)
   const initial = initialPosition(mirror, identity)
   let stopped: StoredPosition | undefined
   return {
     sourceRevision,
+    assessment,
+    obstacle: await findObstacle(mirror, planned),
     changes: () => planChanges(mirror, planned),
     async begin() {
       stopped = await stopMirror(mirror, { initial, previous })
@@ -81,28 +89,47 @@ const changedError = (subject: string): Error =>
   new MirrorError(`${subject} changed in the destination during the reset; run the command again`)
 
 async function* planChanges(mirror: Mirror, revisions: ComparedRevisions) {
+  const rules = { prune: true, onlyNew: false, leases: mirror.settings.leases }
   for await (const batch of compareKeys(mirror, revisions)) {
     yield batch
       .filter(({ isEqual }) => !isEqual)
-      .map(({ suffix, value, copy }) => ({
-        key: mirror.destination.keyOf(suffix),
-        before: copy,
-        expectedModRevision: copy?.modRevision ?? 0,
-        value,
-        lease: 0n,
-      }))
+      .map(({ suffix, value, original, copy: before }) => {
+        const key = mirror.destination.keyOf(suffix)
+        return planChange({ key, before, after: value === undefined ? undefined : original }, rules)
+      })
   }
 }
 
-async function requireNonEmptySource(mirror: Mirror, revisions: ComparedRevisions): Promise<void> {
-  if (await isCopyEmpty(mirror, revisions.destinationRevision)) return
-  for await (const batch of compareKeys(mirror, revisions)) {
-    if (batch.some(({ value }) => value !== undefined)) return
+/** Returns why the plan must not be executed, if there is a reason. */
+async function findObstacle(
+  mirror: Mirror,
+  revisions: ComparedRevisions,
+): Promise<string | undefined> {
+  if (await isCopyEmpty(mirror, revisions.destinationRevision)) return undefined
+  if (await isSourceEmpty(mirror, revisions)) {
+    return (
+      'the source has no keys to mirror, so a reset would delete the whole copy; ' +
+      'if that is intended, delete the copy with `tsctl del` first'
+    )
   }
-  throw new MirrorError(
-    'nothing written: the source has no keys to mirror, so a reset would delete the whole copy; ' +
-      'if that is intended, delete the copy with `tsctl del` first',
+  // A key that the plan leaves alone would stop the mirror again.
+  const leased = new KeySample()
+  for await (const items of planChanges(mirror, revisions)) {
+    for (const { key } of items.filter(isSkipped)) leased.add(key)
+  }
+  if (leased.count === 0) return undefined
+  const keys = formatCount(leased.count, 'key has a lease', 'keys have a lease')
+  return (
+    `a program may still be using the destination, where ${keys}: ${leased.format(displayText)}; ` +
+    'stop it, and then delete these keys or wait until they expire'
   )
+}
+
+async function isSourceEmpty(mirror: Mirror, revisions: ComparedRevisions): Promise<boolean> {
+  for await (const batch of compareKeys(mirror, revisions)) {
+    if (batch.some(({ value }) => value !== undefined)) return false
+  }
+  return true
 }
 
 async function stopMirror(
@@ -110,7 +137,7 @@ async function stopMirror(
   { initial, previous }: { initial: Position; previous: StoredPosition | undefined },
 ): Promise<StoredPosition> {
   const reason = '`mirror reset` has started and not yet finished'
-  const next: Position = { ...initial, state: 'stopped', reason }
+  const next: Position = { ...initial, state: 'stopped', reason, cause: 'unfinishedReset' }
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
     const expected = await readPosition(mirror)
     if (expected?.position.state === 'promoted' && previous?.position.state !== 'promoted') {

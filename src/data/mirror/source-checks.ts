@@ -7,9 +7,17 @@ import { rangesOverlap } from '../../connection/key-range.js'
 import { pause } from '../../connection/retry.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { fetchHeader } from './comparison.js'
-import { InterruptedError, type Mirror, MirrorError, ResetRequiredError } from './mirror.js'
+import { readVisiblePositions } from './lookup.js'
+import {
+  InterruptedError,
+  type Mirror,
+  MirrorError,
+  ResetRequiredError,
+  type Side,
+} from './mirror.js'
 import type { Position, SourceIdentity } from './position.js'
 import { commitPosition, deletePosition, type StoredPosition } from './position-store.js'
+import { type Assessment, type MirrorAction, requireAllowed } from './state.js'
 
 /** The source had no revision above `identity.seenRevision` at the Unix time `timeMs`. */
 export interface Sample {
@@ -59,36 +67,53 @@ async function fetchStatus({ source, call, warn }: Mirror) {
 }
 
 const restoredError = (evidence: string): Error =>
-  new ResetRequiredError(`the source was restored from a snapshot or wiped: ${evidence}`)
+  new ResetRequiredError(
+    `the source was restored from a snapshot or wiped: ${evidence}`,
+    'sourceHistory',
+  )
 
 function requireContinuation(known: SourceIdentity, current: SourceIdentity): void {
   if (current.clusterId !== known.clusterId) {
     const change = `from ${known.clusterId} to ${current.clusterId}`
-    throw new ResetRequiredError(`the source was replaced: its cluster ID has changed ${change}`)
+    throw new ResetRequiredError(
+      `the source was replaced: its cluster ID has changed ${change}`,
+      'sourceHistory',
+    )
   }
   if (current.seenRevision < known.seenRevision) {
     throw restoredError(`its revision fell from ${known.seenRevision} to ${current.seenRevision}`)
   }
 }
 
-/** Throws if the command line names another source cluster than the position does. */
-export async function requireRecordedSource(mirror: Mirror, stored: StoredPosition): Promise<void> {
-  const { position } = stored
-  const { clusterId } = await fetchHeader(mirror, mirror.source)
-  if (clusterId !== position.clusterId) {
-    throw new ResetRequiredError(
-      `the source of the mirror is the cluster ${position.clusterId} (${position.source}), ` +
-        `but ${mirror.sourceName} has the cluster ID ${clusterId}`,
-    )
+/**
+ * Reads the identities of both clusters and the positions in the source, and assesses the mirror.
+ * @throws MirrorError if the command line names the wrong clusters, or `action` is not allowed
+ */
+export async function checkClusters(
+  mirror: Mirror,
+  action: MirrorAction,
+  stored: StoredPosition | undefined,
+): Promise<Assessment> {
+  const { source, destination, settings, call } = mirror
+  const identify = async (side: Side, name: string) => ({
+    name,
+    clusterId: (await fetchHeader(mirror, side)).clusterId,
+  })
+  const directory = { prefix: settings.sourcePrefix, separator: settings.separator }
+  if (stored !== undefined) await requireSeparateSource(mirror, stored)
+  const clusters = {
+    source: await identify(source, mirror.sourceName),
+    destination: await identify(destination, mirror.destinationName),
+    sourcePositions: await readVisiblePositions(source.connection, directory, call),
   }
-  await requireSeparateSource(mirror, stored)
+  return requireAllowed(action, { position: stored?.position, settings, clusters })
 }
 
 /**
  * Throws if the mirror would write to its own source. Separate clusters often have the same ID, so
  * the test is whether the source contains the position.
  */
-export async function requireSeparateSource(mirror: Mirror, stored: StoredPosition): Promise<void> {
+async function requireSeparateSource(mirror: Mirror, stored: StoredPosition): Promise<void> {
   const { source, destination, positionKey: key, call } = mirror
   const overlaps = source.ranges.some((range) =>
     destination.ranges.some((other) => rangesOverlap(range, other)),

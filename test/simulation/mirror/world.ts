@@ -2,6 +2,7 @@
 // as simulated processes.
 import assert from 'node:assert'
 import { ContextError } from '../../../src/connection/errors.js'
+import { isSkipped } from '../../../src/data/keyspace/plans/plan.js'
 import { runMirrorAgent } from '../../../src/data/mirror/agent/mirror-agent.js'
 import {
   createMirror,
@@ -100,9 +101,10 @@ export class World {
   }
 
   startPromotion(): Command {
+    this.expectedStops.add(/was promoted earlier/)
     return this.#start('promote', async (mirror) => {
       const startRevision = this.source.revision
-      const { revision } = await promoteMirror(mirror, 5000)
+      const { revision } = await promoteMirror(mirror, { timeoutMs: 5000, dryRun: false })
       assert(revision >= startRevision, 'a promotion has missed a change')
       this.count('promotions')
     })
@@ -112,9 +114,12 @@ export class World {
     this.expectedStops.add(/`mirror reset` has started/)
     return this.#start('reset', async (mirror) => {
       const reset = await planReset(mirror, await readPosition(mirror))
+      if (reset.obstacle !== undefined) throw new MirrorError(reset.obstacle)
       await reset.begin()
-      for await (const changes of reset.changes()) {
-        for (const { key, value } of changes) {
+      for await (const items of reset.changes()) {
+        for (const item of items) {
+          assert(!isSkipped(item), 'a reset has skipped a key')
+          const { key, value } = item
           this.destination.write([{ key: `${key}`, ...(value && { value: `${value}` }) }])
         }
       }
@@ -131,6 +136,7 @@ export class World {
     const options = {
       settings: this.settings,
       sourceName: 'source',
+      destinationName: 'destination',
       positionKey: Buffer.from(this.checks.positionKey),
       clock: process.clock,
       random: { below: this.random, bytes: () => Buffer.from(String(this.#nextId++)) },

@@ -3,6 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { destinationPrefix, startsWith } from '../../../data/keyspace/key-directory.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
+import type { MirrorRequest } from '../../../data/mirror/lookup.js'
 import { type MirrorSettings, positionDirectory } from '../../../data/mirror/mirror.js'
 import { ValueError } from '../../framework/arguments/flag-values.js'
 import type { ArgsDeclaration } from '../../framework/arguments/parse.js'
@@ -14,14 +15,10 @@ interface DestinationFlags {
   positionKey?: string | undefined
 }
 
-export interface DestinationOptions {
-  to: SourceSpec
-  positionKey: Buffer
-}
-
-export interface MirrorOptions extends DestinationOptions, Omit<MirrorSettings, 'leases'> {
+export interface MirrorOptions extends MirrorRequest {
+  readonly to: SourceSpec
   /** Whether the command line has both prefixes. */
-  hasNewPrefix: boolean
+  readonly hasNewPrefix: boolean
 }
 
 export const declareDestinationFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
@@ -35,38 +32,41 @@ export const declareDestinationFlags = <Flags>(command: ArgsDeclaration<Flags>) 
 export const declareMirrorArgs = <Flags>(command: ArgsDeclaration<Flags>) =>
   declareDestinationFlags(command.argument('<prefix>').argument('[new-prefix]')).option(
     '--separator <string>',
-    'separator between key path segments',
-    '/',
+    'separator between key path segments (default: as before, or /)',
   )
 
-export function parseMirrorLeases(text: string): MirrorSettings['leases'] {
+export const declareLeasesFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
+  command.option(
+    '--leases <rule>',
+    'for leased keys: skip, or drop their lease (default: as before, or skip)',
+    parseMirrorLeases,
+  )
+
+function parseMirrorLeases(text: string): MirrorSettings['leases'] {
   if (text === 'skip' || text === 'drop') return text
   throw new ValueError('must be skip (leave out leased keys) or drop (copy them without a lease)')
 }
 
-export const defaultPositionKey = (prefix: string): Buffer =>
-  Buffer.concat([positionDirectory, Buffer.from(prefix)])
-
-export function parseDestinationOptions(
-  { to, positionKey }: DestinationFlags,
-  prefix: string,
-): DestinationOptions {
+export function parseDestinationOptions({
+  to,
+  positionKey,
+}: DestinationFlags): Pick<MirrorOptions, 'to' | 'positionKey'> {
   if (to === undefined) {
     throw new UsageError('--to is required: give the URL or the context of the destination cluster')
   }
   if (positionKey === '') throw new UsageError('--position-key must not be empty')
-  return { to, positionKey: positionKey ? argToBytes(positionKey) : defaultPositionKey(prefix) }
+  return { to, positionKey: positionKey ? argToBytes(positionKey) : undefined }
 }
 
 export function parseMirrorOptions(
-  flags: DestinationFlags & { separator: string },
+  flags: DestinationFlags & { separator?: string | undefined },
   args: readonly string[],
 ): MirrorOptions {
   const [sourcePrefix, newPrefix = sourcePrefix, ...rest] = args
   if (sourcePrefix === undefined || newPrefix === undefined || rest.length > 0) {
     throw new UsageError('expected a prefix, and optionally another prefix for the destination')
   }
-  const separator = parseSeparator(flags.separator)
+  const separator = parseSeparator(flags.separator ?? '/')
   const from = argToBytes(sourcePrefix)
   const to = destinationPrefix(from, argToBytes(newPrefix), separator)
   if (![from, to, separator].every((bytes) => isUtf8(bytes))) {
@@ -75,7 +75,7 @@ export function parseMirrorOptions(
   if ([from, to].some((prefix) => startsWith(prefix, positionDirectory))) {
     throw new UsageError(`${positionDirectory} is reserved: mirrors record their progress there`)
   }
-  const isDirectory = (prefix: string): boolean => prefix === '' || prefix.endsWith(flags.separator)
+  const isDirectory = (prefix: string): boolean => prefix === '' || prefix.endsWith(`${separator}`)
   if (isDirectory(to.toString()) && !isDirectory(sourcePrefix)) {
     const advice = `to mirror only the keys under it, use "${sourcePrefix}${separator}"`
     const problem =
@@ -84,9 +84,9 @@ export function parseMirrorOptions(
     throw new UsageError(`${problem}; ${advice}`)
   }
   return {
-    ...parseDestinationOptions(flags, to.toString()),
+    ...parseDestinationOptions(flags),
     sourcePrefix,
-    destinationPrefix: to.toString(),
+    destinationPrefix: newPrefix,
     separator: flags.separator,
     hasNewPrefix: args.length === 2,
   }

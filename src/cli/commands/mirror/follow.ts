@@ -2,11 +2,18 @@
 // change to another cluster until it is stopped.
 
 import { hostname } from 'node:os'
+import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
-import { runMirrorAgent } from '../../../data/mirror/agent/mirror-agent.js'
-import { type MirrorSettings, ResetRequiredError } from '../../../data/mirror/mirror.js'
+import { pause } from '../../../connection/retry.js'
+import {
+  maxTimeoutMs,
+  retryBackoff,
+  runMirrorAgent,
+} from '../../../data/mirror/agent/mirror-agent.js'
 import { requireNoOverlap } from '../../../data/mirror/overlap.js'
 import type { Position } from '../../../data/mirror/position.js'
+import { backoffMs } from '../../../platform/backoff.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import type { Log } from '../../../platform/log.js'
 import { type CommandContext, defineCommand } from '../../framework/command.js'
 import { logOutages } from '../../framework/hints/waiting-notice.js'
@@ -17,29 +24,27 @@ import {
   parseMetricsAddress,
   serveMetrics,
 } from '../../framework/metrics-server.js'
+import { type Destination, openDestination } from '../../framework/sources/destination.js'
+import { explainFailure } from './advice.js'
 import {
+  declareLeasesFlag,
   declareMirrorArgs,
   type MirrorOptions,
-  parseMirrorLeases,
   parseMirrorOptions,
 } from './arguments.js'
-import { connectToTarget, explainDenial, formatMirrorCommand, openMirror } from './clusters.js'
+import { findTarget, type MirrorTarget, openMirror } from './clusters.js'
 
-interface FollowOptions extends MirrorOptions, MirrorSettings {
+interface FollowOptions extends MirrorOptions {
   metrics: { host: string; port: number } | undefined
 }
 
 export const mirrorFollowCommand = defineCommand({
   declareArgs: (command) =>
     declareLogFlags(
-      declareMirrorArgs(command)
-        .option(
-          '--leases <rule>',
-          'for leased keys: skip, or drop (copy them without a lease)',
-          parseMirrorLeases,
-          'skip',
-        )
-        .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics'),
+      declareLeasesFlag(declareMirrorArgs(command)).option(
+        '--metrics <address>',
+        'serve Prometheus metrics at HOST:PORT/metrics',
+      ),
     ),
   options: (flags, args) => ({
     ...parseMirrorOptions(flags, args),
@@ -56,47 +61,66 @@ export const mirrorFollowCommand = defineCommand({
 
 async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Promise<void> {
   const { clock, random } = ctx
-  const target = await connectToTarget(ctx, options)
-  const { mirror, source } = await openMirror(ctx, target, options)
-  await requireNoOverlap(mirror)
-  const { connection } = target.destination
-  // A context that forbids deletions would otherwise end the agent only at the first of them.
-  for (const range of mirror.destination.ranges) {
-    const refusal = connection.guard?.refusal(range)
-    if (refusal !== undefined) throw refusal
-  }
-  using _sourceOutages = logOutages({ clock, log }, source, 'the source')
+  const destination = await openDestination(ctx, options.to)
+  const { connection } = destination
   using _destinationOutages = logOutages({ clock, log }, connection, 'the destination')
   let position: Position | undefined
   const format = () => formatGauges('tsctl_mirror_', gauges, position)
   const metricsServer = options.metrics && (await serveMetrics(format, options.metrics))
   // `ctx.catchInterrupts()` would also cancel the call with which the agent releases the mirror.
   const interruption = new LinkedAbortController(ctx.signal)
+  const { signal } = interruption
   const stopCatching = ctx.onInterrupt(() => {
     stopCatching()
     interruption.abort()
   })
   try {
+    const call = { ...destination.call, signal }
+    const target = await waitForTarget(ctx, { ...destination, call }, { request: options, log })
+    const { mirror, source } = await openMirror(ctx, target)
+    await requireNoOverlap(mirror)
+    // A context that forbids deletions would otherwise end the agent only at the first of them.
+    for (const range of mirror.destination.ranges) {
+      const refusal = connection.guard?.refusal(range)
+      if (refusal !== undefined) throw refusal
+    }
+    using _sourceOutages = logOutages({ clock, log }, source, 'the source')
     await runMirrorAgent({
-      mirror: { ...mirror, call: { ...mirror.call, signal: interruption.signal } },
+      mirror,
       log,
       owner: { agent: hostname(), agentId: random.bytes(8).toString('hex') },
       onPosition(current) {
         position = current
       },
+    }).catch(async (error) => {
+      throw await explainFailure(ctx, error, { action: 'follow', target, position })
     })
-    log.info('mirror agent stopped')
   } catch (error) {
-    if (!(error instanceof ResetRequiredError)) throw explainDenial(error, mirror)
-    const reset = formatMirrorCommand(ctx, 'reset', { target, settings: options })
-    const advice =
-      'to mirror with these arguments, first run `mirror reset`, ' +
-      "which overwrites the destination with the source's keys; " +
-      `preview it with:\n  ${reset} --dry-run`
-    throw new ResetRequiredError(`${error.message}\n${advice}`)
+    if (!signal.aborted) throw error
   } finally {
     stopCatching()
     metricsServer?.close()
+  }
+  log.info('mirror agent stopped')
+}
+
+/** The settings come from the position, so the agent waits until it can read the destination. */
+async function waitForTarget(
+  ctx: CommandContext,
+  destination: Destination,
+  { request, log }: { request: MirrorOptions; log: Log },
+): Promise<MirrorTarget> {
+  // The agent would lengthen a timeout that is too short for the link, so this is its longest.
+  const call = { ...destination.call, deadlineMs: maxTimeoutMs }
+  for (let failureCount = 1; ; failureCount++) {
+    try {
+      const target = await findTarget(ctx, { ...destination, call }, request)
+      return { ...target, call: destination.call }
+    } catch (error) {
+      if (call.signal?.aborted || !isTransientFailure(error)) throw error
+      log.warn('failed to read the position; retrying', { error: errorMessage(error) })
+      await pause(ctx, backoffMs(retryBackoff, failureCount), call)
+    }
   }
 }
 

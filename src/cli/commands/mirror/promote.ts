@@ -4,10 +4,13 @@ import { ConnectionError } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { fetchHeader } from '../../../data/mirror/comparison.js'
-import { type Mirror, MirrorError, warnOfEmptySource } from '../../../data/mirror/mirror.js'
-import type { Position } from '../../../data/mirror/position.js'
-import { readPosition } from '../../../data/mirror/position-store.js'
-import { forcePromotion, promoteMirror } from '../../../data/mirror/promote.js'
+import { type Mirror, MirrorError, skippedLeasesWarning } from '../../../data/mirror/mirror.js'
+import {
+  type ForcedPromotion,
+  forcePromotion,
+  promoteMirror,
+} from '../../../data/mirror/promote.js'
+import { assessMirror, formatLag, requireAllowed } from '../../../data/mirror/state.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { formatCount } from '../../../platform/plural.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
@@ -17,73 +20,83 @@ import {
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
+import { openDestination } from '../../framework/sources/destination.js'
+import { explainFailure, formatAssessment } from './advice.js'
 import { declareMirrorArgs, parseMirrorOptions } from './arguments.js'
-import {
-  connectToTarget,
-  explainDenial,
-  type MirrorTarget,
-  noMirrorError,
-  openMirror,
-} from './clusters.js'
-import { formatLag } from './status.js'
+import { findTarget, type MirrorTarget, openMirror } from './clusters.js'
 
 /** The default leaves a standby agent the time to take over. */
 const defaultTimeoutMs = 60_000
 
+interface PromoteOptions {
+  readonly dryRun: boolean
+  readonly timeoutMs: number
+}
+
 export const promoteCommand = defineCommand({
   declareArgs: (command) =>
     declareMirrorArgs(command)
+      .option('--dry-run', 'make every check, but do not end the mirror', false)
       .option('--force', 'promote the copy as it is, without contacting the source', false)
       .option(
         '--timeout <duration>',
         'how long to wait for the last changes (default 1m)',
         parseLongDurationMs,
       ),
-  options({ force, timeout, ...flags }, args) {
+  options({ dryRun, force, timeout, ...flags }, args) {
     if (force && timeout !== undefined) {
       throw new UsageError('--force does not wait, so it cannot be used with --timeout')
     }
-    return { ...parseMirrorOptions(flags, args), force, timeoutMs: timeout ?? defaultTimeoutMs }
+    const mirror = parseMirrorOptions(flags, args)
+    // A single prefix is that of the destination, as for `mirror status`.
+    const sourcePrefix = mirror.hasNewPrefix ? mirror.sourcePrefix : undefined
+    return { ...mirror, sourcePrefix, dryRun, force, timeoutMs: timeout ?? defaultTimeoutMs }
   },
   formats: 'any',
   async run(ctx, options) {
-    const target = await connectToTarget(ctx, options)
-    const position = (await readPosition(target))?.position
-    if (position === undefined) throw noMirrorError(target)
-    const { sourcePrefix, destinationPrefix, state, revision } = position
-    const hasOtherSource = options.hasNewPrefix && options.sourcePrefix !== sourcePrefix
-    if (hasOtherSource || options.destinationPrefix !== destinationPrefix) {
-      throw new MirrorError(
-        `nothing was promoted: the mirror copies "${sourcePrefix}" to "${destinationPrefix}"`,
-      )
+    const target = await findTarget(ctx, await openDestination(ctx, options.to), options)
+    const action = options.force ? 'forcePromote' : 'promote'
+    const position = target.stored?.position
+    const explain = async (error: unknown): Promise<never> => {
+      throw await explainFailure(ctx, error, { action, target, position })
     }
-    if (state === 'promoted') {
-      ctx.warning('nothing was changed or compared: the mirror was already promoted')
-      requireCompleteCopy(position)
-      return ctx.write(`The mirror has already ended, at source revision ${revision}.\n`)
+    try {
+      requireAllowed(action, { position, settings: target.settings })
+      if (!options.force) return await promoteAfterComparison(ctx, target, options)
+    } catch (error) {
+      await explain(error)
     }
-    if (position.leases === 'drop') ctx.warning('keys that had a lease never expire in the copy')
-    if (options.force) return promoteWithoutSource(ctx, target)
-    const mirror = await reachSource(ctx, target, position)
-    const result = await promoteMirror(mirror, options.timeoutMs).catch((error) => {
-      if (!(error instanceof MirrorError)) throw explainDenial(error, mirror)
-      throw new MirrorError(`nothing was promoted: ${error.message}`)
+    await reportForcedPromotion(ctx, await forcePromotion(target, options).catch(explain), {
+      target,
+      dryRun: options.dryRun,
     })
-    if (result.keyCount === 0) warnOfEmptySource(mirror)
-    const keys = formatCount(result.keyCount, 'key is', 'keys are')
-    await ctx.write(
-      `${keys} identical at source revision ${result.revision}. The mirror has ended.\n`,
-    )
   },
 })
 
-async function reachSource(
+const formatOutcome = ({ dryRun }: Pick<PromoteOptions, 'dryRun'>): string =>
+  dryRun ? 'Nothing was changed.' : 'The mirror has ended.'
+
+async function promoteAfterComparison(
   ctx: CommandContext,
   target: MirrorTarget,
-  position: Position,
-): Promise<Mirror> {
+  options: PromoteOptions,
+): Promise<void> {
+  const mirror = await reachSource(ctx, target)
+  // The count below replaces the general warning about leased keys.
+  const warn = (message: string) => message !== skippedLeasesWarning && mirror.warn(message)
+  const { keyCount, leasedCount, revision } = await promoteMirror({ ...mirror, warn }, options)
+  if (leasedCount > 0) {
+    const keys = formatCount(leasedCount, 'key has a lease', 'keys have a lease')
+    const effect = target.settings.leases === 'skip' ? 'are not copied' : 'never expire in the copy'
+    ctx.warning(`${keys} in the source, and such keys ${effect}`)
+  }
+  const keys = formatCount(keyCount, 'key is', 'keys are')
+  await ctx.write(`${keys} identical at source revision ${revision}. ${formatOutcome(options)}\n`)
+}
+
+async function reachSource(ctx: CommandContext, target: MirrorTarget): Promise<Mirror> {
   try {
-    const { mirror } = await openMirror(ctx, target, position)
+    const { mirror } = await openMirror(ctx, target)
     await fetchHeader(mirror, mirror.source)
     return mirror
   } catch (error) {
@@ -96,34 +109,34 @@ async function reachSource(
   }
 }
 
-async function promoteWithoutSource(ctx: CommandContext, target: MirrorTarget): Promise<void> {
-  const { position, isIntact } = await forcePromotion(target)
+async function reportForcedPromotion(
+  ctx: CommandContext,
+  { position, isIntact, revisionGap }: ForcedPromotion,
+  { target, dryRun }: { target: MirrorTarget; dryRun: boolean },
+): Promise<void> {
   const { revision, reachedMs, reason, leases } = position
-  ctx.warning('the destination was promoted without a comparison with the source')
-  if (leases === 'skip') ctx.warning('keys that have a lease were not copied')
+  ctx.warning('the copy was not compared with the source')
+  ctx.warning(
+    leases === 'skip'
+      ? 'keys that have a lease were not copied'
+      : 'keys that had a lease never expire in the copy',
+  )
   if (reason !== undefined) ctx.warning(`copying had stopped before the promotion: ${reason}`)
   if (reachedMs !== undefined) {
     const lag = formatLag(ctx.clock.wall() - reachedMs)
     ctx.warning(`changes after ${formatLocalTime(reachedMs)} (${lag} ago) may be missing`)
   }
-  requireCompleteCopy(position)
   if (isIntact === false)
     ctx.warning(
       'another client has changed the destination since the last write of `mirror follow`',
     )
   if (isIntact === undefined)
     ctx.warning('the copy could not be checked for writes of other clients')
-  await ctx.write(`Changes were copied up to source revision ${revision}. The mirror has ended.\n`)
-}
-
-function requireCompleteCopy({ partial, revision }: Position): void {
-  if (!partial) return
-  const detail =
-    revision === 0
-      ? 'the first full copy or `mirror reset` had not finished'
-      : `it has only some of the changes after source revision ${revision}`
-  throw new MirrorError(
-    `the destination is promoted, but its data is incomplete: ${detail}; before you use it, ` +
-      'complete it from the source or from a backup',
-  )
+  const assessment = assessMirror('useCopy', { position, revisionGap })
+  if (assessment.problem !== undefined) {
+    const advice = await formatAssessment(ctx, assessment, { action: 'useCopy', target, position })
+    throw new MirrorError(`the destination ${dryRun ? 'would be' : 'is'} promoted, but ${advice}`)
+  }
+  const outcome = formatOutcome({ dryRun })
+  await ctx.write(`Changes were copied up to source revision ${revision}. ${outcome}\n`)
 }

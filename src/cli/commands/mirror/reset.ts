@@ -3,7 +3,6 @@
 
 import { MirrorError } from '../../../data/mirror/mirror.js'
 import { requireNoOverlap } from '../../../data/mirror/overlap.js'
-import { readPosition } from '../../../data/mirror/position-store.js'
 import { planReset } from '../../../data/mirror/reset.js'
 import { defineCommand } from '../../framework/command.js'
 import {
@@ -12,17 +11,14 @@ import {
   type Plan,
   planFormats,
 } from '../../framework/plans/execute-plan.js'
-import { declareMirrorArgs, parseMirrorLeases, parseMirrorOptions } from './arguments.js'
-import { connectToTarget, explainDenial, formatMirrorCommand, openMirror } from './clusters.js'
+import { openDestination } from '../../framework/sources/destination.js'
+import { explainFailure, formatMirrorCommand } from './advice.js'
+import { declareLeasesFlag, declareMirrorArgs, parseMirrorOptions } from './arguments.js'
+import { findTarget, openMirror } from './clusters.js'
 
 export const resetCommand = defineCommand({
   declareArgs: (command) =>
-    declareMirrorArgs(command)
-      .option(
-        '--leases <rule>',
-        'for leased keys: skip or drop (default: as before, or skip)',
-        parseMirrorLeases,
-      )
+    declareLeasesFlag(declareMirrorArgs(command))
       .option('--dry-run', 'print the changes without applying them', false)
       .option('--diff', 'with --dry-run: also print a diff of each value', false)
       .option('--yes', 'do not ask for confirmation', false),
@@ -35,37 +31,44 @@ export const resetCommand = defineCommand({
   }),
   formats: planFormats,
   async run(ctx, options) {
-    const target = await connectToTarget(ctx, options)
-    const previous = await readPosition(target)
-    const recorded = previous?.position
-    if (recorded && !options.hasNewPrefix && recorded.sourcePrefix !== options.sourcePrefix) {
-      const problem = `the mirror has the source prefix "${recorded.sourcePrefix}"`
+    const destination = await openDestination(ctx, options.to)
+    const target = await findTarget(ctx, destination, options)
+    const { settings, stored } = target
+    const position = stored?.position
+    if (position && !options.hasNewPrefix && position.sourcePrefix !== settings.sourcePrefix) {
+      const problem = `the mirror has the source prefix "${position.sourcePrefix}"`
       throw new MirrorError(`nothing written: ${problem}; give both prefixes`)
     }
-    const settings = { ...options, leases: options.leases ?? recorded?.leases ?? 'skip' }
-    const { mirror } = await openMirror(ctx, target, settings)
+    const { mirror } = await openMirror(ctx, target)
     await requireNoOverlap(mirror)
-    const reset = await planReset(mirror, previous).catch((error) => {
-      throw explainDenial(error, mirror)
+    const reset = await planReset(mirror, stored).catch(async (error) => {
+      throw await explainFailure(ctx, error, { action: 'reset', target, position })
     })
-    if (recorded?.state === 'promoted' && !options.dryRun && !options.yes) {
+    const { obstacle, assessment } = reset
+    if (obstacle !== undefined) {
+      if (!options.dryRun) throw new MirrorError(`nothing written: ${obstacle}`)
+      ctx.warning(`without --dry-run, this would fail, because ${obstacle}`)
+    }
+    if (assessment.state === 'promoted' && !options.dryRun && !options.yes) {
       await confirmAction(ctx, {
         action: 'discard what was written to the destination since `mirror promote`',
-        targetName: target.name,
+        targetName: destination.name,
       })
     }
     const plan: Plan = {
-      destination: target.destination,
-      overwrites: 'confirm',
+      destination,
+      overwrites: 'confirmAlways',
       changes: reset.changes,
       beforeWrite: reset.begin,
       fetchLeaseTtl: undefined,
+      lacksTtls: true,
     }
-    await executePlan(ctx, plan, settings)
+    await executePlan(ctx, plan, { ...options, leases: settings.leases })
     if (options.dryRun) return
     await reset.finish()
     await ctx.write(`The copy is at source revision ${reset.sourceRevision}.\n`)
     if (!ctx.isInteractive) return
-    ctx.hint('to start the agent', formatMirrorCommand(ctx, 'follow', { target, settings }))
+    const follow = formatMirrorCommand(ctx, ['follow'], { ...target, to: destination.name })
+    ctx.hint('to start the agent', follow)
   },
 })

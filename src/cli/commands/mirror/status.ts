@@ -1,104 +1,118 @@
 // `mirror status [prefix]` prints the positions of the mirrors in a destination. It exits with 1 if
-// a mirror has stopped or lags by more than --max-lag, for use in monitoring.
+// a mirror has stopped or is not current within --max-lag, for use in monitoring.
 
-import { prefixRange } from '../../../connection/key-range.js'
-import { positionDirectory } from '../../../data/mirror/mirror.js'
-import { type Position, parsePosition } from '../../../data/mirror/position.js'
-import { readPosition } from '../../../data/mirror/position-store.js'
-import { formatDuration } from '../../../platform/durations.js'
-import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { countCurrentKeys } from '../../../data/mirror/comparison.js'
+import {
+  ignoreDenial,
+  listPositions,
+  type MirrorRequest,
+  type PositionList,
+} from '../../../data/mirror/lookup.js'
+import { openCopy, positionDirectory } from '../../../data/mirror/mirror.js'
+import type { Position } from '../../../data/mirror/position.js'
+import { assessMirror, formatLag } from '../../../data/mirror/state.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
-import { CommandError, defineCommand, UsageError } from '../../framework/command.js'
+import {
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  UsageError,
+} from '../../framework/command.js'
+import { type Destination, openDestination } from '../../framework/sources/destination.js'
 import { alignColumns } from '../../output/aligned-columns.js'
 import type { Column } from '../../output/column.js'
 import { loadTerminal, type Terminal } from '../../output/terminal.js'
 import { escapeInvisible } from '../../ui/model/format.js'
+import { formatAssessment, noMirrorError } from './advice.js'
 import { declareDestinationFlags, parseDestinationOptions } from './arguments.js'
-import { connectToTarget, type MirrorTarget, noMirrorError } from './clusters.js'
+import { findTarget } from './clusters.js'
 
-interface StatusRow extends Position {
+interface StatusRow
+  extends Partial<Pick<Position, 'source' | 'sourcePrefix' | 'revision' | 'agent' | 'reason'>> {
+  readonly destinationPrefix: string
+  readonly state: Position['state'] | 'unreadable'
   /** It is negative if the agent's clock is ahead of ours. */
-  lagMs: number | undefined
+  readonly lagMs?: number | undefined
+  readonly keyCount?: number | undefined
 }
 
 export const mirrorStatusCommand = defineCommand({
   declareArgs: (command) =>
     declareDestinationFlags(command.argument('[prefix]')).option(
       '--max-lag <duration>',
-      'fail if a mirror is further behind than this (e.g. 1m)',
+      'fail if a mirror is promoted, or further behind than this (e.g. 1m)',
       parseLongDurationMs,
     ),
   options(flags, [prefix, ...rest]) {
     if (rest.length > 0) throw new UsageError('mirror status takes only the destination prefix')
     const listsAll = prefix === undefined && flags.positionKey === undefined
-    return { ...parseDestinationOptions(flags, prefix ?? ''), listsAll, maxLagMs: flags.maxLag }
+    const request = { ...parseDestinationOptions(flags), destinationPrefix: prefix ?? '' }
+    return { ...request, listsAll, maxLagMs: flags.maxLag }
   },
   formats: 'rows',
-  async run(ctx, options) {
-    const target = await connectToTarget(ctx, options)
-    const positions = options.listsAll ? await readAll(target) : [await readOne(target)]
-    const now = ctx.clock.wall()
-    const rows = positions.map((position): StatusRow => {
-      const { state, reachedMs } = position
-      const hasLag = state !== 'promoted' && reachedMs !== undefined
-      return { ...position, lagMs: hasLag ? now - reachedMs : undefined }
-    })
+  async run(ctx, { listsAll, maxLagMs, to, ...request }) {
+    const destination = await openDestination(ctx, to)
+    const list = await (listsAll ? readAll(destination) : readOne(ctx, destination, request))
+    const nowMs = ctx.clock.wall()
+    const rows = await createRows(destination, list, nowMs)
     const terminal = await loadTerminal(ctx.terminalWidth)
     await ctx.printRows(columns, [rows], (out, row) => {
       // The widths of the columns depend on all rows.
       if (row === rows[0]) out.text(formatSimple(rows, terminal))
     })
-    for (const { state, destinationPrefix } of options.maxLagMs === undefined ? [] : rows) {
-      if (state === 'promoted')
-        ctx.warning(
-          `the mirror ${formatPrefix(destinationPrefix)} has ended, so --max-lag does not apply`,
-        )
+    const lagLimit = maxLagMs === undefined ? undefined : { nowMs, maxLagMs }
+    const problems = list.unreadable.map(({ reason }) => reason)
+    for (const { key: positionKey, position } of list.positions) {
+      const assessment = assessMirror('status', { position, lagLimit })
+      if (assessment.problem === undefined) continue
+      const target = { destination, positionKey, settings: position }
+      problems.push(await formatAssessment(ctx, assessment, { action: 'status', target, position }))
     }
-    const problems = rows.flatMap((row) => {
-      const problem = findProblem(row, options.maxLagMs)
-      return problem ? [`the mirror ${formatPrefix(row.destinationPrefix)} ${problem}`] : []
-    })
-    if (problems.length > 0) throw failure(problems.join('; '))
+    if (problems.length > 0) throw new CommandError(problems.join('\n'))
   },
 })
 
-const failure = (message: string): Error => new CommandError(message)
-
-async function readOne(target: MirrorTarget): Promise<Position> {
-  const stored = await readPosition(target)
+async function readOne(
+  ctx: CommandContext,
+  destination: Destination,
+  request: MirrorRequest,
+): Promise<PositionList> {
+  const target = await findTarget(ctx, destination, request)
+  const { stored, positionKey: key } = target
   if (stored === undefined) throw noMirrorError(target)
-  return stored.position
+  return { positions: [{ key, position: stored.position }], unreadable: [] }
 }
 
-async function readAll({ destination, name, call }: MirrorTarget): Promise<Position[]> {
-  const range = prefixRange(positionDirectory)
-  const { kvs } = await destination.connection.kv.range(range, call).catch((error) => {
-    if (!isEtcdError(error, 'permissionDenied')) throw error
-    throw failure(`this user may not list ${positionDirectory}; give the prefix of one mirror`)
-  })
-  if (kvs.length === 0) throw failure(`${name} has no mirrors: ${positionDirectory} is empty`)
-  return kvs.map(parsePosition)
+async function readAll({ connection, name, call }: Destination): Promise<PositionList> {
+  const list = await listPositions(connection, call).catch(ignoreDenial)
+  if (list === undefined) {
+    const advice = 'give the prefix of one mirror'
+    throw new CommandError(`this user may not list ${positionDirectory}; ${advice}`)
+  }
+  if (list.positions.length + list.unreadable.length > 0) return list
+  throw new CommandError(`${name} has no mirrors: ${positionDirectory} is empty`)
 }
 
-function findProblem(
-  { state, reason, lagMs }: StatusRow,
-  maxLagMs: number | undefined,
-): string | undefined {
-  if (state === 'stopped') return `has stopped: ${reason}`
-  if (state === 'promoted' || maxLagMs === undefined) return undefined
-  if (lagMs === undefined) return 'has not finished its first copy'
-  if (-lagMs > maxLagMs)
-    return (
-      'was last updated at a time in the future: ' +
-      'check the clocks of this machine and of the one that runs `mirror follow`'
-    )
-  if (lagMs <= maxLagMs) return undefined
-  const advice = 'check that `mirror follow` is running, and read its log'
-  return `is ${formatLag(lagMs)} behind, more than --max-lag: ${advice}`
+async function createRows(
+  destination: Destination,
+  { positions, unreadable }: PositionList,
+  nowMs: number,
+): Promise<StatusRow[]> {
+  const rows: StatusRow[] = []
+  for (const { key, position } of positions) {
+    const { state, reachedMs } = position
+    const lagMs = state === 'promoted' || reachedMs === undefined ? undefined : nowMs - reachedMs
+    const copy = openCopy(destination.connection, position, key)
+    // A user who only monitors the mirror may be allowed to read nothing but its position.
+    const keyCount = await countCurrentKeys(destination, copy, key).catch(ignoreDenial)
+    rows.push({ ...position, lagMs, keyCount })
+  }
+  for (const { key, reason } of unreadable) {
+    const destinationPrefix = key.subarray(positionDirectory.length).toString()
+    rows.push({ destinationPrefix, state: 'unreadable', reason })
+  }
+  return rows
 }
-
-export const formatLag = (lagMs: number): string =>
-  formatDuration(Math.round(Math.max(0, lagMs) / 1000))
 
 const formatPrefix = (prefix: string): string => prefix || '""'
 
@@ -106,15 +120,16 @@ function formatSimple(rows: readonly StatusRow[], terminal: Terminal | undefined
   const cells = rows.map((row) =>
     [
       formatPrefix(row.destinationPrefix),
-      `${row.source} ${formatPrefix(row.sourcePrefix)}`,
+      row.sourcePrefix === undefined ? '-' : `${row.source} ${formatPrefix(row.sourcePrefix)}`,
       row.state,
-      String(row.revision),
+      String(row.revision ?? '-'),
       row.lagMs === undefined ? '-' : formatLag(row.lagMs),
       row.agent ?? '-',
+      String(row.keyCount ?? '-'),
     ].map(escapeInvisible),
   )
   return alignColumns(
-    [['PREFIX', 'SOURCE', 'STATE', 'REVISION', 'LAG', 'AGENT'], ...cells],
+    [['PREFIX', 'SOURCE', 'STATE', 'REVISION', 'LAG', 'AGENT', 'KEYS'], ...cells],
     terminal,
   )
 }
@@ -128,4 +143,5 @@ const columns: readonly Column<StatusRow>[] = [
   { name: 'lagSeconds', value: ({ lagMs }) => lagMs && Math.round(Math.max(0, lagMs) / 100) / 10 },
   { name: 'agent', isLeftAligned: true, value: ({ agent }) => agent },
   { name: 'reason', isLeftAligned: true, isOptional: true, value: ({ reason }) => reason },
+  { name: 'keys', value: ({ keyCount }) => keyCount },
 ]

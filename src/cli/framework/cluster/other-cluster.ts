@@ -40,10 +40,17 @@ export async function contextConnectOptions(
 ): Promise<ConnectOptions> {
   const { options, guardContext } = settings
   const authJwtToken = options.authJwtToken || (await findIssuedToken(settings, deps.env))
-  const baseOptions = await resolveConnectOptions(
-    { ...options, authJwtToken },
-    { ...deps, password: passwordSource(settings, deps) },
-  )
+  const readPassword = passwordSource(settings, deps)
+  let isFromCommand = false
+  const password = (prompt: string): Promise<string> => {
+    isFromCommand = settings.passwordCommand !== undefined
+    return readPassword(prompt)
+  }
+  const resolved = await resolveConnectOptions({ ...options, authJwtToken }, { ...deps, password })
+  const { user } = resolved
+  const refreshPassword = () => readPassword('')
+  const baseOptions =
+    user && isFromCommand ? { ...resolved, user: { ...user, refreshPassword } } : resolved
   const guard = guardContext && guardWithWarning(guardContext, deps.warning)
   return guard === undefined ? baseOptions : { ...baseOptions, guard }
 }

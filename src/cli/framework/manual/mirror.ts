@@ -19,26 +19,33 @@ $ tsctl mirror follow /app --to dr
 - use another prefix, and serve metrics
 $ tsctl mirror follow /app /standby/app --to dr --metrics 127.0.0.1:9380
 ! runs until interrupted
-* The exit code is 0 after a signal or a promotion, and 7 if the mirror has stopped or cannot start.
+* The exit code is 0 after a signal, or after a promotion while the agent runs.
+* It is 7 if the mirror has stopped, was promoted earlier, or cannot start.
 
 # mirror status
-Prints the state and the lag of the mirrors in a destination, or of the one with this destination
-prefix. It does not contact the source. An idle mirror shows a lag of up to about 15 s.
+Prints the state, the lag and the number of keys of the mirrors in a destination, or of the one with
+this destination prefix. It does not contact the source. An idle mirror shows a lag of up to 15 s.
 - check all mirrors from a monitoring system
 $ tsctl mirror status --to dr --max-lag 1m
 ! needs a second cluster
-* The exit code is 1 if there is no mirror, or if one has stopped or lags by more than --max-lag.
+* The exit code is 1 if there is no mirror, or if one has stopped or cannot be read.
+* With --max-lag, it is also 1 if a mirror is promoted or further behind.
 
 # mirror promote
 Ends a mirror, so that applications can write to the copy. Stop the writers of the source first.
-The command waits for the last changes, compares all keys, and makes every agent exit.
+The command waits for the last changes, compares all keys, and makes every agent exit. A copy that
+is already promoted is compared again. The keys of Kubernetes need a destination that is compacted
+beyond the revision of the source.
+- rehearse the switch
+$ tsctl mirror promote /app --to dr --dry-run
+! needs a second cluster
 - switch to the copy
 $ tsctl mirror promote /app --to dr
 ! needs a second cluster
 - switch to the copy after the source was lost
 $ tsctl mirror promote /app --to dr --force
 ! needs a second cluster
-* The exit code is 7 if the mirror was not promoted, or if --force promoted an incomplete copy.
+* The exit code is 7 if the mirror was not promoted, or if --force promoted an unusable copy.
 
 # mirror reset
 Makes the copy equal to the source, as \`copy --prune\` does, so that an agent can continue.
@@ -47,5 +54,5 @@ Whatever exists only in the copy is deleted. Stop the agents first, and start th
 $ tsctl mirror reset /app --to dr --dry-run
 $ tsctl mirror reset /app --to dr
 ! needs a second cluster
-* Without a terminal, deleting keys or resetting a promoted mirror needs --yes.
+* Without a terminal, overwriting or deleting keys, or resetting a promoted mirror, needs --yes.
 `

@@ -74,8 +74,11 @@ export const planFormats = ({ dryRun }: Pick<PlanFlags, 'dryRun'>): SupportedFor
 /** The changes that a bulk command is about to make, and the cluster to make them in. */
 export interface Plan extends PlannedChanges {
   destination: Destination
-  /** Set if a user on a terminal must confirm changes of existing values, not only deletions. */
-  overwrites?: 'confirm'
+  /**
+   * Set if changes of existing values must be confirmed, not only deletions: on a terminal, or with
+   * 'confirmAlways' also by a script.
+   */
+  overwrites?: 'confirm' | 'confirmAlways'
   /** Prints the command's own notices about the plan. It is called after a complete pass. */
   printNotices?(): void
   /** A further confirmation before the first write, which --yes skips. It throws to refuse. */
@@ -206,10 +209,10 @@ const conflictMessage: PluralForms = [
 async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSummary): Promise<void> {
   const { written } = summary
   const deleted = summary.deleted.count
-  // A script may overwrite without --yes. If it needs --yes for deletions, it learns of both.
-  const needsConfirmation = ctx.isInteractive || deleted > 0
+  // A script that needs --yes only for deletions also learns of the overwrites.
+  const needsConfirmation = ctx.isInteractive || deleted > 0 || plan.overwrites === 'confirmAlways'
   const overwritten =
-    plan.overwrites === 'confirm' && needsConfirmation ? summary.replaced.count : 0
+    plan.overwrites !== undefined && needsConfirmation ? summary.replaced.count : 0
   const targetName = plan.destination.name
   if (deleted + overwritten === 0) {
     if (summary.kubernetesKeys === undefined || !ctx.isInteractive) return

@@ -83,6 +83,7 @@ export class BatchWriter {
         `the key ${key} with its value of ${first.value?.length ?? 0} bytes exceeds ` +
           "--max-request-bytes; raise that limit on the destination's members " +
           '(a value over 2 MiB also needs that flag on tsctl)',
+        'valueSize',
       )
     }
     this.#shrinkBelow(part)

@@ -11,32 +11,28 @@ import { errorMessage } from '../../../platform/error-message.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { fetchHeader, isCopyEmpty } from '../comparison.js'
-import {
-  InterruptedError,
-  MirrorError,
-  type MirrorSettings,
-  ResetRequiredError,
-} from '../mirror.js'
+import { InterruptedError, MirrorError, ResetRequiredError } from '../mirror.js'
 import { type Position, PositionFormatError, withoutAgent } from '../position.js'
 import { readPosition, type StoredPosition, updatePosition } from '../position-store.js'
-import { requireRecordedSource } from '../source-checks.js'
+import { checkClusters } from '../source-checks.js'
+import { requireAllowed } from '../state.js'
 import { runSession, type SessionDeps } from './session.js'
 
 /** A standby takes over when the position has not changed for three heartbeats. */
 const takeoverMs = 30_000
 const standbyPollMs = 1000
 /** The delay between sessions doubles for as long as they make no progress. */
-const retryBackoff = { minMs: 100, maxMs: 5000 }
+export const retryBackoff = { minMs: 100, maxMs: 5000 }
 /** Even a denied permission can be transient, because etcd 3.4 reports an old token in that way. */
 const maxRejections = 5
 /** The longest timeout that the agent chooses itself. It allows for a link of 30 kB/s. */
-const maxTimeoutMs = 160_000
+export const maxTimeoutMs = 160_000
 /** An unreachable destination delays the exit of an agent by this time. */
 const releaseTimeoutMs = 2000
 
 /**
- * Resolves when `mirror.call.signal` is aborted or the mirror is promoted. Throws errors that a
- * retry cannot fix.
+ * Resolves when `mirror.call.signal` is aborted or the mirror is promoted while the agent runs.
+ * Throws errors that a retry cannot fix.
  */
 export async function runMirrorAgent(deps: SessionDeps): Promise<void> {
   try {
@@ -63,7 +59,7 @@ class MirrorAgent {
   /** The last write of another agent, and when it was first seen. */
   #seen: { agentId: string; writeId: string; sinceMs: number } | undefined
   /** Why the mirror must stop, until that has been stored. */
-  #stopReason: string | undefined
+  #stop: Pick<Position, 'reason' | 'cause'> | undefined
 
   constructor(deps: SessionDeps) {
     this.#deps = deps
@@ -72,10 +68,10 @@ class MirrorAgent {
   async run(): Promise<void> {
     for (;;) {
       try {
-        const reason = this.#stopReason
+        const stop = this.#stop
         // If another agent has taken over, its writes were the reason, and the mirror continues.
-        if (reason !== undefined) await release(this.#deps, { state: 'stopped', reason })
-        this.#stopReason = undefined
+        if (stop !== undefined) await release(this.#deps, { state: 'stopped', ...stop })
+        this.#stop = undefined
         const stored = await this.#waitUntilUnowned()
         if (stored?.position.state === 'promoted') break
         await this.#runSession(stored)
@@ -93,15 +89,20 @@ class MirrorAgent {
     for (;;) {
       const stored = await readPosition(mirror)
       if (stored === undefined) return this.#requireFirstStart()
+      const { position } = stored
+      const { state, agent, agentId, writeId } = position
+      onPosition(position)
+      if (state === 'promoted') {
+        if (this.#hasSeenPosition) return stored
+        // After a failback, the advice for swapped clusters is the one that applies.
+        await checkClusters(mirror, 'follow', stored)
+      }
       this.#hasSeenPosition = true
-      const { state, reason, agent, agentId, writeId } = stored.position
-      onPosition(stored.position)
-      requireSameSettings(stored.position, mirror.settings)
-      if (state === 'stopped') throw new ResetRequiredError(`the mirror has stopped: ${reason}`)
+      requireAllowed('follow', { position, settings: mirror.settings })
       if (agentId === undefined || agentId === owner.agentId) return stored
       if (this.#seen?.agentId !== agentId) {
         // A standby with the wrong source must fail now, and not when it is needed.
-        await requireRecordedSource(mirror, stored)
+        await checkClusters(mirror, 'follow', stored)
         log.info('another agent owns the mirror; waiting until it is inactive for 30 s', { agent })
       }
       if (this.#seen?.writeId !== writeId) this.#seen = { agentId, writeId, sinceMs: clock.now() }
@@ -143,7 +144,7 @@ class MirrorAgent {
     }
     await runSession({ ...this.#deps, onPosition }, stored).catch(async (error) => {
       if (!(error instanceof ResetRequiredError)) throw error
-      if (isOwner) this.#stopReason = error.message
+      if (isOwner) this.#stop = { reason: error.message, cause: error.stopCause }
       // If two agents start a new mirror together, one may see the first keys of the other.
       else if (stored !== undefined || !(await readPosition(this.#deps.mirror))) throw error
     })
@@ -167,21 +168,6 @@ const isRetryable = (error: unknown): boolean =>
   error instanceof InterruptedError ||
   isTransientFailure(error) ||
   isEtcdError(error, 'noSpace', 'tooManyRequests', 'compacted', 'futureRevision')
-
-const settingNames = [
-  ['sourcePrefix', 'the source prefix'],
-  ['destinationPrefix', 'the destination prefix'],
-  ['separator', '--separator'],
-  ['leases', '--leases'],
-] as const
-
-function requireSameSettings(recorded: MirrorSettings, requested: MirrorSettings): void {
-  for (const [field, name] of settingNames) {
-    if (recorded[field] === requested[field]) continue
-    const values = `${JSON.stringify(recorded[field])}, not ${JSON.stringify(requested[field])}`
-    throw new ResetRequiredError(`the existing mirror has ${name} ${values}`)
-  }
-}
 
 /** Gives up the mirror and sets `fields`, if this agent owns it. */
 async function release({ mirror, owner }: SessionDeps, fields: Partial<Position>): Promise<void> {

@@ -14,7 +14,9 @@ import {
 import { type KeyChange, type Mirror, ResetRequiredError, warnOfEmptySource } from '../mirror.js'
 import { initialPosition, type Position } from '../position.js'
 import { type StoredPosition, updatePosition } from '../position-store.js'
-import { createPosition, requireRecordedSource, sampleSource } from '../source-checks.js'
+import { findRevisionGap } from '../revision-gap.js'
+import { checkClusters, createPosition, sampleSource } from '../source-checks.js'
+import { requireAllowed } from '../state.js'
 import { BatchWriter } from './batch-writer.js'
 import { DestinationWatch } from './destination-watch.js'
 import { PositionWriter, positionChangedError } from './position-writer.js'
@@ -63,9 +65,13 @@ async function follow(
   scope.start(() => repeat(mirror, heartbeatCheckIntervalMs, () => writer.sendHeartbeatIfDue()))
 
   if (previous) log.info('verifying the copy', { revision: stored.position.revision })
-  const { revisions, isEqual } = await verifyCopy(mirror, stored, monitor)
+  const { revisions, isEqual } = await verifyCopy(mirror, stored, monitor).catch((error) => {
+    if (previous?.position.agentId !== deps.owner.agentId) rejectOtherName(mirror, stored, error)
+    throw error
+  })
   writer.markVerified()
   const revision = revisions.sourceRevision
+  await warnOfRevisionGap(mirror, monitor.identity.seenRevision)
   const batchWriter = new BatchWriter(writer, mirror.destination)
   if (!isEqual) log.info('copying the keys that differ', { revision })
   await batchWriter.writeInParts(isEqual ? [] : readDifferences(mirror, revisions), revision)
@@ -76,6 +82,24 @@ async function follow(
   await monitor.sample()
   log.info('following the source', { 'after-revision': revision })
   for (;;) await batchWriter.writeRevisions(await feed.take())
+}
+
+/**
+ * Clusters can have equal IDs. If the copy does not match a source that has another name than the
+ * recorded one, a new agent therefore fails without stopping the mirror.
+ */
+function rejectOtherName(mirror: Mirror, { position }: StoredPosition, error: unknown): void {
+  if (!(error instanceof ResetRequiredError) || error.stopCause === 'foreignWrite') return
+  if (mirror.sourceName === position.source) return
+  requireAllowed('follow', { position, finding: { reason: error.message }, hasOtherName: true })
+}
+
+async function warnOfRevisionGap(mirror: Mirror, sourceRevision: number): Promise<void> {
+  if (!(await findRevisionGap(mirror, { keysIn: mirror.source, sourceRevision }))) return
+  mirror.warn(
+    'these keys belong to Kubernetes, so the promotion will be refused until the revision of the ' +
+      'destination is raised with `snapshot restore --replace --start-revision clock`',
+  )
 }
 
 async function repeat(mirror: Mirror, intervalMs: number, task: () => Promise<unknown>) {
@@ -91,8 +115,7 @@ async function takeOver(
   previous: StoredPosition | undefined,
 ): Promise<StoredPosition> {
   // An agent that was started with the wrong source must not stop a healthy mirror.
-  const isNewOwner = previous !== undefined && previous.position.agentId !== owner.agentId
-  if (isNewOwner) await requireRecordedSource(mirror, previous)
+  if (previous?.position.agentId !== owner.agentId) await checkClusters(mirror, 'follow', previous)
   const stored =
     previous === undefined
       ? await createPosition(mirror, { ...(await findFirstPosition(mirror)), ...owner })

@@ -27,15 +27,39 @@ export async function verifyCopy(
   if (isFirstCopy) return { revisions, isEqual: false }
   let isEqual = true
   let isSourceEmpty = true
+  let losesKey = false
+  let hasUnchangedKey = false
   for await (const batch of compareKeys(mirror, revisions)) {
     for (const key of batch) requireExplained(mirror, key, { position, isExact })
     isEqual &&= batch.every((key) => key.isEqual)
     isSourceEmpty &&= batch.every(({ value }) => value === undefined)
+    losesKey ||= batch.some((key) => key.copy !== undefined && !key.isEqual)
+    hasUnchangedKey ||= batch.some((key) => isUnchangedSince(position.revision, key))
   }
   if (isSourceEmpty && !isEqual) {
-    throw new ResetRequiredError('the source has no keys to mirror, so it may have been wiped')
+    throw new ResetRequiredError(
+      'the source has no keys to mirror, so it may have been wiped',
+      'sourceHistory',
+    )
+  }
+  // Every kine has the cluster ID 0 and no Raft index, so only its keys show that it is the same.
+  const needsEvidence = position.clusterId === '0' && position.revision > 0 && losesKey
+  if (needsEvidence && !hasUnchangedKey) {
+    throw new ResetRequiredError(
+      'the source may have another database: it has no cluster ID, and none of its keys is as it ' +
+        `was at source revision ${position.revision}`,
+      'sourceHistory',
+    )
   }
   return { revisions, isEqual }
+}
+
+/** Every kine writes the same keys of its own up to this revision, such as /registry/health. */
+const kineInitialRevision = 2
+
+function isUnchangedSince(revision: number, { original, copy, isEqual }: ComparedKey): boolean {
+  const writtenAt = original?.modRevision ?? 0
+  return isEqual && copy !== undefined && writtenAt > kineInitialRevision && writtenAt <= revision
 }
 
 function requireExplained(
@@ -56,5 +80,6 @@ function requireExplained(
       ? `${key} is missing in the copy: another client deleted it, or the source was restored`
       : `the source was restored from a snapshot or wiped: ${key} is no longer as it was ` +
           `at source revision ${revision}`,
+    copy === undefined ? undefined : 'sourceHistory',
   )
 }

@@ -28,9 +28,9 @@ test('status and the metrics show the position', async () => {
   await source.put('/app/a')
   const address = `127.0.0.1:${(await freePorts(1))[0]}`
   await follow('/app', '--metrics', address)
-  const metrics = await (await fetch(`http://${address}/metrics`)).text()
+  const metrics = await (await fetch(`http://${address}/metrics?x=1`)).text()
   expect(metrics).toMatch(/^tsctl_mirror_reached_timestamp_seconds \d{10}/m)
-  expect(await mirror('status --max-lag 1h')).toMatch(/^0 PREFIX.*\n\/app .* following +2 /)
+  expect(await mirror('status --max-lag 1h')).toMatch(/^0 PREFIX.*\n\/app .* following +2 .* 1\n$/)
   for (const [hours, problem] of [
     [2, /^1 .*more than --max-lag/s],
     [-2, /^1 .*check the clocks/s],
@@ -66,7 +66,7 @@ test('a write of another client stops the mirror until a confirmed reset', async
   await destination.put('/app/foreign')
   expect(await agent.code).toBe(7)
   const before = await destination.read('')
-  const suggested = /with:\s+tsctl (.*)/.exec(agent.stderr())?.[1]?.split(' ') ?? []
+  const suggested = /tsctl (.* reset .*)/.exec(agent.stderr())?.[1]?.split(' ') ?? []
   expect((await run(suggested, { connection: 'real' })).shown).toBe('- /app/foreign\n')
   expect(await mirror('follow /app')).toMatch(/^7 .*changed the key "\/app\/foreign"/)
   expect(await mirror('promote /app')).toMatch(/^7 .*has stopped/)
@@ -90,7 +90,7 @@ test('promote waits for the agent, and ends it permanently', async () => {
   )
   await source.put('/app/late')
   expect(await agent.code).toBe(0)
-  expect(await mirror('follow /app')).toMatch(/^0 .*has ended the mirror/)
+  expect(await mirror('follow /app')).toMatch(/^7 .*was promoted earlier/)
   expect(await mirror('reset /app')).toMatch(/^7 .*since `mirror promote`/)
   expect(await destination.read('/app')).toEqual({ '/app/a': '1' })
 })
@@ -136,4 +136,99 @@ test('the advice for a full destination does not change the source', async () =>
   const output = await mirror('reset /app')
   expect(output).toContain(`tsctl --endpoints ${destination.url} compaction`)
   expect(output).not.toContain(source.url)
+})
+
+test('a promotion counts only while the copy is still equal to the source', async () => {
+  const { source, destination, mirror } = await startMirroredServers()
+  await source.put('/app/a')
+  await mirror('reset /app')
+  const before = await destination.read('')
+  expect(await mirror('promote /app --dry-run')).toMatch(/^0 1 key is .* Nothing was changed/)
+  expect(await mirror('promote /app --dry-run --force')).toMatch(/^0 .* Nothing was changed/s)
+  expect(await destination.read('')).toEqual(before)
+  expect(await mirror('promote /app')).toMatch(/^0 /)
+  expect(await mirror('promote /app')).toMatch(/^0 1 key is identical/)
+  await source.put('/app/a', '2')
+  expect(await mirror('promote /app')).toMatch(/^7 .*promoted earlier.*"\/app\/a" differs/)
+  expect(await mirror('promote /app --force')).toMatch(/^7 .*promoted earlier/)
+  expect(await mirror('status --max-lag 1h')).toMatch(/^1 .*promoted earlier/s)
+  expect(await mirror('status')).toMatch(/^0 /)
+})
+
+test('promote refuses a mirror without keys, and counts the leased keys', async () => {
+  const { source, mirror } = await startMirroredServers()
+  await source.put('/app/a', '1', (await source.connection.lease.leaseGrant({ TTL: '600' })).ID)
+  await mirror('reset /app')
+  expect(await mirror('promote /app')).toMatch(/^7 .*no keys to mirror/)
+  await source.put('/app/b')
+  await mirror('reset /app')
+  expect(await mirror('promote /app')).toMatch(/^0 .*1 key has a lease.*1 key is identical/s)
+})
+
+test('reset needs --yes to overwrite, and keeps the omitted settings', async () => {
+  const { source, destination, mirror } = await startMirroredServers()
+  await source.put('app:a')
+  await mirror('reset app --separator :')
+  await destination.put('app:a', 'newer')
+  expect(await mirror('reset app')).toMatch(/^7 .*overwrite 1 existing value/s)
+  expect(await destination.read('app')).toEqual({ 'app:a': 'newer' })
+  expect(await mirror('reset app --yes')).toMatch(/^0 1 written/)
+})
+
+test('reset leaves a destination with leased keys alone', async () => {
+  const { source, destination, mirror } = await startMirroredServers()
+  await source.put('/app/a')
+  const { ID } = await destination.connection.lease.leaseGrant({ TTL: '600' })
+  await destination.put('/app/lock', 'held', ID)
+  expect(await mirror('reset /app --yes')).toMatch(/^7 .*1 key has a lease: \/app\/lock/)
+  expect(await destination.read('')).toEqual({ '/app/lock': 'held' })
+})
+
+test.each(['follow', 'reset --yes'])('%s refuses swapped clusters', async (command) => {
+  const { source, destination, mirror } = await startMirroredServers()
+  await source.put('/app/a')
+  await mirror('reset /app')
+  await source.put('/app/a', 'newer')
+  const swapped = `mirror ${command} /app --endpoints ${destination.url} --to ${source.url}`
+  const { code, stderr } = await run(swapped.split(' '), { connection: 'real' })
+  expect([code, stderr]).toEqual([7, expect.stringContaining('may be swapped')])
+  expect(await source.read('')).toEqual({ '/app/a': 'newer' })
+})
+
+test('a trailing separator and an unreadable position do not hide a mirror', async () => {
+  const { source, destination, mirror } = await startMirroredServers()
+  await source.put('/app/a')
+  await mirror('reset /app/ /copy')
+  await destination.put('/.tsctl/mirror//billing', '{"version":99}')
+  expect(await mirror('status')).toMatch(/^1 .*\/copy\/ .*following.*\/billing .*unreadable/s)
+  expect(await mirror('status /copy')).toMatch(/^0 /)
+  expect(await mirror('promote /copy')).toMatch(/^0 1 key is identical/)
+})
+
+test('the keys of Kubernetes need a destination that is compacted beyond the source', async () => {
+  const { source, destination, follow, mirror } = await startMirroredServers()
+  for (const value of '12345') await source.put('/registry/pods/p', value)
+  expect((await follow('/registry')).stderr()).toContain('--start-revision')
+  expect(await mirror('promote /registry')).toMatch(/^7 .*--replace --start-revision \d{16}/s)
+  expect(await mirror('promote /registry --force --dry-run')).toMatch(/^7 .*--start-revision/s)
+  for (const value of '1234567') await destination.put('/other', value)
+  await destination.connection.kv.compact({ revision: '6' })
+  expect(await mirror('promote /registry')).toMatch(/^7 .*not compacted beyond revision 6/)
+  await destination.connection.kv.compact({ revision: '7' })
+  expect(await mirror('promote /registry')).toMatch(/^0 1 key is identical/)
+})
+
+test('the advice for a stop of an unknown cause begins with the command that keeps the copy', async () => {
+  const { source, destination, mirror } = await startMirroredServers()
+  await source.put('/app/a')
+  await mirror('reset /app')
+  // Version 0.1.0 recorded no cause.
+  const key = '/.tsctl/mirror//app'
+  const position = JSON.parse((await destination.read(key))[key] ?? '')
+  await destination.put(key, JSON.stringify({ ...position, state: 'stopped', reason: 'any' }))
+  await source.put('/app/a', 'older')
+  const suggested = /^ {2}tsctl (.*)/m.exec(await mirror('status'))?.[1]?.split(' ') ?? []
+  expect((await run(suggested, { connection: 'real' })).code).toBe(0)
+  expect(await mirror('status')).toMatch(/^0 .*promoted/s)
+  expect(await destination.read('/app')).toEqual({ '/app/a': '1' })
 })

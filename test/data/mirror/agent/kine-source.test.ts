@@ -1,0 +1,41 @@
+// Tests that an agent notices another kine at the address of its source. Every kine has the same
+// cluster ID and no Raft index.
+import { expect, test } from 'vitest'
+import { liveRun } from '../../../cli/framework/live-run.js'
+import { run } from '../../../cli/framework/run.js'
+import { startEmbedded } from '../../../support/embedded.js'
+import { describeWithKine, startKine } from '../../../support/real-kine.js'
+
+async function tsctl({ endpoint }: { endpoint: string }, line: string): Promise<string> {
+  const argv = [`--endpoints=${endpoint}`, ...line.split(' ')]
+  const { code, stdout, stderr } = await run(argv, { connection: 'real' })
+  expect(code, stderr).toBe(0)
+  return `${stdout}`
+}
+
+describeWithKine('a mirror of kine', () => {
+  test.each([
+    { isReplaced: true, isCompacted: false },
+    { isReplaced: true, isCompacted: true },
+    { isReplaced: false, isCompacted: true },
+  ])('continues only with the same database: %o', async ({ isReplaced, isCompacted }) => {
+    await using etcd = await startEmbedded({ storage: 'memory' })
+    await using first = await startKine()
+    await tsctl(first, 'put /registry/pods/a 1')
+    await tsctl(first, 'put /registry/pods/b 1')
+    const mirrorArgs = `/registry --to=http://${etcd.endpoint}`
+    await tsctl(first, `mirror reset ${mirrorArgs}`)
+    const { port, database } = first
+    await first.stop()
+    await using second = await startKine({ port, ...(!isReplaced && { database }) })
+    for (const value of '23456') await tsctl(second, `put /registry/pods/b ${value}`)
+    if (isCompacted) await tsctl(second, 'compaction 6')
+    const argv = `--endpoints=${second.endpoint} mirror follow ${mirrorArgs}`.split(' ')
+    const agent = liveRun(argv)
+    await agent.waitForOutput(/following the source|Error: /)
+    if (!isReplaced) agent.interrupt()
+    else expect(agent.stderr()).toContain('promote')
+    expect(await agent.code).toBe(isReplaced ? 7 : 0)
+    expect(await tsctl(etcd, 'get /registry/pods/a --print-value-only')).toBe('1\n')
+  })
+})

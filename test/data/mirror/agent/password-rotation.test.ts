@@ -1,0 +1,40 @@
+// Tests that an agent runs the password command of a context again after a password was changed.
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { liveRun } from '../../../cli/framework/live-run.js'
+import { run } from '../../../cli/framework/run.js'
+import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+
+describeWithEtcd('an agent whose passwords are rotated', () => {
+  test('continues with the new passwords', async () => {
+    const dir = await mkdtemp(path.join(tmpdir(), 'mirror-password-'))
+    onTestFinished(() => rm(dir, { recursive: true }))
+    const env = { XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir }
+    const tsctl = async (line: string, ...args: string[]): Promise<void> => {
+      const { code, stderr } = await run([...line.split(' '), ...args], { connection: 'real', env })
+      expect(code, stderr).toBe(0)
+    }
+    await using prod = await startRealEtcd()
+    await using dr = await startRealEtcd()
+    const file = path.join(dir, 'password')
+    await writeFile(file, 'old')
+    for (const [name, { endpoint, etcdctl }] of Object.entries({ prod, dr })) {
+      for (const line of ['user add root:old', 'user grant-role root root', 'auth enable']) {
+        await etcdctl(line.split(' '))
+      }
+      const context = `context set ${name} --endpoints ${endpoint} --user root`
+      await tsctl(context, '--password-command', `cat ${file}`)
+    }
+    const agent = liveRun('--context prod mirror follow /app --to dr'.split(' '), env)
+    await agent.waitForOutput(/following the source/)
+    await writeFile(file, 'new')
+    const change = ['--user=root:old', 'user', 'passwd', 'root', '--interactive=false']
+    for (const server of [prod, dr]) await server.etcdctl(change, 'new\n')
+    await tsctl('--context prod put /app/a 1')
+    await tsctl('--context dr wait /app/a --timeout 25s')
+    agent.interrupt()
+    expect(await agent.code).toBe(0)
+  })
+})
