@@ -80,9 +80,31 @@ function createHttpCall(
   })
   const { address } = identifyPeer(request.socket)
   return {
-    ...createGatewayCall(path, request.headers.authorization, address),
+    ...createGatewayCall(path, forwardedMetadata(request.rawHeaders), address),
     signal: controller.signal,
   }
+}
+
+const metadataHeaderPrefix = 'grpc-metadata-'
+
+/**
+ * Returns the gRPC metadata that HTTP headers stand for, by grpc-gateway's rule: `Authorization`
+ * keeps its name, and `Grpc-Metadata-NAME` becomes NAME, unless its value is not printable ASCII.
+ * etcd reads the first value of a repeated name, so this takes `rawHeaders`, in which Node has not
+ * joined the values.
+ */
+function forwardedMetadata(rawHeaders: readonly string[]): ServerCall['metadata'] {
+  const metadata = new Map<string, string>()
+  for (let index = 0; index < rawHeaders.length; index += 2) {
+    const header = rawHeaders[index]?.toLowerCase() ?? ''
+    const hasPrefix = header.startsWith(metadataHeaderPrefix)
+    if (!hasPrefix && header !== 'authorization') continue
+    const name = hasPrefix ? header.slice(metadataHeaderPrefix.length) : header
+    const value = rawHeaders[index + 1] ?? ''
+    if (hasPrefix && /[^ -~]/.test(value)) continue
+    if (!metadata.has(name)) metadata.set(name, value)
+  }
+  return Object.fromEntries(metadata)
 }
 
 /**
@@ -91,11 +113,10 @@ function createHttpCall(
  */
 export function createGatewayCall(
   path: string,
-  authorization: string | undefined,
+  metadata: ServerCall['metadata'],
   address: string,
 ): Omit<ServerCall, 'signal'> {
-  const authMetadata = authorization === undefined || authorization === '' ? {} : { authorization }
-  return { path, metadata: { 'grpcgateway-accept': '*/*', ...authMetadata }, peer: { address } }
+  return { path, metadata: { 'grpcgateway-accept': '*/*', ...metadata }, peer: { address } }
 }
 
 function startStream(response: ServerResponse, status: number): void {

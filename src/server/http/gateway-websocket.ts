@@ -64,16 +64,17 @@ export async function serveWebSocket(
 
 async function serveCall(
   { handlers, bodyBytesMax, pathname, address, stopping }: WebSocketDeps,
-  token: string,
+  authorization: string,
   connection: WebSocketConnection,
 ): Promise<void> {
   let method: GatewayMethod | undefined
   try {
     method = findGatewayMethod(pathname, handlers)
     const { path } = method
+    const metadata = authorization === '' ? {} : { authorization }
     const callResult = runGatewayCall({
       method,
-      call: { ...createGatewayCall(path, token, address), signal: connection.signal },
+      call: { ...createGatewayCall(path, metadata, address), signal: connection.signal },
       body: withLineBreaks(connection.messages),
       bodyBytesMax,
       respond: (text) => connection.send(text),

@@ -239,7 +239,7 @@ describe('requests', () => {
   })
 })
 
-test('the gateway accepts an auth token in the Authorization header', async () => {
+test('the gateway accepts an auth token in the Authorization and Grpc-Metadata headers', async () => {
   await using authServer = await startEmbedded({ storage: 'memory' })
   const send = async (path: string, message: object, token?: string) => {
     const response = await fetch(`http://${authServer.endpoint}/v3/${path}`, {
@@ -263,6 +263,25 @@ test('the gateway accepts an auth token in the Authorization header', async () =
   const { token } = await send('auth/authenticate', { name: 'root', password: 'pw' })
   expect(await send('kv/put', key, token)).toMatchObject({ status: 200 })
   expect(await send('kv/put', key, `Bearer ${token}`)).toMatchObject({ status: 200 })
+
+  // The status codes are those of etcd 3.7.
+  const cases: [http.OutgoingHttpHeaders, number][] = [
+    [{ 'Grpc-Metadata-Token': token }, 200],
+    [{ 'grpc-metadata-authorization': token }, 200],
+    [{ Token: token }, 400],
+    [{ Authorization: '' }, 401],
+    [{ 'Grpc-Metadata-Token': 'wrong.1', Authorization: token }, 401],
+    [{ 'Grpc-Metadata-Token': token, Authorization: 'wrong.1' }, 200],
+    [{ 'Grpc-Metadata-Token': [token, 'wrong.1'] }, 200],
+    [{ 'Grpc-Metadata-Token': ['wrong.1', token] }, 401],
+    [{ 'Grpc-Metadata-Token': 'é', Authorization: token }, 200],
+  ]
+  for (const [headers, status] of cases) {
+    const url = `http://${authServer.endpoint}/v3/kv/range`
+    const request = http.request(url, { method: 'POST', headers }).end(JSON.stringify(key))
+    const [response] = (await once(request, 'response')) as [http.IncomingMessage]
+    expect(response.resume().statusCode, JSON.stringify(headers)).toBe(status)
+  }
 })
 
 describe('streams', () => {
