@@ -92,6 +92,7 @@ export class ClientPort {
   readonly #servedAddresses: { address: string; traffic: string; isTls: boolean }[] = []
   readonly #stopGraceMs: number
   readonly #stopping = new AbortController()
+  readonly #hasMemory = () => this.#service.memory.hasCapacityFor('connections')
 
   constructor(service: ServiceDeps, metrics: MetricsRegistry, options: EmbedOptions) {
     const { config, log } = service
@@ -127,6 +128,7 @@ export class ClientPort {
       receiveMaxBytes: config.maxRequestBytes + requestOverheadBytes,
       maxConcurrentStreams: config.maxConcurrentStreams,
       keepalive: keepaliveOptions(config),
+      hasMemory: this.#hasMemory,
       log,
       clock,
     })
@@ -156,6 +158,7 @@ export class ClientPort {
     for (const address of groupByAddress(listenClientHttpUrls)) {
       const port = await this.#listenHttp('--listen-client-http-urls', address, tls, {
         onRequest: handleHttp.bind(undefined, this.#http),
+        hasMemory: this.#hasMemory,
         http1: { onUpgrade: tryHandleUpgrade.bind(undefined, this.#http) },
       })
       this.#recordAddress(address, port, 'http')

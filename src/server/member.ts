@@ -17,6 +17,7 @@ import { FirstStartCheck, hasNeverRun } from './membership/first-start.js'
 import { confChangeLogLine } from './membership/membership.js'
 import { createOldestMember, createVersionMonitor, Publication } from './membership/publication.js'
 import { Reconfigurer } from './membership/reconfigure.js'
+import { createMemoryBudget } from './memory-budget.js'
 import { MemberStats } from './metrics/member-stats.js'
 import type { Network } from './network.js'
 import { Node, type NodeDeps } from './node.js'
@@ -25,7 +26,7 @@ import type { PeerHandlers, PeerTransport } from './peer/transport.js'
 import { createPeerHandlers, PeerLink } from './peer-link.js'
 import type { Platform } from './platform.js'
 import { Proposer, RequestIds } from './proposer.js'
-import { createQuotaCheck, DatabaseSize, MemoryBudget } from './quota.js'
+import { createQuotaCheck, DatabaseSize } from './quota.js'
 import type { RawNode } from './raft/raw-node.js'
 import { createRaft, trimLog } from './raft-settings.js'
 import { captureBuckets, type LogPosition } from './recovery/checkpoint.js'
@@ -221,13 +222,24 @@ export class Member {
     this.#startServingIfCaughtUp()
   }
 
-  /** Starts the work that requires a known leader and an applied entry of that leader's term. */
+  #onReadOnly(): void {
+    // The logins from before the restart have all been replayed, and new ones get the last index.
+    this.#recovered.state.auth.expireLoginsUpTo(0)
+    this.service.proposer.rejectPendingReads(new EtcdError('diskFull'))
+    this.#startServingIfCaughtUp()
+  }
+
+  /**
+   * Starts the work that requires a known leader and an applied entry of that leader's term. A
+   * read-only member needs no such entry, because it has applied its whole log.
+   */
   #startServingIfCaughtUp(): void {
     const { lessor } = this.#recovered.state
-    if (this.#node.leader === 0n || this.#applier.position.term < this.#raft.term) return
+    const { leader, isLeader, isReadOnly } = this.#node
+    if (leader === 0n || (this.#applier.position.term < this.#raft.term && !isReadOnly)) return
     // Lease expiry starts only after all entries of earlier terms are applied, because one of them
     // may renew a lease.
-    if (this.#node.isLeader && !lessor.isPrimary) {
+    if ((isLeader || isReadOnly) && !lessor.isPrimary) {
       lessor.promote(this.#config.electionTimeoutMs)
       this.#versionMonitor.check()
     }
@@ -367,6 +379,7 @@ export class Member {
         this.#stats.snapshotsBeingApplied--
       },
       onLeader: (leader, isLeader) => this.#onLeader(leader, isLeader),
+      onReadOnly: () => this.#onReadOnly(),
       onApplied: () => this.#onApplied(),
       onFatal: (error) => {
         // No more entries will be applied, so pending requests would otherwise wait until they time
@@ -391,7 +404,7 @@ export class Member {
       { requestBytesMax: config.maxRequestBytes, timeoutMs: sharedDeps.requestTimeoutMs },
     )
     const size = new DatabaseSize(() => state.store.sizeBytes)
-    const memory = new MemoryBudget(() => state.store.memory)
+    const memory = createMemoryBudget(state)
     const oldestMember = createOldestMember({ ...sharedDeps, maxVersion: config.maxClusterVersion })
     return {
       ...sharedDeps,

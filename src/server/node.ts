@@ -19,7 +19,9 @@
 // vote, although they are a quorum of the remaining three.
 //
 // The leader sends first so that all disks work at the same time. A member with a full disk does
-// not respond to the others, so that they elect a leader that can write.
+// not respond to the others, so that they elect a leader that can write. If it is the only voter,
+// it becomes read-only instead: it applies its whole log, which holds every acknowledged write, and
+// serves reads from that state. It needs no election for this, which it could not record.
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
@@ -64,6 +66,8 @@ export interface NodeDeps {
    * means that none is known. `isLeader` is true if this member is the new leader.
    */
   onLeader(leader: bigint, isLeader: boolean): void
+  /** Called when `isReadOnly` has become true. */
+  onReadOnly(): void
   /** Called after entries were applied, with the index of the last one. */
   onApplied(index: number): void
   /**
@@ -104,6 +108,7 @@ export class Node {
   #durableCommitIndex: number
   readonly #queuedProposals = new ProposalQueue()
   #isDiskFull = false
+  #isReadOnly = false
   readonly #fullDiskLogThrottle: LogThrottle
   /**
    * True when all committed entries of the current `Ready` are applied and only its save is
@@ -129,7 +134,8 @@ export class Node {
     this.#durableCommitIndex = log.initialState().hardState.commit
     this.#fullDiskLogThrottle = new LogThrottle(clock)
     const sendReadIndex = (context: Buffer) => {
-      raft.readIndex(context)
+      if (this.#isReadOnly) this.#reads.onReadIndex(this.#appliedIndex, context)
+      else raft.readIndex(context)
       // A single member needs neither a peer nor the disk to confirm a read. Its result is
       // delivered in a microtask, so that the reads that arrive together share the next round.
       if (this.#isWaitingForDisk) {
@@ -154,6 +160,14 @@ export class Node {
    */
   get isDiskFull(): boolean {
     return this.#isDiskFull
+  }
+
+  /**
+   * True while the disk of the only voter is full. The applied state is then the newest state of
+   * the cluster, and does not change.
+   */
+  get isReadOnly(): boolean {
+    return this.#isReadOnly
   }
 
   /** True if the node stopped itself after a fatal error. */
@@ -204,7 +218,8 @@ export class Node {
   }
 
   status(): RaftStatus {
-    return this.#deps.raft.status()
+    const status = this.#deps.raft.status()
+    return this.#isReadOnly ? { ...status, leader: this.#leader } : status
   }
 
   /**
@@ -389,16 +404,31 @@ export class Node {
 
   /**
    * Applies the entries that a quorum has persisted, without waiting for the batch that is
-   * currently being saved.
+   * currently being saved. Returns false if there were none.
    */
-  #applyDuringSave(): void {
+  #applyDuringSave(): boolean {
     const { raft, wal } = this.#deps
     const { committedEntries, hardState } = raft.takeCommitted()
-    if (committedEntries.length === 0) return
+    if (committedEntries.length === 0) return false
     // The commit index must reach the WAL before a checkpoint contains these entries. If this save
     // fails, the one in progress fails too and reports the error.
     wal.save(hardState, [], false).catch(() => {})
     this.#apply(committedEntries)
+    return true
+  }
+
+  /**
+   * Makes the only voter read-only. The stored commit index may lag behind the acknowledged writes
+   * after a restart, so the entries after it are applied too.
+   */
+  #becomeReadOnlyIfAlone(): void {
+    const { raft } = this.#deps
+    if (!this.#isOnlySavePending || !raft.commitAsOnlyVoter()) return
+    while (this.#applyDuringSave());
+    this.#isReadOnly = true
+    // No other member can win the election that waits for the disk.
+    this.#setLeader(raft.status().id)
+    this.#deps.onReadOnly()
   }
 
   /**
@@ -435,7 +465,11 @@ export class Node {
   #save({ hardState, entries, mustSync }: SaveRequest): Promise<void> | undefined {
     if (hardState === undefined && entries.length === 0) return undefined
     return this.#retryWhileDiskFull(async () => {
-      await this.#deps.wal.save(hardState, entries, mustSync && this.#options.sync)
+      // Entries may have been applied since an earlier attempt, and the WAL then has their commit
+      // index. A lower one after it would make the WAL unreadable.
+      const isOutdated = hardState !== undefined && hardState.commit < this.#appliedIndex
+      const state = isOutdated ? { ...hardState, commit: this.#appliedIndex } : hardState
+      await this.#deps.wal.save(state, entries, mustSync && this.#options.sync)
       if (mustSync && hardState !== undefined) this.#durableCommitIndex = hardState.commit
     })
   }
@@ -459,6 +493,7 @@ export class Node {
       try {
         await save()
         this.#isDiskFull = false
+        this.#isReadOnly = false
         if (this.#fullDiskLogThrottle.shouldLogRecovery())
           logger.info('space is available for the WAL again')
         return
@@ -466,6 +501,7 @@ export class Node {
         if (!isDiskFullError(error) || this.#isStopping) throw error
         if (!this.#isDiskFull) {
           this.#isDiskFull = true
+          this.#becomeReadOnlyIfAlone()
           this.#reads.resend()
           this.#reads.startRound()
         }
@@ -493,6 +529,10 @@ export class Node {
 
   #onSoftState({ leader, role }: SoftState): void {
     this.#isLeader = role === 'leader'
+    this.#setLeader(leader)
+  }
+
+  #setLeader(leader: bigint): void {
     if (leader === this.#leader) return
     this.#leader = leader
     if (leader !== 0n) this.#leaderChangeCount++

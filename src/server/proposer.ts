@@ -63,6 +63,8 @@ export interface ProposeOptions extends Pick<ProposalConditions, 'caller' | 'asL
    * The decoded request, if the caller has it. The applier then does not decode it a second time.
    */
   request?: Partial<InternalRaftRequest> | undefined
+  /** True if the request changes nothing that is stored. */
+  isRead?: boolean
 }
 
 /**
@@ -151,10 +153,16 @@ export class Proposer {
     }
   }
 
+  /** Rejects the waiting reads. A waiting write may still be applied, so it keeps waiting. */
+  rejectPendingReads(error: EtcdError): void {
+    const { wait } = this.#deps
+    for (const { id, proposal } of wait.pending()) if (proposal?.isRead) wait.reject(id, error)
+  }
+
   #proposeData(
     id: bigint,
     data: Buffer,
-    { caller, asLeader, identity, request }: ProposeOptions = {},
+    { caller, asLeader, identity, request, isRead }: ProposeOptions = {},
   ): Promise<Outcome> {
     const { wait } = this.#deps
     if (data.length > this.#requestBytesMax) throw new EtcdError('requestTooLarge')
@@ -163,7 +171,7 @@ export class Proposer {
     // The identity is stored only in the encoded entry, so an entry that has one must be decoded
     // again.
     const decoded = identity === undefined ? (request as InternalRaftRequest) : undefined
-    const proposal: PendingProposal = { data, request: decoded, caller, term: undefined }
+    const proposal: PendingProposal = { data, request: decoded, caller, isRead, term: undefined }
     const outcome = wait.register(id, deadlineMs, proposal)
     this.#submit(id, proposal, { deadlineMs, asLeader })
     return outcome

@@ -2,8 +2,7 @@
 // of the database file is not measured, but estimated from the in-memory state. Like the size of a
 // real bbolt file, the estimate only grows until a defragmentation releases the freed pages.
 
-import { totalmem } from 'node:os'
-import { oldGenerationLimitBytes } from '../platform/heap-limit.js'
+import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -12,8 +11,9 @@ import {
 } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { Alarms } from '../storage/apply/alarm.js'
-import type { StoreMemory } from '../storage/mvcc/store.js'
 import { defaultQuotaBytes, type ServerConfig } from './config.js'
+import { LogThrottle } from './log-throttle.js'
+import type { MemoryBudget } from './memory-budget.js'
 import { type Proposer, requestField } from './proposer.js'
 
 const pageBytes = 4096
@@ -67,9 +67,10 @@ class Quota {
 
 /**
  * Checks whether a request of this cost fits. Returns undefined if it does. Otherwise it returns a
- * promise that rejects with EtcdError noSpace or memoryFull once the alarm is raised.
+ * promise that rejects with EtcdError noSpace or memoryFull once the alarm is raised. The cost
+ * `memoryOnly` stands for a request that needs memory, but is exempt from the backend quota.
  */
-export type QuotaCheck = (costBytes: number) => Promise<void> | undefined
+export type QuotaCheck = (costBytes: number | 'memoryOnly') => Promise<void> | undefined
 
 interface QuotaDeps {
   size: DatabaseSize
@@ -77,6 +78,7 @@ interface QuotaDeps {
   alarms: Alarms
   proposer: Proposer
   memberId: bigint
+  clock: Clock
   log: Log
 }
 
@@ -91,11 +93,17 @@ export function createQuotaCheck(config: ServerConfig, deps: QuotaDeps): QuotaCh
   const { memory, alarms, memberId } = deps
   const isAlarmRaised = () =>
     alarms.list(AlarmType.NOSPACE).some(({ memberId: id }) => id === memberId)
+  const logThrottle = new LogThrottle(deps.clock)
   /** The alarm proposal in flight, which all concurrent requests that do not fit share. */
   let pendingAlarm: Promise<void> | undefined
   return (costBytes) => {
     const hasMemory = costBytes === 0 || !(memory.isFull || isMemoryFull(deps))
-    if (hasMemory && quota.fits(costBytes)) return undefined
+    if (hasMemory && (costBytes === 'memoryOnly' || quota.fits(costBytes))) {
+      // What was measured may be temporary, such as large responses, so it raises no alarm.
+      if (costBytes === 0 || !memory.isHeapExhausted) return undefined
+      if (logThrottle.shouldLogFailure()) logMemoryFull(deps)
+      return Promise.reject(new EtcdError('memoryFull'))
+    }
     if (pendingAlarm === undefined && !isAlarmRaised()) {
       if (!hasMemory) logMemoryFull(deps)
       pendingAlarm = raiseNoSpaceAlarm(deps).finally(() => {
@@ -124,78 +132,6 @@ async function raiseNoSpaceAlarm({ proposer, memberId }: QuotaDeps): Promise<voi
 }
 
 function logMemoryFull({ log, memory }: QuotaDeps): void {
-  const { heapBytes, totalBytes } = memory.limits
-  log.error('memory is full: delete keys and compact, or start with more memory', {
-    'heap-limit': heapBytes,
-    'memory-limit': totalBytes,
-  })
-}
-
-// The rest of this module checks whether the keys still fit in memory. All of them are held there,
-// mostly on the V8 heap, whose limit is fixed when the process starts. A process that reaches the
-// limit crashes immediately, and again on every restart. Writes are therefore rejected while there
-// is still enough memory to restart and to delete every key, which adds a tombstone for each. The
-// memory is divided as follows:
-//
-//     0 |.. keys and their revisions ..|.. one tombstone per key ..|.. reserve ..| limit
-//
-// The memory of the store is calculated rather than measured, because a measurement would include
-// garbage. The object sizes are those of 64-bit V8, as measured by the store-memory test of the
-// MVCC store.
-
-interface MemoryLimits {
-  /** The limit of the V8 heap, which holds objects and key names. */
-  readonly heapBytes: number
-  /** The memory that is available to the process, taking its container's limit into account. */
-  readonly totalBytes: number
-}
-
-function memoryLimits(): MemoryLimits {
-  // Without a container limit, Node.js returns 0 or a number that is larger than the physical
-  // memory.
-  const constrainedBytes = process.constrainedMemory?.() || Number.POSITIVE_INFINITY
-  return {
-    heapBytes: oldGenerationLimitBytes(),
-    totalBytes: Math.min(totalmem(), constrainedBytes),
-  }
-}
-
-/** The memory that the server uses without any keys: code, connections and in-flight requests. */
-const baseHeapBytes = 24 * 1024 * 1024
-const baseTotalBytes = 96 * 1024 * 1024
-/** The fraction of a limit that may be used. V8 needs the rest to collect garbage efficiently. */
-const usableFraction = 0.85
-
-/** Compares the calculated memory of the store with the limits of the process. */
-export class MemoryBudget {
-  readonly #memory: () => StoreMemory
-  readonly limits: MemoryLimits
-
-  constructor(memory: () => StoreMemory, limits = memoryLimits()) {
-    this.#memory = memory
-    this.limits = limits
-  }
-
-  get isFull(): boolean {
-    return this.#exceeds(usableFraction)
-  }
-
-  /**
-   * Whether memory is full or nearly full, in which case it is taken to be the cause of an active
-   * alarm.
-   */
-  get isNearlyFull(): boolean {
-    return this.#exceeds(usableFraction * 0.9)
-  }
-
-  /**
-   * Returns whether the keys, plus a tombstone for each, need more than `fraction` of either limit.
-   */
-  #exceeds(fraction: number): boolean {
-    const { heapBytes, bufferBytes, deletionHeapBytes, deletionBufferBytes } = this.#memory()
-    const heap = baseHeapBytes + heapBytes + deletionHeapBytes
-    const buffers = bufferBytes + deletionBufferBytes
-    const total = baseTotalBytes + heapBytes + deletionHeapBytes + buffers
-    return heap > fraction * this.limits.heapBytes || total > fraction * this.limits.totalBytes
-  }
+  const remedy = 'delete keys, leases or users and compact, or start with more memory'
+  log.error(`memory is full: ${remedy}`, memory.logFields())
 }

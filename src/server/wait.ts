@@ -11,6 +11,8 @@ export interface PendingProposal {
   /** The decoded form of `data`, if the proposer has it. */
   readonly request: InternalRaftRequest | undefined
   readonly caller?: Caller | undefined
+  /** True if the entry changes nothing that is stored. */
+  readonly isRead?: boolean | undefined
   /**
    * The only term in which the entry can enter the log. It is undefined before Raft has accepted
    * the proposal, and if the proposal must not be repeated.

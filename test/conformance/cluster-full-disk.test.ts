@@ -2,7 +2,6 @@
 // report the problem, no acknowledged write may be lost, and the member must resume once space is
 // freed. They run with separate processes, one on a small file system (Linux, root), and in this
 // process with writes that fail.
-import { execFileSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -26,6 +25,7 @@ import {
 import { moveLeader, put, readValue } from '../support/cluster-calls.js'
 import { fillingFiles } from '../support/filling-files.js'
 import { freePorts } from '../support/free-ports.js'
+import { canMountSmallDisk, mountSmallDisk } from '../support/small-disk.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
@@ -87,10 +87,10 @@ async function withProcesses(): Promise<FullDiskCluster> {
   const dir = await mkdtemp(path.join(tmpdir(), 'full-disk-'))
   const mount = path.join(dir, 'small')
   mkdirSync(mount)
-  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'tmpfs', mount])
+  const disk = mountSmallDisk(mount, 4 * 1024 * 1024)
   const filler = path.join(mount, 'filler')
   const remove = async () => {
-    execFileSync('umount', [mount])
+    disk[Symbol.dispose]()
     await rm(dir, { recursive: true, force: true })
   }
   try {
@@ -117,17 +117,6 @@ async function withProcesses(): Promise<FullDiskCluster> {
   }
 }
 
-function canMount(): boolean {
-  if (process.platform !== 'linux' || process.getuid?.() !== 0) return false
-  try {
-    // Mount in a separate namespace, so that nothing is left behind.
-    execFileSync('unshare', ['-m', 'mount', '-t', 'tmpfs', 'tmpfs', '/mnt'], { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}
-
 const setups = [
   { what: 'in this process', start: inThisProcess, isPossible: true },
   { what: 'in processes, on a file system that is full', start: withProcesses },
@@ -144,7 +133,7 @@ const putWithShortDeadline = (member: Member, key: string, value: string) =>
 const hasLoggedFullDisk = ({ log }: Member): boolean =>
   log.some((line) => line.includes('no space left for the WAL; waiting for free space'))
 
-describe.each(setups)('a full disk, $what', ({ start, isPossible = canMount() }) => {
+describe.each(setups)('a full disk, $what', ({ start, isPossible = canMountSmallDisk() }) => {
   const title = isPossible ? '' : ' (skipped: only root may mount a small file system)'
 
   test.skipIf(!isPossible)(

@@ -1,12 +1,16 @@
 // Tests a single-member cluster with a full disk: the member rejects writes, can be stopped, and
 // has all its data after a restart. The conformance tests cover a full disk in a multi-member
 // cluster.
-import { expect, test } from 'vitest'
-import { systemFiles } from '../../src/platform/files.js'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { type Files, systemFiles } from '../../src/platform/files.js'
 import { connected, failure } from '../connection/connecting.js'
 import { eventually } from '../support/cluster.js'
-import { startEmbedded } from '../support/embedded.js'
+import { copyLiveDataDir, startEmbedded } from '../support/embedded.js'
 import { fillingFiles } from '../support/filling-files.js'
+import { TokenClient } from './token-client.js'
 
 const put = async (endpoint: string, key: string, deadlineMs = 60_000) => {
   await using connection = await connected(endpoint)
@@ -56,4 +60,58 @@ test('a single member serves reads while its disk is full and accepts writes aga
   await eventually('it takes writes again', () => put(embedded.endpoint, 'b').then(() => true))
   expect(await listKeys(embedded.endpoint)).toEqual(['a', 'b', 'unsure'])
   expect(await healthReason(embedded.endpoint)).toBe('')
+})
+
+test('a single member that restarts on a full disk accepts logins, and serves its last write', async () => {
+  const dataDir = await mkdtemp(path.join(tmpdir(), 'full-disk-'))
+  onTestFinished(() => rm(dataDir, { recursive: true, force: true }))
+  const key = Buffer.from('last')
+  await using first = await startEmbedded()
+  await using admin = new TokenClient(first.port)
+  await admin.call('UserAdd', { name: 'root', password: 'secret' })
+  await admin.call('UserGrantRole', { user: 'root', role: 'root' })
+  await admin.call('AuthEnable', {})
+  const oldToken = await admin.logIn('root', 'secret')
+  await admin.call('LeaseGrant', { ID: '7', TTL: '9000' }, oldToken)
+  // The commit index of this write is not in the copy.
+  await admin.call('Put', { key, lease: '7' }, oldToken)
+  await copyLiveDataDir(first.dataDir, dataDir)
+
+  const disk = Object.assign(fillingFiles(systemFiles), { isFull: true })
+  // The lock file takes the block that the previous one has released.
+  const open: Files['open'] = (file, mode) =>
+    (file.endsWith('tsctl.lock') ? systemFiles : disk).open(file, mode)
+  await using second = await startEmbedded({ dataDir, files: { ...disk, open } })
+  await using client = new TokenClient(second.port)
+  expect(await client.outcome('Range', { key }, oldToken)).toContain('invalid auth token')
+  await expect(client.logIn('root', 'wrong')).rejects.toThrow('authentication failed')
+  const token = await client.logIn('root', 'secret')
+  expect((await client.call('Range', { key }, token)).count).toBe('1')
+  expect((await client.call('LeaseTimeToLive', { ID: '7' }, token)).grantedTTL).toBe('9000')
+  expect((await client.call('UserList', {}, token)).users).toEqual(['root'])
+  expect(await client.outcome('UserList', {})).toContain('user name is empty')
+  expect((await client.call('Alarm', {}, token)).alarms).toEqual([])
+  expect(await client.outcome('DeleteRange', { key }, token)).toContain('no space left on the disk')
+
+  disk.isFull = false
+  await eventually('it accepts writes', () => client.call('Put', { key, lease: '7' }, token))
+  // Opening the WAL checks that its commit index never decreases.
+  await second.restart()
+  await using later = new TokenClient(second.port)
+  const { kvs } = await later.call('Range', { key }, await later.logIn('root', 'secret'))
+  expect(kvs.map(({ version }) => version)).toEqual(['2'])
+})
+
+test('a login that is the first to find the disk full succeeds', async () => {
+  const disk = fillingFiles(systemFiles)
+  await using embedded = await startEmbedded({ files: disk })
+  await using client = new TokenClient(embedded.port)
+  await client.call('UserAdd', { name: 'root', password: 'secret' })
+  await client.call('UserGrantRole', { user: 'root', role: 'root' })
+  await client.call('AuthEnable', {})
+  disk.isFull = true
+  const token = await client.logIn('root', 'secret')
+  expect(await client.outcome('Range', { key: Buffer.from('a') }, token)).toBe('ok')
+  disk.isFull = false
+  await eventually('it accepts writes', () => client.call('Put', { key: Buffer.from('a') }, token))
 })

@@ -1,17 +1,21 @@
 // Tests a server that is filled until it reaches its memory limit. It must reject writes while it
 // still has enough memory to restart and delete every key, and accept writes again once the keys
 // are deleted.
+import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
+import net from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
-import { MemoryBudget } from '../../src/server/quota.js'
+import { WatchRequest, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { connected, failure } from '../connection/connecting.js'
+import { eventually } from '../support/cluster.js'
 import { createMemoryGroup } from '../support/control-group.js'
 import { binary } from '../support/program.js'
 import { type ProcessLimits, startServerProcess } from '../support/server-process.js'
 import { allowSlowTests } from '../support/timeouts.js'
+import { TokenClient } from './token-client.js'
 
 allowSlowTests()
 
@@ -84,15 +88,33 @@ test('a server at its container memory limit survives, restarts, and accepts wri
   else await expectUsableWhenFull({ group })
 })
 
-test.each([
-  ['the heap', { heapBytes: 100e6, totalBytes: 10e9 }],
-  ['the memory of the container', { heapBytes: 10e9, totalBytes: 200e6 }],
-])('%s is full when deleting every key would no longer fit', (_, limits) => {
-  const isFull = (deletionHeapBytes: number) => {
-    const memory = { heapBytes: 50e6, bufferBytes: 0, deletionHeapBytes, deletionBufferBytes: 0 }
-    return new MemoryBudget(() => memory, limits).isFull
-  }
-  expect([isFull(0), isFull(20e6)]).toEqual([false, true])
+test.skipIf(binary)('watchers and connections are refused before they fill the heap', async () => {
+  await using server = await startServerProcess(['--data-dir='], { heapMb: 40 })
+  await using client = new TokenClient(server.port)
+  const key = Buffer.from('k')
+  const request = WatchRequest.encode(
+    WatchRequest.fromPartial({ create_request: { key } }),
+  ).finish()
+  const stream = client.stream('Watch/Watch')
+  const watcherCount = 10_000
+  for (let count = 0; count < watcherCount; count++) void stream.write(request)
+  const reasons: string[] = []
+  const responses = stream[Symbol.asyncIterator]()
+  while (reasons.length < watcherCount)
+    reasons.push(WatchResponse.decode((await responses.next()).value).cancel_reason)
+  expect(reasons[1000]).toBe('')
+  expect(reasons.at(-1)).toBe('etcdserver: no room left in the memory of this member')
+
+  const sockets = Array.from({ length: 400 }, () => net.connect(server.port, '127.0.0.1'))
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy()
+  })
+  await Promise.any(sockets.map((socket) => once(socket.on('error', () => {}).resume(), 'close')))
+  const warning = await eventually('the cause is logged', async () =>
+    server.log.find((line) => line.includes('refusing connections')),
+  )
+  expect(warning).toContain('memory is almost full')
+  expect(await client.outcome('Put', { key: Buffer.from('other') })).toBe('ok')
 })
 
 // The runtime of the standalone binary reports a heap limit that does not really apply; Node's

@@ -38,15 +38,21 @@ class FakeDisk {
   saved: Entry[] = []
   /** The highest commit index that would survive a power failure. */
   durableCommit = 0
+  /** The commit index of each hard state that was accepted. */
+  readonly commits: number[] = []
 
   async save(
     state: HardState | undefined,
     entries: readonly Entry[],
     sync: boolean,
   ): Promise<void> {
+    // Like the real WAL, this one keeps a hard state that needs no sync for its next write.
+    if (state !== undefined && entries.length === 0 && !sync)
+      return void this.commits.push(state.commit)
     if (this.mode === 'waits') await new Promise<void>((resolve) => this.waiting.push(resolve))
     if (this.mode === 'full') throw new NoSpaceError('no room')
     this.saved.push(...entries)
+    if (state !== undefined) this.commits.push(state.commit)
     if (sync && state !== undefined) this.durableCommit = state.commit
   }
 }
@@ -62,11 +68,15 @@ class NodeHarness implements AsyncDisposable {
   readonly #sent: Message[] = []
   readonly #raft: RawNode
 
-  constructor({ voters = [self, other, third] } = {}) {
+  /** `uncommitted` has the types of the entries that follow the stored commit index. */
+  constructor({ voters = [self, other, third], uncommitted = [] as EntryType[] } = {}) {
     const log = new MemoryStorage()
     const conf_state = ConfState.fromPartial({ voters })
     log.applySnapshot({ data: Buffer.alloc(0), metadata: { conf_state, index: 1, term: 1 } })
     log.setHardState({ term: 1, vote: 0n, commit: 1 })
+    log.append(
+      uncommitted.map((Type, at) => ({ Type, Term: 1, Index: 2 + at, Data: Buffer.alloc(0) })),
+    )
     this.#raft = new RawNode({
       id: self,
       electionTicks,
@@ -99,6 +109,7 @@ class NodeHarness implements AsyncDisposable {
       saveSnapshot: async () => {},
       applySnapshot: async () => {},
       onLeader: () => {},
+      onReadOnly: () => {},
       onApplied: () => {},
       onFatal: (error: Error) => {
         throw error
@@ -455,6 +466,56 @@ describe('with a full disk', () => {
     await Promise.all(reads)
     await harness.node.linearizable()
     expect(thrownErrorCode(() => harness.propose('refused'))).toBe('diskFull')
+  })
+
+  const { EntryNormal: normal, EntryConfChange: confChange } = EntryType
+
+  test('the only voter applies its whole log and serves reads without an election', async () => {
+    await using harness = new NodeHarness({ voters: [self], uncommitted: [normal, normal] })
+    harness.disk.mode = 'full'
+    harness.node.campaign()
+    await harness.node.linearizable()
+    expect(harness.applied.map(({ index }) => index)).toEqual([2, 3])
+    expect([harness.node.isReadOnly, harness.node.status().leader]).toEqual([true, self])
+    harness.disk.mode = 'saves'
+    harness.clock.advance(500)
+    await settled()
+    expect([harness.node.isReadOnly, harness.node.isLeader]).toEqual([false, true])
+    expect(harness.disk.commits).toEqual(harness.disk.commits.toSorted())
+  })
+
+  test.each([
+    ['one of several voters', { uncommitted: [normal] }],
+    ['a voter whose log may add another', { voters: [self], uncommitted: [normal, confChange] }],
+  ])('%s applies nothing without an election', async (_, options) => {
+    await using harness = new NodeHarness(options)
+    harness.disk.mode = 'full'
+    harness.node.campaign()
+    await settled()
+    harness.receive(MessageType.MsgPreVoteResp)
+    await settled()
+    expect([harness.node.isDiskFull, harness.node.isReadOnly]).toEqual([true, false])
+    expect(harness.applied).toEqual([])
+  })
+
+  test('a repeated save does not lower the commit index that the WAL got during the first attempt', async () => {
+    await using harness = new NodeHarness()
+    await harness.becomeLeader()
+    harness.propose('first')
+    await settled()
+    harness.disk.mode = 'waits'
+    harness.receive(MessageType.MsgAppResp, { index: 2 })
+    harness.propose('second')
+    await settled()
+    harness.receive(MessageType.MsgAppResp, { index: 3 })
+    harness.disk.mode = 'full'
+    harness.disk.waiting.shift()?.()
+    await settled()
+    harness.disk.mode = 'saves'
+    harness.clock.advance(500)
+    await settled()
+    expect(harness.disk.saved).toHaveLength(3)
+    expect(harness.disk.commits).toEqual(harness.disk.commits.toSorted())
   })
 
   test('a leader rejects proposals and steps down', async () => {

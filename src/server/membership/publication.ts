@@ -31,6 +31,7 @@ interface PublicationDeps {
   name: string
   membership: Membership
   proposer: Pick<Proposer, 'propose' | 'proposeV2'>
+  node: Pick<Node, 'isReadOnly'>
   clock: Pick<Clock, 'after'>
   log: Log
   retryMs: number
@@ -70,6 +71,11 @@ export class Publication {
       if (this.#isReady || membership.member(id) === undefined) return
       membership.publish(id, { name, clientUrls })
       this.#onPublished(clientUrls)
+      return
+    }
+    // The only voter of a cluster with learners publishes itself when its disk has space again.
+    if (this.#deps.node.isReadOnly) {
+      this.#becomeReady()
       return
     }
     // The format of the log entry depends on the cluster version, so that must be agreed first.

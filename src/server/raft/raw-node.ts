@@ -258,6 +258,25 @@ export class RawNode {
     return { committedEntries, hardState: { ...this.#hardState, commit: log.applied } }
   }
 
+  /**
+   * Commits all persisted entries without an election, if this member is the only voter and none of
+   * them changes that. No other member can become the leader then, so these entries can never be
+   * replaced. Returns false, and does nothing, in any other case. The caller must have applied the
+   * `committedEntries` of the current `Ready`.
+   */
+  commitAsOnlyVoter(): boolean {
+    const { log, tracker, config, id } = this.#raft
+    if (tracker.voters.length !== 1 || !tracker.isVoter(id)) return false
+    const appliedIndex = this.#outstanding?.ready.committedEntries.at(-1)?.Index ?? log.applied
+    const firstIndex = Math.max(appliedIndex, log.applied) + 1
+    const stableIndex = log.stableIndex()
+    if (firstIndex > stableIndex) return true
+    const unapplied = config.storage.entries(firstIndex, stableIndex + 1, Number.POSITIVE_INFINITY)
+    if (unapplied.some(({ Type }) => Type !== EntryType.EntryNormal)) return false
+    log.commitTo(stableIndex)
+    return true
+  }
+
   transferLeader(to: bigint): void {
     step(this.#raft, localMessage(MessageType.MsgTransferLeader, to, []))
   }

@@ -16,6 +16,7 @@ import type { Outcome } from '../apply.js'
 import { compareVersions } from '../membership/cluster-version.js'
 import { type RequestField, requestField } from '../proposer.js'
 import { expectOutcome, type MethodTable, type OutcomeOf, service, unary } from './handlers.js'
+import { executeLoggedRead } from './logged-read.js'
 import { encodePasswordChange, encodeUserAdd } from './password-entry.js'
 import { precheck } from './precheck.js'
 import type { ServiceDeps } from './service-deps.js'
@@ -132,6 +133,14 @@ interface AuthProposal<K extends Outcome['kind']> {
   kind: K
 }
 
+/** The requests that need more memory. As in etcd, the backend quota does not apply to them. */
+const growingFields: ReadonlySet<RequestField> = new Set([
+  requestField.authUserAdd,
+  requestField.authUserGrantRole,
+  requestField.authRoleAdd,
+  requestField.authRoleGrantPermission,
+])
+
 async function proposeAuthRequest<K extends Outcome['kind']>(
   deps: ServiceDeps,
   { field, message, prepare, call, kind }: AuthProposal<K>,
@@ -141,7 +150,13 @@ async function proposeAuthRequest<K extends Outcome['kind']>(
   if (prepare !== undefined) await precheck(deps, request, call)
   const entry = prepare === undefined ? message : await prepare(message)
   const identity = await precheck(deps, request, call)
-  return expectOutcome(await deps.proposer.propose(field, entry, { identity, caller: call }), kind)
+  if (growingFields.has(field)) await deps.quotaCheck('memoryOnly')
+  const options = { identity, caller: call }
+  const outcome =
+    kind === 'done'
+      ? deps.proposer.propose(field, entry, options)
+      : executeLoggedRead(deps, field, () => entry, options)
+  return expectOutcome(await outcome, kind)
 }
 
 /**
@@ -168,16 +183,17 @@ async function authenticate(
   { name, password }: rpc.AuthenticateRequest,
   caller: ServerCall,
 ): Promise<Uint8Array> {
-  const { auth, node, proposer, headers } = deps
-  await node.linearizable()
-  for (;;) {
-    const checkedRevision = await checkPassword(deps, name, password)
-    const message = InternalAuthenticateRequest.encode({
+  const { auth, node, headers } = deps
+  const encode = () =>
+    InternalAuthenticateRequest.encode({
       name,
       password: '',
       simple_token: auth.tokens.generatePrefix(),
     }).finish()
-    const outcome = await proposer.propose(requestField.authenticate, message, { caller })
+  await node.linearizable()
+  for (;;) {
+    const checkedRevision = await checkPassword(deps, name, password)
+    const outcome = await executeLoggedRead(deps, requestField.authenticate, encode, { caller })
     const { login, revision } = expectOutcome(outcome, 'login')
     if (login.revision !== checkedRevision) continue
     const tokenIndex = tokenIndexOf(await deps.oldestMember.estimate())

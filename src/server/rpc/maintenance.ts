@@ -18,6 +18,7 @@ import {
 import { requestField } from '../proposer.js'
 import { isMemoryFull } from '../quota.js'
 import { expectOutcome, type MethodTable, service, streaming, unary } from './handlers.js'
+import { executeLoggedRead } from './logged-read.js'
 import type { ServiceDeps } from './service-deps.js'
 import { sendSnapshot } from './snapshot.js'
 
@@ -38,8 +39,8 @@ function status(deps: ServiceDeps): Uint8Array {
   const { node, headers, store, size, config, alarms, isLearner, membership } = deps
   const { leader, commit, term } = node.status()
   const errors = [
-    ...(leader === 0n ? ['noLeader' as const] : []),
     ...(node.isDiskFull ? ['diskFull' as const] : []),
+    ...(leader === 0n ? ['noLeader' as const] : []),
     ...(isMemoryFull(deps) ? ['memoryFull' as const] : []),
   ].map((code) => new EtcdError(code).message)
   const alarmTexts = alarms.list().map(({ memberId: id, alarm: type }) => {
@@ -75,8 +76,10 @@ async function alarm(deps: ServiceDeps, data: Buffer, call: ServerCall): Promise
     const header = headers.message(deps.store.revision)
     return rpc.AlarmResponse.encode({ header, alarms: [] }).finish()
   }
-  const identity = await access.identify(call)
-  const outcome = await proposer.propose(requestField.alarm, data, { identity, caller: call })
+  const options = { identity: await access.identify(call), caller: call }
+  const outcome = await (action === rpc.AlarmRequest_AlarmAction.GET
+    ? executeLoggedRead(deps, requestField.alarm, () => data, options)
+    : proposer.propose(requestField.alarm, data, options))
   const { revision, alarms } = expectOutcome(outcome, 'alarm')
   return rpc.AlarmResponse.encode({
     header: headers.message(revision),

@@ -82,7 +82,10 @@ export function withGuards(deps: GuardDeps, path: string, handler: Handler): Han
   // call.
   const admit = (call: ServerCall): Promise<void> | undefined => {
     const ready = waitsUntilReady ? deps.whenReady() : undefined
-    return ready === undefined ? check(call) : ready.then(() => check(call))
+    if (ready === undefined) return check(call)
+    // The member cannot become ready without disk space, and a timeout would hide that cause.
+    if (deps.node.isDiskFull) throw new EtcdError('diskFull')
+    return ready.then(() => check(call))
   }
   if (handler.kind === 'stream') {
     const serve = (stream: ServerStream) => raceLeaderLoss(deps, stream, handler.handle(stream))

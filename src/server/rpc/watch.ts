@@ -16,7 +16,7 @@ import { WatchResponseEncoder } from './watch-responses.js'
 /** The dependencies of the Watch service. */
 type WatchDeps = Pick<
   ServiceDeps,
-  'config' | 'hub' | 'lessor' | 'auth' | 'access' | 'headers' | 'stats' | 'clock'
+  'config' | 'hub' | 'lessor' | 'auth' | 'access' | 'headers' | 'stats' | 'clock' | 'memory'
 >
 
 export function watchService(deps: WatchDeps): MethodTable {
@@ -31,9 +31,10 @@ async function serveWatch(
   stream: ServerStream,
   options: SendOptions,
 ): Promise<void> {
+  stream.signal.throwIfAborted()
+  if (!deps.memory.hasCapacityFor('watchers')) throw new EtcdError('memoryFull')
   const watchStream = new WatchStream(deps.hub)
   const close = () => watchStream.close()
-  stream.signal.throwIfAborted()
   stream.signal.addEventListener('abort', close, { once: true })
   const ticker = deps.clock.every(deps.config.watchProgressNotifyIntervalMs, () =>
     watchStream.progressTick(),
@@ -59,11 +60,10 @@ async function receiveRequests(deps: WatchDeps, stream: ServerStream, watchStrea
         ? await checkWatchPermission(deps, create_request, stream)
         : undefined
       if (watchStream.isClosed) return
-      if (rejectionReason !== undefined) {
-        watchStream.rejectCreate(rejectionReason)
-        continue
-      }
-      watchStream.create(toWatchOptions(create_request))
+      if (rejectionReason !== undefined) watchStream.rejectCreate(rejectionReason)
+      else if (deps.memory.hasCapacityFor('watchers'))
+        watchStream.create(toWatchOptions(create_request))
+      else watchStream.rejectCreate(new EtcdError('memoryFull').message)
     } else if (cancel_request) {
       watchStream.cancel(BigInt(cancel_request.watch_id))
     } else if (progress_request) {

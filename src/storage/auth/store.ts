@@ -12,6 +12,7 @@ import {
   type User,
 } from '../../protocol/etcd/gen/auth.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { MemoryUse } from '../memory-use.js'
 import type { PasswordHasher } from './password.js'
 import {
   type Access,
@@ -19,6 +20,7 @@ import {
   isGrantable,
   type PermittedKeys,
 } from './permission-range.js'
+import { RecordMap } from './record-map.js'
 import type { Identity, Login, TokenProvider } from './token.js'
 
 const root = 'root'
@@ -63,8 +65,8 @@ export class AuthStore {
   #enabled: boolean | undefined
   #revision = 1
   #expiredLoginsIndex = 0
-  readonly #users = new Map<string, User>()
-  readonly #roles = new Map<string, Role>()
+  readonly #users = new RecordMap<User>()
+  readonly #roles = new RecordMap<Role>()
   /**
    * Caches each user's combined permissions. Entries are built on demand, and any change clears the
    * cache.
@@ -83,6 +85,10 @@ export class AuthStore {
 
   get isEnabled(): boolean {
     return this.#enabled === true
+  }
+
+  get memory(): MemoryUse {
+    return { heapBytes: this.#users.estimatedBytes + this.#roles.estimatedBytes, bufferBytes: 0 }
   }
 
   /** The identity for requests that the member itself makes. */

@@ -11,6 +11,7 @@
 import assert from 'node:assert'
 import type { Clock } from '../../platform/clock.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { MemoryUse } from '../memory-use.js'
 import type { LeaseRecord } from '../schema.js'
 import { ExpiryHeap } from './expiry-heap.js'
 
@@ -46,6 +47,13 @@ const foreverSeconds = 9_223_372_036
 const checkpointIntervalMs = 5 * 60_000
 /** The maximum number of lease checkpoints in one log entry. */
 const checkpointsMax = 1000
+/**
+ * The estimated V8 heap cost of a lease on the primary, which any member may become, and of its
+ * item in a checkpoint of the database.
+ */
+const leaseHeapBytes = 1000
+/** The estimated V8 heap cost of attaching a key, excluding the copy of its name. */
+const attachmentHeapBytes = 120
 
 export interface LessorOptions {
   clock: Pick<Clock, 'now'>
@@ -127,6 +135,8 @@ export class Lessor {
   readonly #expiries = new ExpiryHeap()
   readonly #checkpoints = new ExpiryHeap()
   #isPrimary = false
+  /** The total length of the keys in `#byKey`. */
+  #attachedKeyBytes = 0
 
   constructor(options: LessorOptions) {
     this.#options = options
@@ -138,6 +148,11 @@ export class Lessor {
 
   get size(): number {
     return this.#byId.size
+  }
+
+  get memory(): MemoryUse {
+    const attachmentBytes = this.#byKey.size * attachmentHeapBytes + this.#attachedKeyBytes
+    return { heapBytes: this.#byId.size * leaseHeapBytes + attachmentBytes, bufferBytes: 0 }
   }
 
   has(id: bigint): boolean {
@@ -168,7 +183,7 @@ export class Lessor {
     const lease = this.#requireLease(id)
     const keys = [...lease.keys].sort()
     if (keys.length > 0) this.#options.deleteKeys(keys.map((key) => Buffer.from(key, 'latin1')))
-    for (const key of lease.keys) if (this.#byKey.get(key) === lease) this.#byKey.delete(key)
+    for (const key of lease.keys) if (this.#byKey.get(key) === lease) this.#detach(key)
     this.#byId.delete(id)
     this.#expiries.delete(id)
     this.#checkpoints.delete(id)
@@ -186,8 +201,9 @@ export class Lessor {
     const previousLease = this.#byKey.get(text)
     if (previousLease === lease) return true
     previousLease?.keys.delete(text)
-    if (lease === undefined) this.#byKey.delete(text)
+    if (lease === undefined) this.#detach(text)
     else {
+      if (previousLease === undefined) this.#attachedKeyBytes += text.length
       lease.keys.add(text)
       this.#byKey.set(text, lease)
     }
@@ -267,6 +283,7 @@ export class Lessor {
     for (const lease of this.#byId.values()) lease.wakeWaiters()
     this.#byId.clear()
     this.#byKey.clear()
+    this.#attachedKeyBytes = 0
     this.#expiries.clear()
     this.#checkpoints.clear()
     for (const record of records) this.#add(record)
@@ -343,6 +360,10 @@ export class Lessor {
     lease.remainingTtlSeconds = remainingTtlSeconds
     lease.isCheckpointing = false
     if (this.#isPrimary) this.#scheduleCheckpoint(lease)
+  }
+
+  #detach(key: string): void {
+    if (this.#byKey.delete(key)) this.#attachedKeyBytes -= key.length
   }
 
   #now(): number {

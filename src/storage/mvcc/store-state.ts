@@ -2,6 +2,7 @@
 // and compact it. `tree` and `records` always index the same records, except that a running
 // compaction removes them from `tree` first.
 
+import type { MemoryUse } from '../memory-use.js'
 import { revisionKeySize, tombstoneKeySize } from '../schema.js'
 import type { StoredRecord } from './key-index.js'
 import { Slab } from './slab.js'
@@ -51,11 +52,7 @@ export function bucketItemBytes({ tombstone, size }: StoredRecord): number {
  * The estimated memory use of a store. The `deletion…` fields are the additional memory that
  * deleting every key would need.
  */
-export interface StoreMemory {
-  /** The estimated number of bytes on the V8 heap. */
-  readonly heapBytes: number
-  /** The number of bytes in buffers, outside the V8 heap. */
-  readonly bufferBytes: number
+export interface StoreMemory extends MemoryUse {
   readonly deletionHeapBytes: number
   readonly deletionBufferBytes: number
 }

@@ -10,6 +10,7 @@
 // This module has no timers. The server calls `sync()` periodically (etcd does so every 100 ms) and
 // when the `onSyncNeeded` callback requests it. The server also calls each stream's
 // `progressTick()`.
+import type { MemoryUse } from '../memory-use.js'
 import { WakeScheduler } from './batch-queue.js'
 import { IntervalTree } from './interval-tree.js'
 import type { StoredRecord } from './key-index.js'
@@ -25,6 +26,12 @@ import { isFiltered, type Watcher, type WatchStreamState } from './watcher.js'
 const immediateSyncRecordsMax = 100
 /** The maximum number of watchers that one sync round serves, as in etcd. */
 const watchersPerRound = 512
+/** The estimated V8 heap cost of a stream without watchers, including its call. */
+const streamHeapBytes = 8_000
+
+/** Returns the estimated V8 heap cost of a watcher. */
+const watcherHeapBytes = ({ options }: Watcher): number =>
+  800 + options.key.length + (options.end?.length ?? 0)
 
 export class WatchHub {
   /** The scheduler that wakes the consumers of all streams. */
@@ -37,6 +44,7 @@ export class WatchHub {
    */
   readonly #unsyncedStreams = new Set<WatchStreamState>()
   #unsyncedCount = 0
+  #heapBytes = 0
   #requestSync: (() => void) | undefined
 
   constructor(store: Store) {
@@ -63,7 +71,21 @@ export class WatchHub {
     return [...streams].reduce((sum, { queue }) => sum + queue.eventCount, 0)
   }
 
+  /** The memory of all streams and watchers, without their queued events. */
+  get memory(): MemoryUse {
+    return { heapBytes: this.#heapBytes, bufferBytes: 0 }
+  }
+
+  onStreamOpened(): void {
+    this.#heapBytes += streamHeapBytes
+  }
+
+  onStreamClosed(): void {
+    this.#heapBytes -= streamHeapBytes
+  }
+
   add(watcher: Watcher): void {
+    this.#heapBytes += watcherHeapBytes(watcher)
     if (watcher.nextRevision > this.store.revision) this.#markSynced(watcher)
     else this.#markUnsynced(watcher)
   }
@@ -71,7 +93,8 @@ export class WatchHub {
   remove(watcher: Watcher): void {
     this.#synced.delete(watcher)
     this.#removeUnsynced(watcher)
-    watcher.stream.watchers.delete(watcher.options.id)
+    const wasActive = watcher.stream.watchers.delete(watcher.options.id)
+    if (wasActive) this.#heapBytes -= watcherHeapBytes(watcher)
   }
 
   /** Cancels every watcher and sends `reason` to its client. */

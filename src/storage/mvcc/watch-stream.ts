@@ -30,6 +30,7 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     this.#hub = hub
     this.#queue = new BatchQueue(() => this.#watchers.size, hub.wakeScheduler)
     this.#state = { queue: this.#queue, watchers: this.#watchers, unsyncedWatchers: new Set() }
+    hub.onStreamOpened()
   }
 
   /**
@@ -109,6 +110,7 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
   }
 
   close(): void {
+    if (!this.isClosed) this.#hub.onStreamClosed()
     for (const watcher of [...this.#watchers.values()]) this.#hub.remove(watcher)
     this.#queue.close()
   }

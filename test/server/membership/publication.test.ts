@@ -35,7 +35,9 @@ function setUpPublication(members: number) {
       proposals.push({ way, succeed: () => resolve(undefined as never), reject })
     })
   const proposer = { propose: recordAs('propose'), proposeV2: recordAs('proposeV2') }
+  const node = { isReadOnly: false }
   const publication = new Publication({
+    node,
     memberId: 1n,
     name: 'm1',
     membership,
@@ -45,7 +47,7 @@ function setUpPublication(members: number) {
     retryMs,
     requestTimeoutMs: 7_000,
   })
-  return { membership, clock, proposals, publication }
+  return { membership, node, clock, proposals, publication }
 }
 
 function member(id: number): MemberRecord {
@@ -102,6 +104,16 @@ test('a single member is ready immediately and publishes once another member joi
   expect(membership.member(1n)).toMatchObject({ name: 'm1', clientUrls: urls })
   expect(proposals).toHaveLength(0)
   membership.restore([...membership.list(), member(2)], [])
+  publication.attempt(urls)
+  expect(proposals).toHaveLength(1)
+})
+
+test('a read-only member with a learner is ready immediately, and publishes when it can write', () => {
+  const { node, proposals, publication } = setUpPublication(2)
+  node.isReadOnly = true
+  publication.attempt(urls)
+  expect([publication.isReady, proposals.length]).toEqual([true, 0])
+  node.isReadOnly = false
   publication.attempt(urls)
   expect(proposals).toHaveLength(1)
 })

@@ -33,6 +33,11 @@ export class ConnectionLimiter {
     this.#getMaxOpenFiles = getMaxOpenFiles
   }
 
+  /** The number of admitted connections that are still open. */
+  get openCount(): number {
+    return this.#openCount
+  }
+
   /**
    * Counts `socket` against the limit until it closes. Returns false, without counting it, if the
    * limit has been reached.

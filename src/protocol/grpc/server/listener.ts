@@ -39,6 +39,8 @@ export interface ListenerOptions {
   readonly isForMembers?: boolean
   /** The connection limiter. The default is the process-wide one. */
   readonly limiter?: ConnectionLimiter
+  /** Returns whether there is memory for another connection. By default, there always is. */
+  readonly hasMemory?: (() => boolean) | undefined
   /** Receives an HTTP/2 connection. If it is absent, the port does not serve HTTP/2. */
   onHttp2?(socket: net.Socket): void
   onHttp1(socket: net.Socket): void
@@ -130,11 +132,13 @@ export class Listener {
    */
   #admit(socket: net.Socket): boolean {
     const { limiter = connectionLimiter, isForMembers: isMember = false, log } = this.#options
-    if (limiter.tryAdmit(socket, { isMember })) {
+    const hasMemory = this.#options.hasMemory?.() ?? true
+    if (hasMemory && limiter.tryAdmit(socket, { isMember })) {
       this.#isAtLimit = false
       return true
     }
-    if (!this.#isAtLimit) log.warn('refusing connections: the open file limit is almost reached')
+    const cause = hasMemory ? 'the open file limit is almost reached' : 'memory is almost full'
+    if (!this.#isAtLimit) log.warn(`refusing connections: ${cause}`)
     this.#isAtLimit = true
     socket.destroy()
     return false

@@ -9,7 +9,7 @@ import type { Stream } from '../h2/stream.js'
 import { isGrpcContentType } from '../header-fields.js'
 import { RpcError, Status } from '../status.js'
 import { Http1Server, type UpgradeHandler } from './http1.js'
-import { Listener, type ListenTarget } from './listener.js'
+import { Listener, type ListenerOptions, type ListenTarget } from './listener.js'
 import { IncomingCall } from './server-call.js'
 import { ServerSession, type ServerSessionOptions } from './server-session.js'
 import { type StreamHandler, serveStream } from './server-stream.js'
@@ -33,7 +33,9 @@ export type Handler =
  */
 type HttpHandler = (request: IncomingMessage, response: ServerResponse) => unknown
 
-export interface GrpcServerOptions extends ServerSessionOptions {
+export interface GrpcServerOptions
+  extends ServerSessionOptions,
+    Pick<ListenerOptions, 'hasMemory'> {
   /** The handlers by full method path: /package.Service/Method. */
   readonly handlers: ReadonlyMap<string, Handler>
   /**
@@ -101,10 +103,11 @@ class Server implements GrpcServer {
   }
 
   async listen(address: ListenTarget): Promise<{ port: number }> {
-    const { clock, log } = this.#options
+    const { clock, log, hasMemory } = this.#options
     const listener = new Listener(address, {
       clock,
       log,
+      hasMemory,
       onHttp2: (socket) => this.#onHttp2(socket),
       onHttp1: (socket) => this.#onHttp1(socket),
     })
