@@ -14,8 +14,10 @@ import type { Evidence, Recovery } from './evidence.js'
 import type { IndexRange } from './log/member-log.js'
 import type { Alignment, Anchor } from './replay/alignment.js'
 import { disputeNotice } from './replay/apply-rules.js'
+import { inferOutcomes } from './replay/infer-outcomes.js'
 import { findDependencies } from './replay/key-candidates.js'
 import type { LiveKeys } from './replay/live-keys.js'
+import { listWrites } from './replay/logged-writes.js'
 import { Replay } from './replay/replay.js'
 import {
   clipRanges,
@@ -107,6 +109,7 @@ export class Assembly {
       // The entry that wrote the last record is unknown, so some entries may be applied twice.
       this.#lost.push(rangeAfter(this.#storedRevision))
       const after = newest?.index ?? 0
+      await this.#inferOutcomes(replay, after)
       if (evidence.survey.log.lastIndex >= consistentIndex) {
         await this.#replayStored(replay, { after, through: consistentIndex })
       }
@@ -136,10 +139,18 @@ export class Assembly {
         `entry ${gapStart + 1} is neither in the database nor in the WAL, so writes are missing ` +
           `after revision ${replay.revision}; the later entries of the WAL were applied regardless`,
       )
+      await this.#inferOutcomes(replay, gapStart)
     }
     const rest = { after: Math.max(gapStart, replay.appliedIndex), through: endIndex }
     const settings = await replay.run(rest, settingsBeforeGap, isNotCompaction)
     await this.#adopt(replay)
+    const rejectedCount = replay.countRejectionsAfter(this.#storedRevision)
+    if (this.#lost.length > 0 && rejectedCount > 0) {
+      notices.push(
+        'transactions that the member may have applied, but that were rejected because their ' +
+          `comparisons fail on the incomplete data: ${rejectedCount}`,
+      )
+    }
     const disputed = replay.disputedAfter(this.#storedRevision)
     if (disputed !== undefined) {
       this.#lost.push(disputed)
@@ -172,6 +183,16 @@ export class Assembly {
       missingLeases,
       notices,
     }
+  }
+
+  /** Prepares a replay of the entries after `after` on a state that may lack earlier writes. */
+  async #inferOutcomes(replay: Replay, after: number): Promise<void> {
+    const { survey, endIndex: through } = this.#deps.evidence
+    const range = { after: Math.max(after, survey.log.contiguousAfter(through)), through }
+    // A skipped revision requires a compaction, which would hide the history of the database.
+    const skipsRevisions =
+      this.#storedRevision === 1 && survey.log.count({ after, through: range.after }) === 0
+    replay.follow(inferOutcomes(await listWrites(survey.log, range)), { skipsRevisions })
   }
 
   #isExact(): boolean {

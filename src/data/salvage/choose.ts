@@ -1,9 +1,11 @@
 // This module tries the possible recoveries of a member in order, and selects the best one.
 import { type Candidate, listCandidates } from './candidates.js'
+import type { Commit } from './database/commits.js'
 import type { Evidence, Recovery } from './evidence.js'
-import { recoverFromCommit } from './from-commit.js'
+import { type CommitRecovery, recoverFromCommit } from './from-commit.js'
 import { recoverFromLog } from './from-log.js'
 import { isExact, mergeRanges, type RevisionRange, rangeAfter } from './report.js'
+import { findLostWrite } from './verification/lost-writes.js'
 
 /** `reachedIndex` is the highest log index of which any file of the member has evidence. */
 export async function chooseRecovery(evidence: Evidence, reachedIndex: number): Promise<Recovery> {
@@ -18,6 +20,8 @@ async function chooseWithRules(evidence: Evidence, reachedIndex: number): Promis
   const reachedRevision = evidence.allLeaves.reduce((max, it) => Math.max(max, it.lastMain), 1)
   const results: Recovery[] = []
   let isContradicted = false
+  // A recovery keeps its leaves when losses are added to it, so they identify its origin.
+  const origins = new Map<Recovery['leaves'], { commit: Commit; recovery: CommitRecovery }>()
   const add = (recovery: Recovery): void => {
     const isBehind = recovery.appliedIndex < reachedIndex || recovery.revision < reachedRevision
     results.push(isBehind ? withUnknownEnd(recovery) : recovery)
@@ -38,14 +42,35 @@ async function chooseWithRules(evidence: Evidence, reachedIndex: number): Promis
     if (candidate.commit.base === 'pages' && exactResults().length > 0) continue
     if (candidates.slice(0, position).some((other) => isNoWorse(other, candidate, results)))
       continue
-    add(await recoverFromCommit(candidate, evidence))
+    const recovery = await recoverFromCommit(candidate, evidence)
+    origins.set(recovery.leaves, { commit: candidate.commit, recovery })
+    add(recovery)
   }
   const best = selectBest(results, reachedRevision)
-  // Unless the log confirms the newest records, the database may belong to another cluster.
-  const isForeign = isContradicted && !best.isConfirmed && isExact(best.losses)
-  const checked = isForeign ? withLostRange(best, rangeAfter(1)) : best
+  const origin = origins.get(best.leaves)
+  const lostWrite = origin && (await findLostWrite(origin, evidence))
+  if (lostWrite !== undefined) return withLostWrite(best, lostWrite)
+  return isContradicted ? withContradiction(best, evidence) : best
+}
+
+function withLostWrite(recovery: Recovery, revision: number): Recovery {
+  const notice =
+    `from revision ${revision} on, the database differs from what the WAL's requests write, ` +
+    'so the member may have lost a write; its records were saved as they are'
+  const notices = [notice, ...recovery.notices]
+  return { ...withLostRange(recovery, rangeAfter(revision - 1)), notices }
+}
+
+/** Marks a recovery from a database that a replay of the whole log has contradicted. */
+async function withContradiction(recovery: Recovery, evidence: Evidence): Promise<Recovery> {
+  // The database may belong to another cluster, or lack a write that is now compacted. The
+  // contradiction is explained only if it was damage that the recovery has repaired or reported.
+  const isExplained =
+    !isExact(recovery.losses) ||
+    (recovery.isConfirmed && (await recoverFromLog(recovery.leaves, evidence)) !== undefined)
   const notice = 'a replay of the whole WAL contradicts the database, and was not used'
-  return { ...checked, notices: isContradicted ? [notice, ...best.notices] : best.notices }
+  const checked = isExplained ? recovery : withLostRange(recovery, rangeAfter(1))
+  return { ...checked, notices: [notice, ...recovery.notices] }
 }
 
 /** Marks a recovery after which the member has applied unknown entries. */

@@ -174,6 +174,13 @@ export class Store {
     this.restoreListeners.push(listener)
   }
 
+  /** Advances to `revision` without a change, and compacts up to it. Only a salvage needs this. */
+  skipTo(revision: number): void {
+    if (revision <= this.state.revision) return
+    this.state.revision = revision
+    this.compact(revision)
+  }
+
   /**
    * Compacts the store up to `revision`. This affects readers immediately, but `compactionSteps()`
    * frees the memory later.

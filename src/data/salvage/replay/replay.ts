@@ -15,8 +15,10 @@ import type { IndexRange, MemberLog } from '../log/member-log.js'
 import { type RevisionRange, rangeAfter } from '../report.js'
 import { type Settings, settingsOf, toState } from '../settings/settings.js'
 import type { ApplyRules } from './apply-rules.js'
+import type { Inference } from './infer-outcomes.js'
 import { findDependencies } from './key-candidates.js'
 import type { LiveKeys } from './live-keys.js'
+import { describeWrite } from './logged-writes.js'
 
 export interface ReplayDeps {
   readonly log: MemberLog
@@ -40,6 +42,10 @@ export class Replay {
   #revisions: StoreRevisions
   /** The revision before each disputed request. */
   readonly #disputes: number[] = []
+  /** The revision before each conditional write that failed here, but perhaps not on the member. */
+  readonly #rejections: number[] = []
+  #outcomes: Inference['outcomes'] = new Map()
+  #skipsRevisions = false
   #hasAuthDispute = false
   #entryCount = 0
   #writeCount = 0
@@ -83,6 +89,22 @@ export class Replay {
     return revision === undefined ? undefined : rangeAfter(revision)
   }
 
+  /** Counts the conditional writes after `revision` that the member may have applied. */
+  countRejectionsAfter(revision: number): number {
+    return this.#rejections.filter((it) => it >= revision).length
+  }
+
+  /**
+   * Makes the replay follow the outcomes instead of evaluating their comparisons. With
+   * `skipsRevisions` it also takes their revisions, and is compacted up to the last one it skips.
+   */
+  follow({ outcomes, baseRevision }: Inference, options: { skipsRevisions: boolean }): void {
+    this.#outcomes = outcomes
+    this.#skipsRevisions = options.skipsRevisions
+    if (options.skipsRevisions && baseRevision > this.revision)
+      this.#revisions = { revision: baseRevision, compactRevision: baseRevision }
+  }
+
   /** Applies the selected requests of the range, and returns the resulting settings. */
   async run(
     range: IndexRange,
@@ -109,11 +131,7 @@ export class Replay {
     const { revision: lastRevision, compactRevision } = this.#revisions
     loadKeys(state, records, { file: 'db', lastRevision, compactRevision })
     for (const logged of requests) {
-      const { revision } = state.store
-      if (this.#deps.rules.apply(state, logged)) {
-        this.#disputes.push(revision)
-        this.#hasAuthDispute ||= canChangeAuth(logged.request)
-      }
+      this.#applyRequest(state, logged)
       if (canChangeKeys(logged.request)) this.#writeCount++
     }
     const { store } = state
@@ -122,6 +140,22 @@ export class Replay {
       key: encodeRevision(main, sub, tombstone),
       value: encoded,
     }))
+  }
+
+  #applyRequest(state: AppliedState, { request, index }: LoggedRequest): void {
+    const { store } = state
+    const outcome = this.#outcomes.get(index)
+    if (outcome?.isApplied === false) return
+    if (this.#skipsRevisions && outcome?.revision !== undefined) store.skipTo(outcome.revision - 1)
+    const { revision } = store
+    const { txn } = request
+    const applied = outcome && txn ? { ...request, txn: { ...txn, compare: [] } } : request
+    if (this.#deps.rules.apply(state, { request: applied, index })) {
+      this.#disputes.push(revision)
+      this.#hasAuthDispute ||= canChangeAuth(request)
+    }
+    const hasFailed = store.revision === revision && !!applied.txn?.compare.length
+    if (hasFailed && describeWrite(request, index) !== undefined) this.#rejections.push(revision)
   }
 }
 

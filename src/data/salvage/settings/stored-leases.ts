@@ -60,7 +60,8 @@ export async function readLeases(
       const history = earlier.get(id) ?? []
       const next = history.find((event) => event.index > index)
       const previous = history.findLast((event) => event.index <= index)
-      if (next === undefined) return leases.has(id)
+      // A lease that is older than the log may be among those that the database has lost.
+      if (next === undefined) return leases.has(id) || (!isComplete && previous === undefined)
       return previous === undefined ? next.kind === 'revoke' : previous.kind === 'grant'
     },
     isKnown: (id) => leases.has(id) || changedLater.has(id),

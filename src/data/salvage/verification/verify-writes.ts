@@ -41,10 +41,17 @@ interface Start {
   readonly index: number
 }
 
-interface VerifierDeps extends OutcomeDeps {
+interface StoredRevisions {
+  /** The revision of the first anchor. */
+  readonly loggedFrom: number | undefined
+  readonly lastRevision: number
+  /** Whether the records include some that entries after `endIndex` have written. */
+  readonly hasLaterRecords?: boolean
+}
+
+interface VerifierDeps extends OutcomeDeps, StoredRevisions {
   readonly cursor: RecordCursor
   readonly keys: LiveKeys
-  readonly lastRevision: number
 }
 
 /** An anchor can be false, so a difference counts only after this many confirmed writes. */
@@ -53,12 +60,12 @@ const confirmationsMin = 2
 /** Each start decodes a chunk of the log again, so this limits the time. */
 const startsMax = 200
 
-/** `loggedFrom` is the revision of the first anchor. */
 export async function verifyWrites(
   { commit, tree }: Candidate,
   evidence: Evidence,
-  { loggedFrom, lastRevision }: { loggedFrom: number | undefined; lastRevision: number },
+  revisions: StoredRevisions,
 ): Promise<WriteVerification> {
+  const { loggedFrom, lastRevision } = revisions
   const { store, survey, startsEmpty, endIndex } = evidence
   const range = { after: survey.log.contiguousAfter(endIndex), through: endIndex }
   const isLogComplete = startsEmpty && range.after === 0
@@ -83,7 +90,7 @@ export async function verifyWrites(
     isKnownLease: () => true,
   })
   const stored = await readSettings(commit, evidence)
-  const deps = { evidence, commit, stored, isLogComplete, cursor, keys, lastRevision }
+  const deps = { evidence, commit, stored, isLogComplete, cursor, keys, ...revisions }
   const verifier = new Verifier(deps)
   for (let count = 0; start !== undefined && count < startsMax; count++) {
     const result = await verifier.run(start)
@@ -121,7 +128,7 @@ class Verifier {
 
   /** Returns undefined at a difference that a false anchor or a wrong guess can have caused. */
   async run(start: Start): Promise<WriteVerification | undefined> {
-    const { evidence, cursor, isLogComplete, lastRevision } = this.#deps
+    const { evidence, cursor, isLogComplete, lastRevision, hasLaterRecords } = this.#deps
     const first = await evidence.survey.log.requestAt(start.index)
     const isConfirmed = first !== undefined && confirms(first, await cursor.read(start.revision))
     const progress: Progress = {
@@ -132,7 +139,9 @@ class Verifier {
       mayBeSkippedRead: false,
     }
     this.#revision = start.revision
-    const agrees = (await this.#applyEntries(start, progress)) && this.#revision === lastRevision
+    const agrees =
+      (await this.#applyEntries(start, progress)) &&
+      (hasLaterRecords || this.#revision === lastRevision)
     const { completeFrom, confirmations, hasGuess, hasDispute, mayBeSkippedRead } = progress
     if (agrees) return { completeFrom }
     if (hasGuess || confirmations < confirmationsMin) return undefined

@@ -120,3 +120,15 @@ test('no healthy history differs, wherever its WAL begins', async () => {
     endOnFailure: true,
   })
 })
+
+test.each([
+  ['the whole WAL', {}, puts(30, 21), 21],
+  ['a purged WAL', { purged: 10 }, puts(30, 21), 21],
+  ['entries that the database lacks', { purged: 10, stored: 25 }, puts(25, 21), 21],
+  ['a compaction after it', {}, [...puts(30, 21), compact(25)], 2],
+])('a salvage reports a lost write with %s', async (_, options, after, first) => {
+  const requests = [...puts(20), del('k3'), ...after, ...('stored' in options ? puts(30, 26) : [])]
+  const storedRequests = [...puts(20), ...after]
+  const { losses } = await (await createMember(requests, { ...options, storedRequests })).salvage()
+  expect(losses.revisions).toEqual([{ from: first, to: Number.POSITIVE_INFINITY }])
+})
