@@ -5,9 +5,10 @@ import { blockSize, hasDigest, readDigest } from '../snapshot/file/digest.js'
 import { chooseRecovery, withLostRange, withUnknownEnd } from './choose.js'
 import { SuspectValues } from './database/suspect-values.js'
 import type { Evidence, Recovery } from './evidence.js'
-import { findClusterIn, type MemberCluster } from './log/cluster.js'
+import { findCluster, type MemberCluster } from './log/cluster.js'
 import { findLogEnd } from './log/log-end.js'
 import { isExact, type Losses } from './report.js'
+import { readStoredMembers } from './settings/stored-members.js'
 
 const newestIndex = ({ commits }: Evidence): number =>
   Math.max(0, ...commits.map(({ consistentIndex }) => consistentIndex))
@@ -22,7 +23,8 @@ export async function recoverMember(
   evidence: Evidence,
   files: Files,
 ): Promise<{ recovery: Recovery; cluster: MemberCluster; uncommittedCount: number }> {
-  const cluster = await findClusterIn(evidence, dirs.snapDir, files)
+  const stored = await readStoredMembers(evidence)
+  const cluster = await findCluster(evidence.survey, { ...dirs, stored }, files)
   const { members, local: member } = cluster
   const voterCount = members.filter(({ isLearner }) => !isLearner).length
   const facts = {

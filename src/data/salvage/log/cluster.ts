@@ -6,8 +6,6 @@ import { CorruptionError } from '../../../storage/errors.js'
 import { decodeMember, type MemberRecord } from '../../../storage/schema.js'
 import { decodeSnapFile } from '../../../storage/snap-file.js'
 import { applyConfChanges, type WalMember } from '../../snapshot/wal/wal-members.js'
-import { readBucketOrOlder } from '../database/commits.js'
-import type { Evidence } from '../evidence.js'
 import type { LogSurvey } from './survey.js'
 
 export interface MemberCluster {
@@ -23,21 +21,6 @@ export interface MemberCluster {
 export interface MemberList {
   readonly members: readonly MemberRecord[]
   readonly index: number
-}
-
-/** Like `findCluster`, with the members that the damaged database still has. */
-export async function findClusterIn(
-  evidence: Evidence,
-  snapDir: string,
-  files: Files,
-): Promise<MemberCluster> {
-  const [commit] = evidence.commits
-  const bucket = commit && (await readBucketOrOlder(evidence, commit, 'members'))
-  const stored = {
-    members: bucket?.items.flatMap(({ value }) => decodeMember(`${value}`) ?? []) ?? [],
-    index: commit?.consistentIndex ?? 0,
-  }
-  return findCluster(evidence.survey, { snapDir, stored }, files)
 }
 
 export async function findCluster(

@@ -9,8 +9,9 @@ import { storeBytesMax } from '../../salvage/database/leaf-store.js'
 import { MemoryScratch, scratchIsFull } from '../../salvage/database/scratch.js'
 import type { Evidence } from '../../salvage/evidence.js'
 import { gatherEvidence } from '../../salvage/gather-evidence.js'
-import { findCluster, findClusterIn, type MemberCluster } from '../../salvage/log/cluster.js'
+import { findCluster, type MemberCluster } from '../../salvage/log/cluster.js'
 import { surveyLog } from '../../salvage/log/survey.js'
+import { readStoredMembers } from '../../salvage/settings/stored-members.js'
 import { startRevisionMax } from '../member/start-revision.js'
 import { canChangeKeys } from '../wal/operations.js'
 
@@ -53,7 +54,8 @@ async function readWithDatabase(
   const storedRevision = evidence.allLeaves
     .concat(leaves)
     .reduce((max, { lastMain }) => Math.max(max, lastMain), Math.max(compactRevision, origin.main))
-  const cluster = await findClusterIn(evidence, snapDir, files)
+  const stored = await readStoredMembers(evidence)
+  const cluster = await findCluster(evidence.survey, { snapDir, stored }, files)
   const revision = storedRevision + (await countUnstoredWrites(evidence))
   // The revision of a deletion has no second copy, so damage can turn it into any number.
   return revision < startRevisionMax ? { cluster, revision, compactRevision } : { cluster }
