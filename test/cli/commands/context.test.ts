@@ -77,6 +77,7 @@ test('changing the user of a context discards the previous credentials', async (
   expect((await connectOptionsFor(contexts, ['--context=a'])).user).toEqual({
     name: 'eve',
     password: 'of-eve',
+    refreshPassword: expect.any(Function),
   })
   await contexts.run(splitArgs('context set a --auth-jwt-token t'))
   expect(contexts.text()).not.toContain('eve')
@@ -99,7 +100,9 @@ describe('a password command', () => {
     [isWindows ? 'echo p w' : 'echo "p w"', { name: 'u', password: 'p w' }],
   ])('%s supplies its first output line as the password', async (command, user) => {
     using contexts = await withContexts(file(JSON.stringify(command)))
-    expect((await connectOptionsFor(contexts)).user).toEqual(user)
+    const options = await connectOptionsFor(contexts)
+    expect(options.user).toMatchObject(user)
+    expect(await options.user?.refreshPassword?.()).toBe(user.password)
   })
 
   test.for([
