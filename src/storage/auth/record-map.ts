@@ -4,7 +4,7 @@ import type { Role, User } from '../../protocol/etcd/gen/auth.js'
 /** The estimated V8 heap cost of a user or role, and of its item in a checkpoint. */
 const recordHeapBytes = 800
 /** The estimated V8 heap cost of a permission, with its two buffers and its cached ranges. */
-const permissionHeapBytes = 400
+const permissionHeapBytes = 600
 /** The estimated V8 heap cost of a role in a user's list, excluding its name. */
 const grantHeapBytes = 40
 

@@ -27,7 +27,7 @@ const immediateSyncRecordsMax = 100
 /** The maximum number of watchers that one sync round serves, as in etcd. */
 const watchersPerRound = 512
 /** The estimated V8 heap cost of a stream without watchers, including its call. */
-const streamHeapBytes = 8_000
+const streamHeapBytes = 9_000
 
 /** Returns the estimated V8 heap cost of a watcher. */
 const watcherHeapBytes = ({ options }: Watcher): number =>
