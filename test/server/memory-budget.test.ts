@@ -72,6 +72,9 @@ test('each owner reports what it holds, and releases all of it', async () => {
   const stream = new WatchStream(service.hub)
   stream.create({ key, startRevision: 0 })
   for (const bytes of reported()) expect(bytes).toBeGreaterThan(key.length)
+  const bytesWithoutToken = service.auth.memory.heapBytes
+  service.auth.tokens.register({ user: 'u', tokenPrefix: 'p', index: 1, revision: 1 })
+  expect(service.auth.memory.heapBytes).toBeGreaterThan(bytesWithoutToken)
 
   stream.close()
   stream.close()

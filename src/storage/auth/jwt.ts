@@ -28,6 +28,7 @@ interface Signer {
 }
 
 export class JwtTokens implements TokenProvider {
+  readonly storedCount = 0
   readonly #clock: Pick<Clock, 'wall'>
   readonly #method: string
   readonly #ttlMs: number

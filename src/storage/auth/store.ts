@@ -24,6 +24,8 @@ import { RecordMap } from './record-map.js'
 import type { Identity, Login, TokenProvider } from './token.js'
 
 const root = 'root'
+/** The estimated V8 heap cost of a simple token, which every member holds until it expires. */
+const tokenHeapBytes = 250
 
 /** The permission that the root role grants implicitly, without any role record. */
 const rootPermission: Permission = {
@@ -88,7 +90,8 @@ export class AuthStore {
   }
 
   get memory(): MemoryUse {
-    return { heapBytes: this.#users.estimatedBytes + this.#roles.estimatedBytes, bufferBytes: 0 }
+    const recordBytes = this.#users.estimatedBytes + this.#roles.estimatedBytes
+    return { heapBytes: recordBytes + this.tokens.storedCount * tokenHeapBytes, bufferBytes: 0 }
   }
 
   /** The identity for requests that the member itself makes. */

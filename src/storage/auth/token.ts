@@ -40,6 +40,8 @@ export interface Login {
 export type TokenIndex = 'login' | 'beforeLogin'
 
 export interface TokenProvider {
+  /** The number of tokens that are held in memory. */
+  readonly storedCount: number
   /**
    * Generates the token prefix for a login's log entry. Returns an empty string if this kind of
    * token needs none.
@@ -90,6 +92,10 @@ export class SimpleTokens implements TokenProvider {
     this.#clock = deps.clock
     this.#random = deps.random
     this.#ttlMs = ttlSeconds * 1000
+  }
+
+  get storedCount(): number {
+    return this.#entriesByToken.size
   }
 
   generatePrefix(): string {
