@@ -5,14 +5,8 @@
 //     npm run sim:mirror -- --mutations    injects bugs and checks that they are detected
 //     npm run sim:mirror -- --mutations --only lease   only the bugs with this text in their name
 import '../../test/support/aws-isolation.mjs'
-import { mirrorMutations } from '../../test/simulation/mirror/mutations.js'
+import { mirrorSimulation } from '../../test/simulation/mirror/mutations.js'
 import { runSimulationScript } from '../../test/simulation/seed-runner.js'
 import { bundledSimulation } from '../../test/simulation/source-mutation.js'
 
-await runSimulationScript(
-  bundledSimulation({
-    entryPoint: 'test/simulation/mirror/simulation.ts',
-    exportName: 'simulateMirror',
-    mutations: mirrorMutations,
-  }),
-)
+await runSimulationScript(bundledSimulation(mirrorSimulation))

@@ -9,7 +9,7 @@ import type { Simulate, Simulation } from './seed-runner.js'
 
 export interface SourceMutation {
   readonly name: string
-  /** The file in `src/data/`. */
+  /** The path of the file, relative to `src/data/`. */
   readonly file: string
   readonly original: string
   readonly replacement: string
@@ -25,11 +25,14 @@ interface SimulationSource {
 const mutate = ({ file, original, replacement }: SourceMutation): Plugin => ({
   name: 'mutation',
   setup: ({ onLoad }) =>
-    onLoad({ filter: new RegExp(`src.data.${file.replace('/', '.')}$`) }, async (source) => {
-      const text = await readFile(source.path, 'utf8')
-      assert(text.includes(original), `${file} no longer contains: ${original}`)
-      return { contents: text.replace(original, () => replacement), loader: 'ts' }
-    }),
+    onLoad(
+      { filter: new RegExp(`${path.join('src/data', file).replace(/\W/g, '.')}$`) },
+      async (source) => {
+        const text = await readFile(source.path, 'utf8')
+        assert(text.includes(original), `${file} no longer contains: ${original}`)
+        return { contents: text.replace(original, () => replacement), loader: 'ts' }
+      },
+    ),
 })
 
 let bundleCount = 0

@@ -143,8 +143,9 @@ export class ModelCluster {
     const sizeBytes = TxnRequest.encode(request).finish().length
     if (sizeBytes > this.maxRequestBytes) throw new EtcdError('requestTooLarge')
     if (this.wall() < this.fullUntilMs) throw new EtcdError('noSpace')
-    const succeeded = request.compare.every(({ key, target, value }) => {
+    const succeeded = request.compare.every(({ key, target, value, mod_revision }) => {
       const kv = this.state.get(key.toString())
+      if (target === 2) return (kv?.mod_revision ?? '0') === mod_revision
       return target === 0 ? kv === undefined : value !== undefined && kv?.value.equals(value)
     })
     const writes: Write[] = []

@@ -94,4 +94,47 @@ export const mirrorMutations: readonly SourceMutation[] = [
     original: "'quotedKey' in result",
     replacement: 'false',
   },
+  {
+    name: 'operator: an earlier promotion counts as a success',
+    file: 'mirror/promote.ts',
+    original: "await checkClusters(mirror, 'promote', first)",
+    replacement:
+      "if (first.position.state === 'promoted') return { keyCount: 1, leasedCount: 0, revision: Infinity }",
+  },
+  {
+    name: 'operator: a mirror without keys is promoted',
+    file: 'mirror/promote.ts',
+    original: 'result.keyCount === 0',
+    replacement: 'false',
+  },
+  {
+    name: 'operator: a dry run promotes',
+    file: 'mirror/promote.ts',
+    original: '!dryRun && stored',
+    replacement: 'stored',
+  },
+  {
+    name: 'operator: a promoted mirror passes --max-lag',
+    file: 'mirror/state.ts',
+    original: ' && facts.lagLimit === undefined',
+    replacement: '',
+  },
+  {
+    name: 'operator: a lagging mirror passes --max-lag',
+    file: 'mirror/state.ts',
+    original: 'Math.abs(lagMs) <= lagLimit.maxLagMs',
+    replacement: 'true',
+  },
+  {
+    name: 'operator: a reset overwrites without --yes',
+    file: '../cli/commands/mirror/reset.ts',
+    original: "'confirmAlways'",
+    replacement: "'confirm'",
+  },
 ]
+
+export const mirrorSimulation = {
+  entryPoint: 'test/simulation/mirror/simulation.ts',
+  exportName: 'simulateMirror',
+  mutations: mirrorMutations,
+}

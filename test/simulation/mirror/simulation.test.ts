@@ -1,8 +1,17 @@
 // Runs a few seeds of the mirror simulation. `npm run sim:mirror -- --seeds 2000` runs many.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { mirrorMutations } from './mutations.js'
-import { simulateMirror } from './simulation.js'
+import { bundledSimulation } from '../source-mutation.js'
+import { mirrorMutations, mirrorSimulation } from './mutations.js'
+
+// The commands load modules lazily. Only in a bundle does that take no real time, in which the
+// virtual clock would advance.
+const simulate = await bundledSimulation(mirrorSimulation).load()
+const simulateMirror = (seed: number) => simulate(seed, { keepTrace: true })
+
+test('a seed repeats exactly', async () => {
+  expect((await simulateMirror(1)).trace).toEqual((await simulateMirror(1)).trace)
+})
 
 test.each(Array.from({ length: 20 }, (_, index) => index + 1))(
   'seed %i violates no invariant',
@@ -10,6 +19,7 @@ test.each(Array.from({ length: 20 }, (_, index) => index + 1))(
     const { failure, statistics } = await simulateMirror(seed)
     expect(failure).toBeUndefined()
     expect(statistics.checkedRevisions).toBeGreaterThan(0)
+    expect(statistics.checkedCommandWrites).toBeGreaterThan(0)
   },
 )
 

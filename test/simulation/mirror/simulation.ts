@@ -1,14 +1,26 @@
 // This module runs one seed of the mirror simulation, which docs/internals/simulation.md describes.
 //
-// The seed chooses the prefixes, the rule for leases, the limits of the destination, and one fault
-// for each step.
+// In its first part, the seed chooses the prefixes, the rule for leases, the limits of the
+// destination, and one fault for each step. operator/ has the second part.
 import assert from 'node:assert'
 import { stoppingFaults, transientFaults, writeToSource } from './faults.js'
+import { simulateOperator } from './operator/simulation.js'
 import { type Command, World } from './world.js'
 
 const stepCount = 30
 
 export async function simulateMirror(seed: number) {
+  const copying = await simulateCopying(seed)
+  if (copying.failure !== undefined) return copying
+  const { failure, trace, statistics } = await simulateOperator(seed)
+  return {
+    failure,
+    trace: [...copying.trace, ...trace],
+    statistics: { ...copying.statistics, ...statistics },
+  }
+}
+
+async function simulateCopying(seed: number) {
   const world = new World(seed)
   // In every third seed, nothing can justify a stop.
   const mayStop = seed % 3 !== 0

@@ -1,0 +1,48 @@
+// This module runs a command line of tsctl as a simulated process. Unlike `main`, it does not
+// explain a failure, because that would probe the endpoints on the real network.
+import { Readable, Writable } from 'node:stream'
+import { table } from '../../../../src/cli/commands/table.js'
+import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
+import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
+import type { Io } from '../../../../src/cli/framework/command-run/io.js'
+import { createCommandRun } from '../../../../src/cli/framework/command-run.js'
+import { createOutputWriter } from '../../../../src/cli/framework/terminal/output-writer.js'
+import { systemFiles } from '../../../../src/platform/files.js'
+
+type ProcessParts = Pick<Io, 'clock' | 'random' | 'onInterrupt'> & Required<Pick<Io, 'connect'>>
+
+/** Runs without a terminal and without contexts. Throws the error of a command that fails. */
+export async function runCommandLine(
+  argv: readonly string[],
+  { print, ...parts }: ProcessParts & { print(text: string): void },
+): Promise<void> {
+  const sink = new Writable({
+    write(chunk, _encoding, done) {
+      print(`${chunk}`)
+      done()
+    },
+  })
+  const streams = { stdin: Readable.from([]), stdout: sink, stderr: sink }
+  const io: Io = { ...parts, ...streams, env: {}, files: systemFiles, stayAwake: () => () => {} }
+  const { node, remainingArgs, flags, declaredFlags } = await resolveCommand(argv, table, 'tsctl')
+  if (node?.kind !== 'command') throw new TypeError(`not a command: ${argv.join(' ')}`)
+  const parsed = parseCommandLine(remainingArgs, flags)
+  const ownFlags = Object.fromEntries(
+    declaredFlags.map(({ key, defaultValue }) => [key, parsed.values[key] ?? defaultValue]),
+  )
+  const line = { ...parsed, argv, env: {}, program: 'tsctl' } as const
+  const run = node.prepare(ownFlags, parsed.positionals, line)
+  const { context, finish } = createCommandRun(parsed, io, {
+    output: {
+      writer: createOutputWriter(sink),
+      writeStderr: print,
+      writeStyledStderr() {},
+      notify: ({ text }) => print(text),
+      isDebug: false,
+    },
+    getCurrentContext: () => undefined,
+    isTsctlOnly: true,
+  })
+  await run(context)
+  await finish()
+}
