@@ -79,6 +79,8 @@ export async function runSimulationScript<Mutation extends { readonly name: stri
   load,
 }: Simulation<Mutation>): Promise<void> {
   if (!values.mutations) return runSeeds(await load(), Number(values.seeds ?? 1))
+  // Node would keep the source map of each mutated bundle, which can take 250 MB.
+  process.setSourceMapsEnabled(false)
   for (const mutation of mutations.filter(({ name }) => name.includes(values.only))) {
     await detectMutation(mutation.name, await load(mutation))
   }
