@@ -46,7 +46,8 @@ async function hasKubernetesKeys(
     .map((root) => Buffer.from(`${root}/`))
     .filter((root) => side.includes(root))
   for (const range of [...roots.map((root) => prefixRange(root)), ...side.ranges]) {
-    const request = { ...range, limit: String(sampledKeyCount) }
+    // kine refuses a limit in the request for a single key.
+    const request = range.range_end.length > 0 ? { ...range, limit: `${sampledKeyCount}` } : range
     for (const { key, value } of (await side.connection.kv.range(request, call)).kvs) {
       const copyKey = destination.keyOf(key.subarray(side.prefix.length))
       if (belongsToKubernetes(copyKey, keepsNames(settings) ? value : undefined)) return true

@@ -1,5 +1,5 @@
-// Tests that an agent notices another kine at the address of its source. Every kine has the same
-// cluster ID and no Raft index.
+// Tests mirrors whose source is kine, which refuses some requests, always has the same cluster ID,
+// and has no Raft index.
 import { expect, test } from 'vitest'
 import { liveRun } from '../../../cli/framework/live-run.js'
 import { run } from '../../../cli/framework/run.js'
@@ -14,6 +14,18 @@ async function tsctl({ endpoint }: { endpoint: string }, line: string): Promise<
 }
 
 describeWithKine('a mirror of kine', () => {
+  test.each(['/app', '/app/'])('copies and promotes the prefix %s', async (prefix) => {
+    await using etcd = await startEmbedded({ storage: 'memory' })
+    await using kine = await startKine()
+    await tsctl(kine, 'put /app/a 1')
+    const mirrorArgs = `${prefix} --to=http://${etcd.endpoint}`
+    const agent = liveRun(`--endpoints=${kine.endpoint} mirror follow ${mirrorArgs}`.split(' '))
+    await agent.waitForOutput(/following the source|Error: /)
+    agent.interrupt()
+    expect(await agent.code, agent.stderr()).toBe(0)
+    expect(await tsctl(kine, `mirror promote ${mirrorArgs}`)).toMatch(/^1 key is identical/)
+  })
+
   test.each([
     { isReplaced: true, isCompacted: false },
     { isReplaced: true, isCompacted: true },
