@@ -29,7 +29,12 @@ export type AccessChange =
   | { readonly kind: 'addUser'; readonly user: string; readonly hasPassword: boolean }
   | { readonly kind: 'deleteUser' | 'setPassword'; readonly user: string }
   | { readonly kind: 'grantRole' | 'revokeRole'; readonly user: string; readonly role: string }
-  | { readonly kind: 'recreateUser'; readonly user: string; readonly roles: readonly string[] }
+  | {
+      readonly kind: 'recreateUser'
+      readonly user: string
+      readonly roles: readonly string[]
+      readonly hasPassword: boolean
+    }
   | { readonly kind: 'enable' | 'disable' }
 
 export interface AccessRules {
@@ -37,6 +42,11 @@ export interface AccessRules {
   readonly prune: boolean
   /** The existing users whose passwords are set again. */
   readonly passwordResets: ReadonlySet<string>
+  /**
+   * The existing users whom the file declares `certificateOnly`, but who have a password. While
+   * authentication is off, that cannot be checked, so these are all such users.
+   */
+  readonly unwantedPasswords?: { readonly users: readonly string[]; readonly areRemoved: boolean }
   /** The user who applies the plan, or undefined if that is not known. */
   readonly caller: string | undefined
   /** The common name in the connection's client certificate, if it has one. */
@@ -71,6 +81,7 @@ export function planAccess(current: AccessState, file: AccessFile, rules: Access
   const roles = planRoles(input)
   const users = planUsers(input)
   const unlisted = planUnlisted(input)
+  const passwordRemovals = planPasswordRemovals(input)
   const isEnabled = file.enabled?.value ?? current.isEnabled
   const isEnabling = isEnabled && !current.isEnabled
   if (isEnabling) checkRootCanLogIn(input)
@@ -85,13 +96,14 @@ export function planAccess(current: AccessState, file: AccessFile, rules: Access
     ...users.removals,
     ...roles.removals,
     ...unlisted.changes,
+    ...passwordRemovals.changes,
     ...resets.filter(({ user }) => !mayBeCaller(user, input)),
     ...(current.isEnabled && !isEnabled ? [{ kind: 'disable' } as const] : []),
     ...resets.filter(({ user }) => mayBeCaller(user, input)),
     ...recreations,
     ...(isEnabling ? [{ kind: 'enable' } as const] : []),
   ]
-  return { changes, notices: unlisted.notices }
+  return { changes, notices: [...unlisted.notices, ...passwordRemovals.notices] }
 }
 
 export const lineError = (file: AccessFile, line: number, problem: string): InputError =>
@@ -242,6 +254,36 @@ function describeUnlisted(noun: string, { length }: readonly string[]): string[]
     : [`${length} ${noun}s are not in the file, but are kept (--prune removes them)`]
 }
 
+/** etcd cannot remove a password, so the user is deleted and created again without one. */
+function planPasswordRemovals(input: PlanInput): AccessPlan {
+  const { current, file, rules } = input
+  const { users = [], areRemoved = false } = rules.unwantedPasswords ?? {}
+  const isProtected = (user: string): boolean =>
+    current.isEnabled && (user === root || mayBeCaller(user, input))
+  const removable = users.filter((user) => !isProtected(user))
+  const changes = (areRemoved ? removable : []).map((user): AccessChange => {
+    const roles = [...(file.users?.get(user)?.roles.keys() ?? [])]
+    return { kind: 'recreateUser', user, roles, hasPassword: false }
+  })
+  const problem = current.isEnabled
+    ? 'can still log in with a password'
+    : 'may still have a password, which cannot be checked while authentication is off'
+  const describe = (names: readonly string[], remedy: string): string[] => {
+    const subject = names.length === 1 ? 'user' : 'users'
+    if (names.length === 0) return []
+    return [`despite certificateOnly, ${subject} ${names.join(', ')} ${problem}; ${remedy}`]
+  }
+  const notices = [
+    ...describe(areRemoved ? [] : removable, '--reset-passwords removes it'),
+    ...describe(
+      users.filter(isProtected),
+      'for root and for the user who runs the command, ' +
+        '--reset-passwords removes it only while authentication is off',
+    ),
+  ]
+  return { changes, notices }
+}
+
 /** Throws if nobody could administer the cluster once authentication is enabled. */
 function checkRootCanLogIn({ current, file, rules }: PlanInput): void {
   const declared = file.users?.get(root)
@@ -275,5 +317,7 @@ function checkRootCanLogIn({ current, file, rules }: PlanInput): void {
 function planRootRecreation({ current, file }: PlanInput): AccessChange[] {
   const declared = file.users?.get(root)
   if (typeof declared?.login !== 'object' || !current.users.has(root)) return []
-  return [{ kind: 'recreateUser', user: root, roles: [...declared.roles.keys()] }]
+  return [
+    { kind: 'recreateUser', user: root, roles: [...declared.roles.keys()], hasPassword: true },
+  ]
 }

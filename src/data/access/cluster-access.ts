@@ -2,6 +2,7 @@
 import { isAuthEnabled } from '../../connection/auth-status.js'
 import type { CallOptions } from '../../connection/calls.js'
 import type { AuthClient } from '../../connection/codecs.js'
+import { isPasswordRejected, unnamedErrorCode } from '../../connection/unnamed-errors.js'
 import type { AccessChange } from './access-plan.js'
 import { type AccessState, type Grant, permissionTypes, toGrants } from './access-state.js'
 
@@ -21,6 +22,27 @@ export async function readClusterAccess(auth: AuthClient, call: CallOptions): Pr
   if (isEnabled === undefined)
     throw new Error('the cluster did not report whether authentication is enabled')
   return { isEnabled, roles, users }
+}
+
+/**
+ * Returns those of `users` who have a password. etcd shows this only in the error of a failed
+ * login, so authentication must be enabled.
+ */
+export async function findUsersWithPasswords(
+  auth: AuthClient,
+  users: readonly string[],
+  call: CallOptions,
+): Promise<string[]> {
+  const results = await readEach(users, async (name) => {
+    try {
+      await auth.authenticate({ name, password: 'not-the-password' }, call)
+      return true
+    } catch (error) {
+      if (!isPasswordRejected(error)) throw error
+      return unnamedErrorCode(error) !== 'noPasswordUser'
+    }
+  })
+  return users.filter((user) => results.get(user))
 }
 
 async function readEach<T>(
@@ -62,6 +84,11 @@ export async function applyAccessChange(
     if (!password) throw new Error(`the password of user ${user} was not read`)
     return password
   }
+  const userAddRequest = ({ user, hasPassword }: { user: string; hasPassword: boolean }) => ({
+    name: user,
+    password: hasPassword ? passwordOf(user) : '',
+    options: { no_password: !hasPassword },
+  })
   switch (change.kind) {
     case 'addRole':
       return auth.roleAdd({ name: change.role }, call)
@@ -74,18 +101,15 @@ export async function applyAccessChange(
     case 'changeGrant':
       if (!change.needsRevoke) return grant(change.role, change.grant)
       return revoke(change.role, change.grant).then(() => grant(change.role, change.grant))
-    case 'addUser': {
-      const { user: name, hasPassword } = change
-      const password = hasPassword ? passwordOf(name) : ''
-      return auth.userAdd({ name, password, options: { no_password: !hasPassword } }, call)
-    }
+    case 'addUser':
+      return auth.userAdd(userAddRequest(change), call)
     case 'deleteUser':
       return auth.userDelete({ name: change.user }, call)
     case 'recreateUser': {
       const { user, roles } = change
-      const password = passwordOf(user)
+      const request = userAddRequest(change)
       await auth.userDelete({ name: user }, call)
-      await auth.userAdd({ name: user, password, options: { no_password: false } }, call)
+      await auth.userAdd(request, call)
       for (const role of roles) await auth.userGrantRole({ user, role }, call)
       return
     }

@@ -17,9 +17,7 @@ export interface PasswordDeps {
 /** Returns the users whose passwords `changes` set. */
 export const usersNeedingPasswords = (changes: readonly AccessChange[]): string[] =>
   changes.flatMap((change) =>
-    change.kind === 'setPassword' ||
-    change.kind === 'recreateUser' ||
-    (change.kind === 'addUser' && change.hasPassword)
+    change.kind === 'setPassword' || ('hasPassword' in change && change.hasPassword)
       ? [change.user]
       : [],
   )

@@ -76,8 +76,10 @@ function toChangeRow(change: AccessChange): ChangeRow {
       return { mark: '-', kind: 'user', name: change.user }
     case 'setPassword':
       return { mark: '~', kind: 'user', name: change.user, detail: 'new password' }
-    case 'recreateUser':
-      return { mark: '~', kind: 'user', name: change.user, detail: 'recreated with its password' }
+    case 'recreateUser': {
+      const detail = `recreated ${change.hasPassword ? 'with its' : 'without a'} password`
+      return { mark: '~', kind: 'user', name: change.user, detail }
+    }
     case 'grantRole':
     case 'revokeRole': {
       const detail = `${change.kind === 'grantRole' ? '+' : '-'} role ${displayName(change.role)}`

@@ -6,7 +6,11 @@ import type { Connection } from '../../../connection/connect.js'
 import { isPasswordRejected } from '../../../connection/unnamed-errors.js'
 import { parseAccessFile } from '../../../data/access/access-file.js'
 import { type AccessChange, planAccess } from '../../../data/access/access-plan.js'
-import { applyAccessChange, readClusterAccess } from '../../../data/access/cluster-access.js'
+import {
+  applyAccessChange,
+  findUsersWithPasswords,
+  readClusterAccess,
+} from '../../../data/access/cluster-access.js'
 import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
 import { createMistakeReporter } from '../../../data/documents/likely-mistakes.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
@@ -47,11 +51,19 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
   const passwordResets = new Set(
     current.isEnabled ? await findRejectedPasswords(ctx, resetPasswords) : resetPasswords.keys(),
   )
+  const certificateUsers = [...current.users.keys()].filter(
+    (user) => file.users?.get(user)?.login === 'certificateOnly',
+  )
+  const passwordHolders =
+    current.isEnabled && certificateUsers.length > 0
+      ? await findUsersWithPasswords((await connectForLogins(ctx)).auth, certificateUsers, call)
+      : certificateUsers
   // An unknown caller is safe: the plan then protects every user who has the role root.
   const certificateUser = await readCertificateUser(ctx)
   const { changes, notices } = planAccess(current, file, {
     prune: options.prune,
     passwordResets,
+    unwantedPasswords: { users: passwordHolders, areRemoved: options.resetPasswords },
     caller: findCaller(ctx, certificateUser),
     certificateUser,
   })
@@ -83,12 +95,15 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
     )
 }
 
+const connectForLogins = (ctx: CommandContext): Promise<Connection> =>
+  ctx.connect({ user: undefined, token: undefined })
+
 /** Returns the users who cannot log in with their passwords. */
 async function findRejectedPasswords(
   ctx: CommandContext,
   passwords: Iterable<readonly [user: string, password: string]>,
 ): Promise<string[]> {
-  const { auth } = await ctx.connect({ user: undefined, token: undefined })
+  const { auth } = await connectForLogins(ctx)
   const call = { deadlineMs: ctx.globals.commandTimeoutMs }
   const rejected: string[] = []
   for (const [name, password] of passwords) {

@@ -42,7 +42,8 @@ is set. The user root and the user who runs the command are never deleted and ne
 root. docs/guides/config-from-git.md describes the file. This command requires the root role.
 
 A password is read from the variable or file that \`passwordFrom\` names, when the user is created.
-Existing users keep their passwords, unless --reset-passwords is set.
+Existing users keep their passwords, unless --reset-passwords is set. That flag also recreates a
+\`certificateOnly\` user who has a password; without it, such a user gets a warning.
 
 The whole file is checked before the first change. Additions are applied first, and authentication
 is enabled last. After an interruption, run the same command again to finish.

@@ -195,6 +195,32 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
     expect(await auth(reset, { stdin })).toMatch(/^1.*user old cannot log in/s)
   })
 
+  test('the password of a user who becomes certificateOnly is reported, and removed on request', async () => {
+    await importText(firstFile)
+    const text = firstFile.replace('passwordFrom: { env: SHOP }', 'certificateOnly: true')
+    const asShop = { env: { ETCDCTL_USER: `shop:${secrets.SHOP}` } }
+    expect(await importText(text)).toMatch(/^0.*user shop can still log in.*--reset-passwords/s)
+    expect(await auth(['can-i', 'write', '/shop/a'], asShop)).toMatch(/^0/)
+    expect(await importText(text, '--reset-passwords')).toBe(
+      '0\n~ user shop: recreated without a password\n',
+    )
+    expect(await auth(['can-i', 'write', '/shop/a'], asShop)).toMatch(/^[12].*no password user/s)
+    expect(await importText(text, '--reset-passwords')).toBe('0\nnothing to change\n')
+    const forRoot = text.replace('passwordFrom: { env: ROOT }', 'certificateOnly: true')
+    expect(await importText(forRoot, '--reset-passwords')).toMatch(
+      /^0.*user root can still log in.*only while authentication is off/s,
+    )
+  })
+
+  test('while authentication is off, certificateOnly cannot be checked, but can be enforced', async () => {
+    await admin.auth.userAdd({ name: 'shop', password: 'x' })
+    const text = 'users: { shop: { certificateOnly: true } }'
+    expect(await importText(text)).toMatch(/^0.*user shop may still have a password/s)
+    expect(await importText(text, '--reset-passwords')).toBe(
+      '0\n~ user shop: recreated without a password\n',
+    )
+  })
+
   test('generated users and grants survive export, import and export', async () => {
     const name = fc.oneof(
       fc.constantFrom('root', 'null', '1.10', '7', '<<', '__proto__', 'a: b', ' #', 'x\ny', 'yes'),
