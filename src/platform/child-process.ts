@@ -1,5 +1,5 @@
-// This module starts a child process that shares our standard output and error. cross-spawn starts
-// it, because on Windows Node cannot run a batch file such as npm.cmd.
+// This module starts child processes. It uses cross-spawn, because on Windows Node cannot run a
+// batch file such as npm.cmd.
 import type { ChildProcess, StdioOptions } from 'node:child_process'
 import { fstatSync, type Stats } from 'node:fs'
 import spawn from 'cross-spawn'
@@ -26,7 +26,28 @@ export interface ChildOptions {
   shell?: boolean
 }
 
-/** Starts a command. A failure to start is reported through `Child.exited`, not thrown. */
+/** Runs a command without input, and returns its output. Rejects if it cannot be started. */
+export function captureOutput(
+  [file = '', ...args]: readonly string[],
+  env: Readonly<Record<string, string | undefined>>,
+): Promise<{ hasSucceeded: boolean; stdout: string; stderr: string }> {
+  return new Promise((resolve, reject) => {
+    const child = spawn(file, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
+    const output = { stdout: '', stderr: '' }
+    for (const name of ['stdout', 'stderr'] as const) {
+      child[name]?.setEncoding('utf8').on('data', (text: string) => {
+        output[name] += text
+      })
+    }
+    child.on('error', reject)
+    child.on('close', (code) => resolve({ hasSucceeded: code === 0, ...output }))
+  })
+}
+
+/**
+ * Starts a command that shares our standard output and error. A failure to start is reported
+ * through `Child.exited`, not thrown.
+ */
 export function startChild(
   [file = '', ...args]: readonly string[],
   env: Readonly<Record<string, string | undefined>>,

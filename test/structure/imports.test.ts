@@ -119,7 +119,6 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   '@aws-sdk/credential-provider-http': ['data/s3'],
   '@aws-sdk/credential-provider-ini': ['data/s3'],
   '@aws-sdk/credential-provider-login': ['data/s3'],
-  '@aws-sdk/credential-provider-process': ['data/s3'],
   '@aws-sdk/credential-provider-sso': ['data/s3'],
   '@aws-sdk/nested-clients': ['data/s3'],
   '@bufbuild/protobuf': ['protocol/etcd'],

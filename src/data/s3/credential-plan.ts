@@ -15,7 +15,8 @@ export type CredentialPlan =
   | { readonly type: 'keys'; readonly credentials: Credentials }
   | { readonly type: 'role'; readonly fields: Env; readonly source: CredentialPlan }
   | { readonly type: 'webIdentity'; readonly fields: Env }
-  | { readonly type: 'sso' | 'login' | 'process'; readonly profile: string }
+  | { readonly type: 'sso' | 'login'; readonly profile: string }
+  | { readonly type: 'process'; readonly command: string }
   | { readonly type: 'container' | 'instance' }
   /** The selected profile as the SDK interprets it. Only `planFallback` returns this. */
   | { readonly type: 'sdkProfile'; readonly usesService: boolean }
@@ -74,7 +75,8 @@ const serviceFieldPattern = /^(role_arn|credential_process|login_session|sso_\w+
  * Returns the source for a configuration in which botocore finds no credentials. Installations rely
  * on the SDK's more lenient rules, and their backups must not stop.
  */
-export function planFallback({ name, fields }: Profile, env: Env): CredentialPlan | undefined {
+export function planFallback(profile: Profile, env: Env): CredentialPlan | undefined {
+  const { name, sdkFields: fields } = profile
   if (fields === undefined && name !== 'default') return undefined
   const usesService = Object.keys(fields ?? {}).some((key) => serviceFieldPattern.test(key))
   if (usesService || fields?.aws_access_key_id) return { type: 'sdkProfile', usesService }
@@ -90,15 +92,19 @@ const fieldOfSource = {
   login: 'login_session',
 }
 
+/** Matches a command that may work only in a shell, in which the SDK runs it. */
+const shellSyntaxPattern = /[|&;<>()$`~#*%]|^\w+=/
+
 /**
- * Returns whether the profile has another source than `plan`, which the SDK may prefer. Otherwise,
- * a fallback would only repeat a failed request or a prompt.
+ * Returns whether the SDK may find another source in the profile than `plan`. Otherwise, a fallback
+ * would only repeat a failed request or a prompt.
  */
 export function hasOtherSource(plan: CredentialPlan, fields: Env, profiles: CliProfiles): boolean {
   if (plan.type === 'role') {
     const sourceFields = fieldsOf(plan.fields.source_profile ?? '', profiles) ?? {}
     return hasOtherSource(plan.source, sourceFields, profiles)
   }
+  if (plan.type === 'process' && shellSyntaxPattern.test(plan.command)) return true
   return Object.entries(fieldOfSource).some(([type, field]) => type !== plan.type && fields[field])
 }
 
@@ -120,7 +126,9 @@ function planWithoutRole(profile: string, profiles: CliProfiles, env: Env): Outc
     planSso(profile, fields) ??
     planKeys(profiles.credentialsFile[profile], incomplete) ??
     (fields.login_session ? { type: 'login', profile } : undefined) ??
-    (fields.credential_process ? { type: 'process', profile } : undefined) ??
+    (fields.credential_process
+      ? { type: 'process', command: fields.credential_process }
+      : undefined) ??
     planKeys(profiles.configFile[profile], incomplete)
   )
 }

@@ -4,7 +4,6 @@
 import { fromHttp } from '@aws-sdk/credential-provider-http'
 import { fromIni } from '@aws-sdk/credential-provider-ini'
 import { fromLoginCredentials } from '@aws-sdk/credential-provider-login'
-import { fromProcess } from '@aws-sdk/credential-provider-process'
 import { fromSSO } from '@aws-sdk/credential-provider-sso'
 import type { AssumeRoleResponse } from '@aws-sdk/nested-clients/sts'
 import { fromInstanceMetadataSource } from '@smithy/credential-provider-imds'
@@ -12,6 +11,7 @@ import { pause } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import { type CredentialPlan, type Credentials, isMetadataDisabled } from './credential-plan.js'
+import { runCredentialProcess } from './credential-process.js'
 import { isRetryable, noResponseStatus } from './errors.js'
 import type { Env, Profile, ProfileDeps } from './profile.js'
 import { type RequestHandler, stallCode } from './stall-timeout.js'
@@ -96,7 +96,7 @@ async function execute(
     case 'login':
       return fromLoginCredentials({ ...sdkFiles, ...clients, profile: plan.profile })()
     case 'process':
-      return fromProcess({ ...sdkFiles, profile: plan.profile })()
+      return runCredentialProcess(plan.command, deps)
     case 'container':
       return fetchContainerRole(deps)
     case 'instance':

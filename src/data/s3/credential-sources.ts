@@ -56,7 +56,7 @@ export async function chooseCredentialSource(
   }
   const source = plannedSource(plan, deps)
   const hasAlternative =
-    plan.type === 'instance' || hasOtherSource(plan, profile.fields ?? {}, profile.cliProfiles)
+    plan.type === 'instance' || hasOtherSource(plan, profile.sdkFields ?? {}, profile.cliProfiles)
   if (fallback?.type !== 'sdkProfile' || !hasAlternative) return source
   return withFallback(source, (reason) => {
     const problem = `its source, ${sourceName(plan, profile, deps)}, failed: ${reason}`

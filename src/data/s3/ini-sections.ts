@@ -1,5 +1,8 @@
-// This module splits an AWS configuration file into sections, and decides which of them the AWS CLI
-// reads. It rewrites the spellings that the AWS SDK's parser would silently skip.
+// This module decides which sections of an AWS configuration file the AWS CLI reads, and which
+// fields they have. It also formats them for the AWS SDK, whose parser has other rules.
+import { parseIni } from './ini-parser.js'
+
+export type Fields = Readonly<Record<string, string>>
 
 export interface Section {
   /** The text between the brackets, as written. */
@@ -7,7 +10,10 @@ export interface Section {
   /** `profile`, `sso-session` or `services`. */
   readonly type: string
   readonly name: string
+  /** The text after the heading, as written. */
   readonly body: string
+  /** The fields that are not empty, including those that `[DEFAULT]` supplies. */
+  readonly fields: Fields
   /** Whether the AWS CLI skips the section, for its spelling or because a later one replaces it. */
   readonly isIgnoredByCli: boolean
 }
@@ -15,18 +21,35 @@ export interface Section {
 /** In a config file, every heading but `[default]` has a type, and quotes a name with spaces. */
 const configHeadingPattern = /^(default|(profile|sso-session|services)\s+(\S+|".*"|'.*')\s*)$/
 
+const sharedHeading = 'DEFAULT'
+
+/**
+ * Matches the fields whose values are invalid with a space. The AWS CLI fails if a comment follows
+ * such a value, but the SDK accepts it, and installations rely on that.
+ */
+const singleWordFieldPattern =
+  /^(s3\.)?(region|endpoint_url|addressing_style|role_arn|aws_access_key_id)$/
+
 export function splitSections(
   text: string,
   { isConfigFile }: { isConfigFile: boolean },
 ): Section[] {
-  const texts = text.replaceAll(/\r\n?/g, '\n').split(/^(?=\s*\[[^\]\n]*\])/m)
-  const sections = texts.flatMap((sectionText) => {
-    const [, heading, body = ''] = /^\s*\[([^\]\n]*)\](.*)$/s.exec(sectionText) ?? []
-    if (heading === undefined) return []
+  const parsed = parseIni(text)
+  const shared = parsed.filter(({ heading }) => heading === sharedHeading)
+  const sharedFields = shared.map(({ ownFields }) => ownFields)
+  const sections = parsed.map(({ heading, body, ownFields }) => {
     const plain = heading.replaceAll(/["']/g, '').trim().replaceAll(/\s+/g, ' ')
     const [, type = 'profile', name = plain] = (isConfigFile && /^(\S+) (.*)$/.exec(plain)) || []
-    const isValid = isConfigFile ? configHeadingPattern.test(heading) : heading === plain
-    return [{ heading, type, name, body, isValid }]
+    const isWellSpelled = isConfigFile ? configHeadingPattern.test(heading) : heading === plain
+    const fields = mergeFields([...sharedFields, ownFields])
+    return {
+      heading,
+      type,
+      name,
+      body,
+      fields,
+      isValid: isWellSpelled && heading !== sharedHeading,
+    }
   })
   return sections.map(({ isValid, ...section }, index) => {
     const isReplaced = sections
@@ -36,21 +59,49 @@ export function splitSections(
   })
 }
 
-/** Formats sections for the SDK, which merges those of the same name. Later fields win. */
+/** Later fields win. A field such as `s3` is replaced with all of its nested fields. */
+function mergeFields(layers: readonly Fields[]): Fields {
+  const outerName = (name: string): string => name.replace(/\..*/, '')
+  let entries: [string, string][] = []
+  for (const layer of layers) {
+    const replaced = new Set(Object.keys(layer).map(outerName))
+    const kept = entries.filter(([name]) => !replaced.has(outerName(name)))
+    entries = [...kept, ...Object.entries(layer)]
+  }
+  return Object.fromEntries(
+    entries
+      .filter(([, value]) => value !== '')
+      .map(([name, value]) => {
+        if (name === 'source_profile') return [name, escapeName(value)]
+        return [name, singleWordFieldPattern.test(name) ? value.replace(/\s.*/s, '') : value]
+      }),
+  )
+}
+
+/**
+ * Formats sections for the SDK, which merges those of the same name. Later fields win. With
+ * `isLenient`, the SDK's own reading of each body overrides `fields`.
+ */
 export function formatSections(
   sections: readonly Section[],
-  { isConfigFile }: { isConfigFile: boolean },
+  { isConfigFile, isLenient }: { isConfigFile: boolean; isLenient: boolean },
 ): string {
-  const format = ({ type, name, body, isIgnoredByCli }: Section): string => {
-    const fields = body
-      .replaceAll(/^([ \t]*\w+)[ \t]*[=:]/gm, (_, field: string) => `${field.toLowerCase()} =`)
-      .replaceAll(/(?<=^source_profile = *)\S+( [^\s#;]+)*/gm, escapeName)
-    // The SDK drops a section without fields, but an empty profile is not a missing one.
-    const marker = isIgnoredByCli ? '' : 'exists = true\n'
-    return `[${isConfigFile ? `${type} ` : ''}${escapeName(name)}]\n${marker}${fields}\n`
-  }
+  const format = ({ type, name, body, fields, isIgnoredByCli }: Section): string =>
+    [
+      `[${isConfigFile ? `${type} ` : ''}${escapeName(name)}]`,
+      // The SDK drops a section without fields, but an empty profile is not a missing one.
+      isIgnoredByCli ? '' : 'exists = true',
+      ...Object.entries(fields).map(([field, value]) => `${field} = ${value.split('\n')[0]}`),
+      isLenient ? `${respell(body)}\n` : '',
+    ].join('\n')
   return sections.map(format).join('')
 }
+
+/** Rewrites the spellings that the SDK's parser would silently skip. */
+const respell = (body: string): string =>
+  body
+    .replaceAll(/^([ \t]*\w+)[ \t]*[=:]/gm, (_, field: string) => `${field.toLowerCase()} =`)
+    .replaceAll(/(?<=^source_profile = *)\S+( [^\s#;]+)*/gm, escapeName)
 
 /** Percent-encodes the characters that the SDK does not accept in the name of a profile. */
 export const escapeName = (name: string): string =>

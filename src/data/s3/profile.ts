@@ -1,14 +1,10 @@
-// This module reads the profiles in ~/.aws/config and ~/.aws/credentials with the AWS SDK's parser.
-import path from 'node:path'
-import {
-  externalDataInterceptor,
-  getHomeDir,
-  loadSharedConfigFiles,
-  parseKnownFiles,
-} from '@smithy/core/config'
+// This module reads the profiles in ~/.aws/config and ~/.aws/credentials as the AWS CLI does, and
+// also by the more lenient rules of the AWS SDK.
+import { externalDataInterceptor, parseKnownFiles } from '@smithy/core/config'
 import type { Files } from '../../platform/files.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { BucketError } from './errors.js'
+import { expandPath } from './expand-path.js'
 import { escapeName, formatSections, type Section, splitSections } from './ini-sections.js'
 
 export type Env = Readonly<Record<string, string | undefined>>
@@ -39,6 +35,8 @@ export interface Profile {
    * as `s3.endpoint_url`.
    */
   readonly fields: Env | undefined
+  /** The fields as the SDK reads them. */
+  readonly sdkFields: Env | undefined
   /** The fields of the `[services NAME]` section that the profile refers to. */
   readonly services: Env | undefined
   /** The options that make a credential provider of the SDK use this profile. */
@@ -53,22 +51,30 @@ export async function readProfile(deps: ProfileDeps): Promise<Profile> {
   const { env } = deps
   // This is the order of the AWS CLI 2. The botocore library alone has the opposite one.
   const name = env.AWS_PROFILE || env.AWS_DEFAULT_PROFILE || 'default'
-  const filepath = expandHome(env.AWS_SHARED_CREDENTIALS_FILE || '~/.aws/credentials', env)
-  const configFilepath = expandHome(env.AWS_CONFIG_FILE || '~/.aws/config', env)
+  const filepath = await expandPath(env.AWS_SHARED_CREDENTIALS_FILE || '~/.aws/credentials', deps)
+  const configFilepath = await expandPath(env.AWS_CONFIG_FILE || '~/.aws/config', deps)
   const credentials = await loadFile(filepath, { isConfigFile: false }, deps)
   const config = await loadFile(configFilepath, { isConfigFile: true }, deps)
-  // The SDK's clients open AWS_CONFIG_FILE without expanding `~/`.
+  // The SDK's clients open AWS_CONFIG_FILE without expanding it.
   if (env.AWS_CONFIG_FILE) externalDataInterceptor.interceptFile(env.AWS_CONFIG_FILE, config.text)
   const sdkOptions = { profile: escapeName(name), filepath, configFilepath }
   const sections = await parseKnownFiles(sdkOptions)
-  const fields = sections[sdkOptions.profile]
-  const services = fields?.services ? sections[`services.${fields.services}`] : undefined
+  const cliProfiles = {
+    configFile: profilesOf(config.accepted),
+    credentialsFile: profilesOf(credentials.accepted),
+    sdkFiles: { filepath: credentials.cliFile, configFilepath: config.cliFile },
+  }
+  const sdkFields = sections[sdkOptions.profile]
+  const fields = sdkFields && {
+    ...sdkFields,
+    ...cliProfiles.configFile[sdkOptions.profile],
+    ...cliProfiles.credentialsFile[sdkOptions.profile],
+  }
+  const services = sdkFields?.services ? sections[`services.${sdkFields.services}`] : undefined
   if (fields?.services && services === undefined) {
     const problem = `${configFilepath} has no section [services ${fields.services}]`
     throw new BucketError(`${problem}, which the profile "${name}" refers to`, { code: 'EINVAL' })
   }
-  const sdkFiles = { filepath: credentials.cliFile, configFilepath: config.cliFile }
-  const cliProfiles = { ...(await loadSharedConfigFiles(sdkFiles)), sdkFiles }
   const warningsFor = (file: string, ignored: readonly Section[], heading: string): string[] =>
     ignored
       .filter((section) => section.type === 'profile' && section.name === name)
@@ -79,7 +85,7 @@ export async function readProfile(deps: ProfileDeps): Promise<Profile> {
     ...warningsFor(configFilepath, config.ignored, configHeading),
     ...warningsFor(filepath, credentials.ignored, name),
   ]
-  return { name, fields, services, sdkOptions, cliProfiles, warnings }
+  return { name, fields, sdkFields, services, sdkOptions, cliProfiles, warnings }
 }
 
 /**
@@ -96,17 +102,22 @@ async function loadFile(file: string, kind: { isConfigFile: boolean }, { files }
     ({ name, heading }) => name === 'default' && heading !== name,
   )
   const tolerated = ignored.filter(({ heading }) => !(hasLongDefault && heading === 'default'))
-  const text = formatSections([...tolerated, ...accepted], kind)
+  const text = formatSections([...tolerated, ...accepted], { ...kind, isLenient: true })
   const cliFile = `${file} (AWS CLI ${kind.isConfigFile ? 'config' : 'credentials'})`
   externalDataInterceptor.interceptFile(file, text)
-  externalDataInterceptor.interceptFile(cliFile, formatSections(accepted, kind))
-  return { text, cliFile, ignored }
+  externalDataInterceptor.interceptFile(
+    cliFile,
+    formatSections(accepted, { ...kind, isLenient: false }),
+  )
+  return { text, cliFile, accepted, ignored }
 }
 
-export const expandHome = (file: string, env: Env): string =>
-  file.startsWith('~/')
-    ? path.join(env.HOME || env.USERPROFILE || getHomeDir(), file.slice(2))
-    : file
+const profilesOf = (sections: readonly Section[]): Record<string, Env> =>
+  Object.fromEntries(
+    sections
+      .filter(({ type }) => type === 'profile')
+      .map(({ name, fields }) => [escapeName(name), fields]),
+  )
 
 export async function readOptionalFile(file: string, files: ProfileDeps['files']): Promise<string> {
   try {

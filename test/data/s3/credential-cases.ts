@@ -16,6 +16,7 @@ const keys = (id: string): string => `aws_access_key_id = ${id}\naws_secret_acce
 const sso = `sso_session = work\nsso_account_id = 123456789012\nsso_role_name = backup\n`
 const ssoSession = '[sso-session work]\nsso_region = eu-west-1\nsso_start_url = MOCK/start\n'
 const program = 'credential_process = cat HOME/key.json\n'
+const printKey = `credential_process = printf '{"Version":1,"AccessKeyId":"%s","SecretAccessKey":"s"}'`
 const role = (source: string): string => `role_arn = ${roleArn}\n${source}\n`
 const variables = { AWS_ACCESS_KEY_ID: 'variable', AWS_SECRET_ACCESS_KEY: 's' }
 const pod = { AWS_WEB_IDENTITY_TOKEN_FILE: 'HOME/token', AWS_ROLE_ARN: roleArn }
@@ -209,5 +210,50 @@ export const credentialCases: Readonly<Record<string, CredentialCase>> = {
     credentials: '[default]\naws_access_key_id = split\n',
     botocore: undefined,
     fallback: 'split',
+  },
+  'a variable in the path of the credentials file, before an instance': {
+    credentials: `[default]\n${keys('file')}`,
+    env: { ...instance, DIR: 'HOME', AWS_SHARED_CREDENTIALS_FILE: '$DIR/credentials' },
+    botocore: 'file',
+  },
+  'a variable and ~ in the path of the config file': {
+    config: `[default]\n${keys('file')}`,
+    env: { ...instance, NAME: 'config', AWS_CONFIG_FILE: `~/\${NAME}` },
+    botocore: 'file',
+  },
+  'a process with & and $ in an argument': {
+    config: `[default]\n${printKey} a&b$c`,
+    botocore: 'a&b$c',
+  },
+  'a process with ; and # in an argument': {
+    config: `[default]\n${printKey} "a ;b #c"`,
+    botocore: 'a ;b #c',
+  },
+  'a process on several lines': {
+    config: `[default]\n${printKey}\n# a comment\n\n  joined\nregion = eu-west-1`,
+    botocore: 'joined',
+  },
+  'a process that needs a shell': {
+    config: '[default]\ncredential_process = cat ~/key.json | cat',
+    botocore: undefined,
+    fallback: 'process',
+  },
+  'a secret that is indented too far': {
+    credentials: '[default]\naws_access_key_id = own\n  aws_secret_access_key = s\n',
+    botocore: undefined,
+    fallback: 'own',
+  },
+  'keys in [DEFAULT], before an instance': {
+    credentials: `[prod]\n[DEFAULT]\n${keys('shared')}`,
+    env: { ...instance, ...prod },
+    botocore: 'shared',
+  },
+  'own keys before those in [DEFAULT]': {
+    credentials: `[default]\n${keys('own')}[DEFAULT]\n${keys('shared')}`,
+    botocore: 'own',
+  },
+  'SSO with fields in [DEFAULT]': {
+    config: `[DEFAULT]\n${sso}[default]\n${ssoSession}`,
+    botocore: 'sso-login',
   },
 }

@@ -54,6 +54,7 @@ async function configure({ config = '', credentials = '', env }: Partial<Credent
   await writeFile(path.join(home, 'credentials'), fill(credentials))
   const templates = {
     HOME: 'HOME',
+    PATH: process.env.PATH ?? '',
     AWS_CONFIG_FILE: 'HOME/config',
     AWS_SHARED_CREDENTIALS_FILE: 'HOME/credentials',
     BOTO_CONFIG: 'HOME/none',

@@ -52,12 +52,13 @@ describe('the built program', () => {
     await writeFile(path.join(home, 'token'), 'pod')
     const key = { Version: 1, AccessKeyId: 'process', SecretAccessKey: 's' }
     await writeFile(path.join(home, 'key.json'), JSON.stringify(key))
+    await writeFile(path.join(home, 'locked.sh'), 'echo vault is sealed >&2; exit 1')
     await writeFile(
       path.join(home, 'config'),
       `[profile "my keys"]\naws_access_key_id = static\naws_secret_access_key = s
 [profile role]\nrole_arn = ${roleArn}\nsource_profile = my keys
 [profile process]\ncredential_process = cat key.json
-[profile locked]\ncredential_process = echo vault is sealed >&2 && false
+[profile locked]\ncredential_process = sh locked.sh
 [profile sso]\nsso_session = work\nsso_account_id = 123456789012\nsso_role_name = backup
 [sso-session work]\nsso_region = eu-west-1\nsso_start_url = https://127.0.0.1:9/start`,
     )

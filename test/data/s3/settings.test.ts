@@ -44,6 +44,23 @@ test('AWS_DEFAULT_PROFILE selects a profile, whose services name the endpoint', 
   await expect(withoutServices).rejects.toThrow('has no section [services own]')
 })
 
+test('# and ; are part of a value, unless the value cannot contain a space', async () => {
+  const config = `[DEFAULT]
+region = eu-west-1 # Ireland
+s3 =
+  endpoint_url = http://shared
+[default]
+aws_access_key_id = id ; the old one
+aws_secret_access_key = a #b ;c`
+  const files = { '/etc/passwd': 'backup:x:34:34::/srv:/bin/sh', '/srv/aws': config }
+  const { region, endpoint, credentials } = await settingsOf(
+    { AWS_CONFIG_FILE: '~backup/aws' },
+    files,
+  )
+  expect([region, endpoint]).toEqual(['eu-west-1', 'http://shared'])
+  expect(await credentials.get()).toEqual({ accessKeyId: 'id', secretAccessKey: 'a #b ;c' })
+})
+
 test('an unusable CA bundle is reported', async () => {
   const env = { AWS_CA_BUNDLE: '/ca' }
   await expect(settingsOf(env)).rejects.toThrow('open /ca: no such file or directory')

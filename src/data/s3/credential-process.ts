@@ -1,0 +1,61 @@
+// This module runs a `credential_process` as botocore does. The SDK's provider uses a shell, which
+// would interpret `&` or `$` in an argument.
+import path from 'node:path'
+import { captureOutput } from '../../platform/child-process.js'
+import type { Clock } from '../../platform/clock.js'
+import type { Credentials } from './credential-plan.js'
+import type { Env } from './profile.js'
+
+export async function runCredentialProcess(
+  command: string,
+  { env, clock }: { env: Env; clock: Clock },
+): Promise<Credentials> {
+  const args = path.sep === '\\' ? splitWindowsCommand(command) : splitPosixCommand(command)
+  const { hasSucceeded, stdout, stderr } = await captureOutput(args, env)
+  if (!hasSucceeded) throw new Error(stderr.trim() || `${args[0]} failed without a message`)
+  const { Version, AccessKeyId, SecretAccessKey, SessionToken, Expiration } = parseOutput(stdout)
+  if (Version !== 1) throw new Error('its output does not have "Version": 1')
+  if (typeof AccessKeyId !== 'string' || typeof SecretAccessKey !== 'string')
+    throw new Error('its output lacks AccessKeyId or SecretAccessKey')
+  const expiration = Expiration ? new Date(`${Expiration}`) : undefined
+  if (expiration !== undefined && expiration.getTime() < clock.wall())
+    throw new Error('its credentials have expired')
+  return {
+    accessKeyId: AccessKeyId,
+    secretAccessKey: SecretAccessKey,
+    ...(SessionToken ? { sessionToken: `${SessionToken}` } : {}),
+    ...(expiration && { expiration }),
+  }
+}
+
+function parseOutput(stdout: string): Record<string, unknown> {
+  try {
+    return Object(JSON.parse(stdout.trim()))
+  } catch {
+    // The parser's message would quote the output, which may contain a secret.
+    throw new Error('its output is not JSON')
+  }
+}
+
+function matchArguments(command: string, pattern: RegExp): string[] {
+  if (command.replaceAll(pattern, '').trim() === '') return command.match(pattern) ?? []
+  throw new Error('the command has an unclosed quote or ends with a backslash')
+}
+
+/** Follows Python's `shlex.split`. */
+export const splitPosixCommand = (command: string): string[] =>
+  matchArguments(command, /(?:[^ \t\r\n'"\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")+/gs).map((arg) =>
+    arg.replaceAll(/\\.|'[^']*'|"(?:[^"\\]|\\.)*"/gs, (part) => {
+      if (part.startsWith('\\')) return part.slice(1)
+      const text = part.slice(1, -1)
+      return part.startsWith('"') ? text.replaceAll(/\\(["\\])/g, '$1') : text
+    }),
+  )
+
+/** Follows the C runtime of Windows, in which backslashes are special only before a quote. */
+export const splitWindowsCommand = (command: string): string[] =>
+  matchArguments(command, /(?:\\[\\"]|[^ \t"]|"(?:\\[\\"]|\\(?![\\"])|[^"\\])*")+/g).map((arg) =>
+    arg.replaceAll(/(\\*)"/g, (_, { length }: string) => {
+      return '\\'.repeat(Math.floor(length / 2)) + (length % 2 === 1 ? '"' : '')
+    }),
+  )
