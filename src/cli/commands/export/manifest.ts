@@ -16,6 +16,7 @@ import { CommandError } from '../../framework/command.js'
 import { readEncryptionKeys } from '../../framework/sources/encryption-config.js'
 import { printNotices } from '../../framework/sources/sources.js'
 import { explainAbsence } from './manifest/advice/absence.js'
+import { warnOfEarlierDeletions } from './manifest/advice/earlier-deletions.js'
 import { describeNextSteps } from './manifest/advice/next-steps.js'
 import { countObjects, describeSelection, describeVolumes } from './manifest/advice/notes.js'
 import { suggestExports } from './manifest/advice/suggested-exports.js'
@@ -77,6 +78,7 @@ async function exportObjects(
       namespace === undefined ? candidates.map((object) => object.namespace) : [namespace]
     await warnIfTerminating(ctx, deps, [...new Set(namespaces)].filter(Boolean))
   }
+  await warnOfEarlierDeletions(ctx, deps, options)
   if (candidates.length + unreadable.length === 0) {
     throw new CommandError(await explainAbsence(ctx, deps, options))
   }

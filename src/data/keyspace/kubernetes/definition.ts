@@ -78,7 +78,7 @@ export async function findDefinitionKeys(
   return { keys: entries.filter((entry) => found.has(entry)).map(({ key }) => key), isRequested }
 }
 
-const objectPrefixOf = (root: string, definition: string): string =>
+export const objectPrefixOf = (root: string, definition: string): string =>
   `${root}/${definition.replace(/^([^.]*)\.(.*)$/, '$2/$1')}/`
 
 interface EntryQuery {

@@ -5,9 +5,11 @@
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { displayText } from '../../../protocol/etcd/quote.js'
 import type { DeletedKeys } from '../deleted/deleted-keys.js'
+import { matchKeys } from '../import/key-set.js'
 import { directoryRanges, type KeyDirectory } from '../key-directory.js'
 import type { PastState } from '../sources/source.js'
 import { SourceError } from '../sources/source.js'
+import type { DeletedDependents } from './deleted-objects.js'
 
 export interface ObjectReader {
   /** Yields every key-value that may belong to the export, in key order. */
@@ -60,15 +62,29 @@ export function createStateReader(
 }
 
 /** Keys with a lease are skipped: they are Events and the like, which expire by design. */
-export function createDeletedReader(deleted: DeletedKeys): ObjectReader {
+export function createDeletedReader(
+  deleted: DeletedKeys,
+  dependents?: DeletedDependents,
+): ObjectReader {
   async function* scan(): AsyncGenerator<KeyValueView> {
-    for await (const batch of deleted.read()) {
-      for (const { kv } of batch) if (kv.lease === 0n) yield kv
+    // The dependents are few, and held in memory so that they can be merged in key order.
+    const pending: KeyValueView[] = []
+    const isDependent = matchKeys(dependents?.keys ?? [])
+    for await (const batch of dependents?.deleted.read() ?? []) {
+      for (const { kv } of batch) if (isDependent(kv.key)) pending.push(kv)
     }
+    for await (const batch of deleted.read()) {
+      for (const { kv } of batch) {
+        const firstLater = pending.findIndex(({ key }) => key.compare(kv.key) > 0)
+        yield* pending.splice(0, firstLater < 0 ? pending.length : firstLater)
+        if (kv.lease === 0n) yield kv
+      }
+    }
+    yield* pending
   }
   async function* read(keys: readonly Buffer[]): AsyncGenerator<KeyValueView> {
-    const wanted = new Set(keys.map((key) => key.toString('latin1')))
-    for await (const kv of scan()) if (wanted.has(kv.key.toString('latin1'))) yield kv
+    const isWanted = matchKeys(keys)
+    for await (const kv of scan()) if (isWanted(kv.key)) yield kv
   }
   return { scan, read }
 }

@@ -92,7 +92,9 @@ const cleanersByKind: Readonly<Record<string, (object: JsonObject) => JsonObject
   'DaemonSet.apps': (daemonSet) =>
     withoutAnnotations(daemonSet, ['deprecated.daemonset.template.generation']),
   // Remove the generated selector and labels, because they refer to the uid of the old Job.
+  // Kubernetes generates none for a Job with `manualSelector`, so that keeps them.
   'Job.batch': (job) => {
+    if (objectAt(job, 'spec')?.manualSelector === true) return job
     const selector = objectAt(job, 'spec', 'selector', 'matchLabels')
     if (selector === undefined || !jobLabels.some((name) => name in selector)) return job
     const withoutSelector = updateAt(job, ['spec'], (spec) => omit(spec, ['selector']))

@@ -15,6 +15,8 @@ import type { ExportInput } from '../read/input.js'
 export interface SuggestedExports {
   /** Returns this export again, with further flags. */
   whole(...flags: string[]): string
+  /** Returns the export of the same namespace or definition at another revision. */
+  atRevision(revision: number): string
   /** Returns the export of the same state of one object. */
   single(key: Buffer): string
   /** Returns the export of a deleted definition with its objects. */
@@ -44,17 +46,22 @@ export async function suggestExports(
   const separator = bytesToArg(directory.separator)
   // A deleted namespace is simply an earlier revision. Elsewhere, --deleted also selects objects.
   const namespaceRevision = namespace === undefined ? undefined : input.earlier?.revision
-  const selection = [
+  const subject = [
     ...(directory.prefix.length === 0 ? [] : [bytesToArg(directory.prefix)]),
     ...flag('--separator', separator === '/' ? undefined : separator),
     ...flag('-n', namespace),
     ...flag('--crd', definition),
+  ]
+  const all = keepsAll ? ['--all'] : []
+  const selection = [
+    ...subject,
     ...(deleted === undefined || namespaceRevision !== undefined ? [] : ['--deleted']),
     ...flag('--since', input.sinceRevision?.toString()),
-    ...(keepsAll ? ['--all'] : []),
+    ...all,
   ]
   return {
     whole: (...flags) => format([...selection, ...flags], namespaceRevision),
+    atRevision: (revision) => format([...subject, ...all], revision),
     single: (key) =>
       format(
         [bytesToArg(key), ...(input.areLastStates ? ['--deleted'] : [])],

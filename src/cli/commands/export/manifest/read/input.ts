@@ -1,10 +1,12 @@
 // This module chooses the moment and the keys that `export --manifest` reads.
 
+import type { LastIntactState } from '../../../../../data/keyspace/deleted/last-intact.js'
 import { groupByDeletion } from '../../../../../data/keyspace/deleted/plan-undelete.js'
 import {
   definitionContainer,
   findDefinitionKeys,
 } from '../../../../../data/keyspace/kubernetes/definition.js'
+import { findDeletedDependents } from '../../../../../data/keyspace/kubernetes/deleted-objects.js'
 import {
   type Container,
   chooseLastCompleteMoment,
@@ -28,7 +30,10 @@ import { deletedVolumeLookup, type VolumeLookup } from './claimed-volumes.js'
 export interface ExportInput {
   readonly reader: ObjectReader
   /** The moment before the deletion of a namespace or a definition, if that is exported. */
-  readonly earlier?: { readonly state: PastState; readonly revision: number }
+  readonly earlier?: { readonly state: PastState } & Pick<
+    LastIntactState,
+    'revision' | 'deletionTime'
+  >
   /** Whether each object is the last state of a deleted key, from a moment of its own. */
   readonly areLastStates?: boolean
   /** With --since: the first revision whose deletions are exported. */
@@ -69,18 +74,21 @@ export async function withInput(
         ctx.hint(`exporting the last state before the deletion${formatDeletionTime(time)}`)
       }
     }
+    const dependents = await findDeletedDependents(ctx, scope, deletedKeys)
     return action({
-      reader: createDeletedReader(deletedKeys),
+      reader: createDeletedReader(deletedKeys, dependents),
+      ...(dependents && { isRequested: (key) => key.equals(directory.prefix) }),
       areLastStates: true,
       sinceRevision: deleted.since && deletedKeys.afterRevision + 1,
       earlierVolumes: deletedVolumeLookup(ctx, source),
     })
   }
-  const { revision, open } = await chooseLastCompleteMoment(ctx, scope, container)
+  const { revision, deletionTime, open } = await chooseLastCompleteMoment(ctx, scope, container)
   const state = await open()
   try {
     const earlierVolumes: VolumeLookup = (volumeKeys) => getIfPermitted(state, volumeKeys)
-    await action({ ...(await readState(state)), earlier: { state, revision }, earlierVolumes })
+    const earlier = { state, revision, deletionTime }
+    await action({ ...(await readState(state)), earlier, earlierVolumes })
   } finally {
     await state.close()
   }

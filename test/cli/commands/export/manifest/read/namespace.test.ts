@@ -254,7 +254,7 @@ describe('--deleted', () => {
   test('chooses the last moment before the deletion began', async () => {
     const { code, names, documents, stderr } = await exportManifest('-n', 'd', '--deleted')
     expect([code, names, documents[1].data]).toEqual([0, wholeNamespace, { a: 'bmV3' }])
-    expect(stderr).toBe('')
+    expect(stderr).toMatch(/^the export lacks 1 object .*\(ConfigMap obsolete\).*\n$/)
   })
 
   test('is suggested for a moment during the deletion, where it still works', async () => {

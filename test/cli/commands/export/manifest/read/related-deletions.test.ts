@@ -1,0 +1,142 @@
+// Tests what `export --manifest --deleted` does about objects that were deleted with or just before
+// the selected ones.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { startSyntheticBackup } from '../../../../../support/synthetic-backup.js'
+import { ownedBy, terminating, useKubernetesStore } from '../kubernetes-store.js'
+
+const { exportManifest, put, putValue, remove, currentRevision, endpoint } = useKubernetesStore()
+
+async function removeInOrder(...locations: string[]): Promise<void> {
+  for (const location of locations) await remove(location)
+}
+
+/** Runs the export that follows the warning about earlier deletions. */
+function runSuggestion(stderr: string) {
+  const [, args = ''] = /the export lacks.*\n?.*?export --manifest (.*)/.exec(stderr) ?? []
+  return exportManifest(...args.split(' '))
+}
+
+test('objects that were deleted before their namespace are named, with their export', async () => {
+  await put('namespaces/a', 'v1 Namespace')
+  await put('configmaps/a/settings', 'v1 ConfigMap')
+  await put('deployments/a/web', 'apps/v1 Deployment')
+  await put('replicasets/a/web-1', 'apps/v1 ReplicaSet', ownedBy('web', 'apps/v1 Deployment'))
+  await put('secrets/a/kept', 'v1 Secret')
+  await put('secrets/other/password', 'v1 Secret')
+  await removeInOrder('secrets/other/password', 'configmaps/a/settings', 'deployments/a/web')
+  await remove('replicasets/a/web-1')
+  await put('namespaces/a', 'v1 Namespace', terminating)
+  await removeInOrder('secrets/a/kept', 'namespaces/a')
+  const { code, names, stderr } = await exportManifest('-n', 'a', '--deleted')
+  expect([code, names]).toEqual([0, ['Namespace a', 'Secret kept']])
+  expect(stderr).toContain(
+    '2 objects deleted before the namespace (Deployment web, ConfigMap settings)',
+  )
+  expect((await runSuggestion(stderr)).names).toEqual([
+    ...names,
+    'ConfigMap settings',
+    'Deployment web',
+  ])
+})
+
+test('the warning says so if no moment has all of the objects', async () => {
+  await put('namespaces/b', 'v1 Namespace')
+  await put('configmaps/b/one', 'v1 ConfigMap')
+  await put('configmaps/b/two', 'v1 ConfigMap')
+  await removeInOrder('configmaps/b/one', 'configmaps/b/two')
+  await put('configmaps/b/hook', 'v1 ConfigMap')
+  await removeInOrder('configmaps/b/hook', 'namespaces/b')
+  const { stderr } = await exportManifest('-n', 'b', '--deleted')
+  expect(stderr).toMatch(/lacks 3 objects.*a state with 2 of them/)
+  expect((await runSuggestion(stderr)).names).toEqual([
+    'Namespace b',
+    'ConfigMap one',
+    'ConfigMap two',
+  ])
+})
+
+test.each([
+  [30, /lacks 2 objects/],
+  [90, /lacks 1 object .*\(ConfigMap late\)/],
+])('a backup shows whether a deletion %i minutes earlier counts', async (minutes, warning) => {
+  const dir = await mkdtemp(path.join(tmpdir(), 'related-'))
+  onTestFinished(() => rm(dir, { recursive: true }))
+  const name = `n${minutes}`
+  await put(`namespaces/${name}`, 'v1 Namespace')
+  await put(`configmaps/${name}/early`, 'v1 ConfigMap')
+  await put(`configmaps/${name}/late`, 'v1 ConfigMap')
+  const backup = await startSyntheticBackup(dir, endpoint())
+  await remove(`configmaps/${name}/early`)
+  const earlyRevision = await currentRevision()
+  await removeInOrder(`configmaps/${name}/late`, `namespaces/${name}`)
+  const start = Date.UTC(2026, 0, 2)
+  await backup.follow((revision) => start + (revision > earlyRevision ? minutes * 60_000 : 0))
+  expect((await exportManifest('-n', name, '--deleted', '--from', dir)).stderr).toMatch(warning)
+})
+
+test('objects that were deleted before their definition are named too', async () => {
+  const definition = 'apiextensions.k8s.io/customresourcedefinitions/databases.example.com'
+  const type = 'apiextensions.k8s.io/v1 CustomResourceDefinition'
+  await put(definition, type, { metadata: { namespace: undefined } })
+  await put('example.com/databases/c/orders', 'example.com/v1 Database')
+  await put('secrets/c/password', 'v1 Secret', ownedBy('orders'))
+  await removeInOrder('example.com/databases/c/orders', 'secrets/c/password', definition)
+  const { stderr } = await exportManifest('--crd', 'databases.example.com', '--deleted')
+  expect(stderr).toContain('1 object deleted before the definition (Database orders)')
+  expect((await runSuggestion(stderr)).names.slice(1)).toEqual([
+    'Secret password',
+    'Database orders',
+  ])
+})
+
+test.each(['background', 'foreground'])(
+  'a StatefulSet deleted in the %s has its claims',
+  async (ns) => {
+    const claimType = 'v1 PersistentVolumeClaim'
+    const owned = ownedBy(ns, 'apps/v1 StatefulSet')
+    const set = `statefulsets/${ns}/${ns}`
+    const others = ['data-0', 'unrelated'].map((name) => `persistentvolumeclaims/${ns}/${name}`)
+    const [claim = '', unrelated = ''] = others
+    await put(set, 'apps/v1 StatefulSet', ns === 'foreground' ? terminating : {})
+    await put(claim, claimType, { ...owned, spec: { volumeName: 'pv-7' } })
+    await put(unrelated, claimType)
+    await put(`pods/${ns}/db-0`, 'v1 Pod', owned)
+    const order = [set, ...others, `pods/${ns}/db-0`]
+    await removeInOrder(...(ns === 'foreground' ? order.reverse() : order))
+    const { code, names, stderr } = await exportManifest(`/registry/${set}`, '--deleted')
+    expect([code, names]).toEqual([0, ['PersistentVolumeClaim data-0', `StatefulSet ${ns}`]])
+    expect(stderr).toContain('patch pv pv-7')
+  },
+)
+
+test('a dependent that was deleted before its owner is not exported', async () => {
+  await put('example.com/caches/d/main', 'example.com/v1 Cache')
+  await put('secrets/d/old', 'v1 Secret', ownedBy('main', 'example.com/v1 Cache'))
+  await removeInOrder('secrets/d/old', 'example.com/caches/d/main')
+  const { names } = await exportManifest('/registry/example.com/caches/d/main', '--deleted')
+  expect(names).toEqual(['Cache main'])
+})
+
+test('an encrypted object whose owner is not known causes a warning', async () => {
+  await put('example.com/caches/e/main', 'example.com/v1 Cache')
+  await putValue('/registry/secrets/e/password', 'k8s:enc:aescbc:v1:key1:0123456789abcdef')
+  await removeInOrder('example.com/caches/e/main', 'secrets/e/password')
+  const { stderr } = await exportManifest('/registry/example.com/caches/e/main', '--deleted')
+  expect(stderr).toMatch(/may lack what these objects owned.*--encryption-provider-config/)
+})
+
+test.each([true, false])('a Job with manualSelector: %s', async (manualSelector) => {
+  const labels = { 'job-name': 'import' }
+  const spec = {
+    manualSelector,
+    selector: { matchLabels: labels },
+    template: { metadata: { labels } },
+  }
+  await put('jobs/f/import', 'batch/v1 Job', { spec })
+  const [job] = (await exportManifest('/registry/jobs/f/import')).documents
+  const kept = [job.spec.selector?.matchLabels, job.spec.template.metadata?.labels?.['job-name']]
+  expect(kept).toEqual(manualSelector ? [labels, 'import'] : [undefined, undefined])
+})
