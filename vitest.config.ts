@@ -17,6 +17,7 @@ const slowestFiles = [
   'docs/commands.test.ts',
   'sources/location.test.ts',
   'stopped-member/simulation.test.ts',
+  'recovery/simulation.test.ts',
   'conformance/health.test.ts',
   'server/recovery/crash.test.ts',
   'conformance/data-directory.test.ts',

@@ -9,13 +9,13 @@
 //     --upgrade-to PROGRAM    etcd 3.6, for the kinds about the v2 API
 //     --downgrade-to PROGRAM  the minor version before --etcd, for the downgrade
 import '../../test/support/aws-isolation.mjs'
-import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
 import {
   findSkipReason,
   minorVersionOf,
 } from '../../test/simulation/stopped-member/requirements.js'
 import { kinds, simulateKind } from '../../test/simulation/stopped-member/simulation.js'
+import { enterMountNamespace } from '../../test/support/mount-namespace.js'
 import { programArgv } from '../../test/support/program.js'
 
 const { values: flags } = parseArgs({
@@ -30,13 +30,7 @@ const { values: flags } = parseArgs({
 })
 if (!/^\d+$/.test(flags.seed + flags.seeds)) throw new Error('a seed must be a whole number')
 
-// In a mount namespace of its own, the script leaves no mount behind, however it ends.
-const hasMountNamespace = process.env.IN_MOUNT_NAMESPACE !== undefined
-if (!hasMountNamespace && spawnSync('unshare', ['--mount', 'true']).status === 0) {
-  const args = ['--mount', process.execPath, ...process.execArgv, ...process.argv.slice(1)]
-  const env = { ...process.env, IN_MOUNT_NAMESPACE: '1' }
-  process.exit(spawnSync('unshare', args, { env, stdio: 'inherit' }).status ?? 1)
-}
+const hasMountNamespace = enterMountNamespace()
 
 const isBundled = flags.etcd === 'tsctl'
 const optional = (program: string | undefined) => (program === undefined ? undefined : [program])

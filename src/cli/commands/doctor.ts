@@ -11,6 +11,7 @@ import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import { parseSourceFlag, withSource } from '../framework/sources/sources.js'
 import { checkBackup } from './doctor/backup.js'
+import { addMemberCopy, asksForRecovery, type CheckedPaths } from './doctor/checked-paths.js'
 import { checkCluster } from './doctor/cluster.js'
 import { checkEndpoint } from './doctor/endpoint.js'
 import {
@@ -22,7 +23,6 @@ import {
 } from './doctor/finding.js'
 import { getUpgradeAdvice } from './doctor/member.js'
 import type { MetricsOptions } from './doctor/metrics.js'
-import type { CheckedPaths } from './doctor/recovery-remedy.js'
 import { type FindingRow, reportFindings } from './doctor/report.js'
 import { checkStoredTypes } from './doctor/stored-types.js'
 
@@ -34,6 +34,16 @@ export const doctorCommand = defineCommand({
         'check a data directory, snapshot or backup; for a cluster, check its Kubernetes objects',
       )
       .option('--wal-dir <dir>', "with --from, the member's WAL if it is not in its data directory")
+      .option(
+        '--member-dir <name=dir>',
+        "with --from, plan a recovery with a copy of another member's directory; repeatable",
+        addMemberCopy,
+      )
+      .option(
+        '--lost <name>',
+        'with --from, plan a recovery without this member; repeatable',
+        (name: string, previous: readonly string[] = []) => [...previous, name],
+      )
       .option('--all', 'also print the checks that passed', false)
       .option('--strict', 'also exit with code 1 on warnings', false)
       .option(
@@ -53,6 +63,9 @@ export const doctorCommand = defineCommand({
     if (flags.from === '') throw new UsageError('--from needs a directory, a file or a cluster')
     const { strict, all: printsAll, from, walDir, timeout: timeoutMs } = flags
     if (walDir !== undefined && from === undefined) throw new UsageError('--wal-dir needs --from')
+    const others = { copies: flags.memberDir ?? [], lost: flags.lost ?? [] }
+    if (asksForRecovery(others) && from === undefined)
+      throw new UsageError('--member-dir and --lost need --from')
     const { for: durationMs, metricsEndpoints } = flags
     if (durationMs !== undefined && durationMs <= 0) throw new UsageError('--for must be positive')
     if (from !== undefined && (durationMs ?? metricsEndpoints) !== undefined) {
@@ -66,18 +79,19 @@ export const doctorCommand = defineCommand({
       metricsEndpoints: metricsEndpoints ?? [],
       comparesData: true,
     }
-    return { strict, printsAll, checks, from, walDir }
+    const paths = from === undefined ? undefined : { path: from, walDir, ...others, timeoutMs }
+    return { strict, printsAll, checks, paths }
   },
   formats: 'rows',
   async run(ctx, options) {
-    const { strict, printsAll, from, walDir, checks } = options
-    const findings: readonly FindingRow[] = await (from === undefined
+    const { strict, printsAll, paths, checks } = options
+    const findings: readonly FindingRow[] = await (paths === undefined
       ? runAllChecks(ctx, checks)
-      : checkSource(ctx, { path: from, walDir }))
+      : checkSource(ctx, paths))
     await reportFindings(ctx, findings, {
       strict,
       printsAll,
-      isOfCluster: from === undefined,
+      isOfCluster: paths === undefined,
       isMeasured: checks.durationMs !== undefined,
       hasMetricsEndpoints: checks.metricsEndpoints.length > 0,
     })
@@ -102,7 +116,7 @@ async function checkSource(
   paths: CheckedPaths,
 ): Promise<readonly FindingRow[]> {
   const location = await resolveLocation(ctx, parseSourceFlag(paths.path))
-  if (location.kind !== 'cluster' || paths.walDir !== undefined)
+  if (location.kind !== 'cluster' || paths.walDir !== undefined || asksForRecovery(paths))
     return (await import('./doctor/files.js')).checkFiles(ctx, paths)
   const findings = await withSource(ctx, location, (source) => checkStoredTypes(ctx, source))
   return findings.length > 0 ? findings : [okFileFinding('kubernetes', 'no Kubernetes objects')]

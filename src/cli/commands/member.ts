@@ -144,23 +144,34 @@ export const memberCommand = defineGroup({
     isTsctlOnly: true,
     command: defineCommand({
       declareArgs: (command) =>
-        withYesFlag(command.argument('<memberID>')).option(
-          '--peer-urls <string>',
-          'comma-separated peer URLs of the new member; default: the old URLs',
-          '',
-        ),
+        withYesFlag(command.argument('<memberID>'))
+          .option(
+            '--peer-urls <string>',
+            'comma-separated peer URLs of the new member; default: the old URLs',
+            '',
+          )
+          .option('--data-dir <dir>', "empty the member's data directory, and keep its old files")
+          .option('--wal-dir <dir>', "with --data-dir, the member's WAL if it is elsewhere"),
       options(flags, args, line) {
         const peerUrlList = flags.peerUrls === '' ? [] : parsePeerUrls(flags.peerUrls)
-        return { ...parseMemberRemoveOptions(flags, args, line), peerUrlList }
+        const { dataDir, walDir } = flags
+        if (dataDir === '' || walDir === '') throw new UsageError('a directory cannot be empty')
+        if (walDir !== undefined && dataDir === undefined)
+          throw new UsageError('--wal-dir needs --data-dir')
+        const dirs = dataDir === undefined ? undefined : { dataDir, walDir }
+        return { ...parseMemberRemoveOptions(flags, args, line), peerUrlList, dirs }
       },
       formats: 'etcdctl',
       async run(ctx, options) {
         const { repeatNextSteps, replaceMember } = await import('./member/replace.js')
-        const { name } = options
-        if (name !== undefined && (await repeatNextSteps(ctx, { ...options, name }))) return
+        const { name, dirs } = options
+        const directory =
+          dirs && (await (await import('./member/old-directory.js')).openOldDirectory(ctx, dirs))
+        if (name !== undefined && (await repeatNextSteps(ctx, { ...options, name, directory })))
+          return
         const memberId = await resolveTargetMember(ctx, options)
         await confirmIfInteractive(ctx, { removeId: memberId }, options)
-        await replaceMember(ctx, { ...options, memberId })
+        await replaceMember(ctx, { ...options, memberId, directory })
       },
     }),
   },

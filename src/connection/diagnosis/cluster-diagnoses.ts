@@ -82,7 +82,9 @@ export const clusterDiagnoses = {
     ),
     noMajority: transient(
       'only {count} of {total} members respond, too few for a quorum',
-      'check and restart the members that do not respond: {members}',
+      'check and restart the members that do not respond: {members}; for one that does not ' +
+        'start, `doctor --from DATA_DIR` plans the recovery, and if they will not return, ' +
+        '`doctor --from DATA_DIR --lost NAME` plans it on a remaining, stopped member',
     ),
     neverMet: transient(
       '{where} has not yet connected to the other members of its cluster',
@@ -100,7 +102,8 @@ export const clusterDiagnoses = {
     ),
     memberDown: warning(
       'member {member} does not respond; the cluster works without it',
-      'restart it with its existing data directory',
+      'restart it with its existing data directory; if it does not start, check that with ' +
+        '`doctor --from`, or let it join again with `member replace {id} --data-dir DATA_DIR`',
     ),
     memberNotStarted: variant(
       'memberDown',

@@ -362,7 +362,7 @@ export const hasNoId = ({ ID }: Member): boolean => ID === '0'
  * Returns the permanent problem that `classifyDialFailures` attached to the error or to one of its
  * causes.
  */
-function findPermanentProblem(error: unknown): Observation | undefined {
+export function findPermanentProblem(error: unknown): Observation | undefined {
   if (!(error instanceof Error)) return undefined
   const { observation } = error as { observation?: Observation }
   if (observation === undefined) return findPermanentProblem(error.cause)

@@ -24,6 +24,7 @@ import { gatherEvidence } from './gather-evidence.js'
 import type { MemberCluster } from './log/cluster.js'
 import { recoverFile, recoverMember } from './recover.js'
 import { isExact, type SalvageReport } from './report.js'
+import { readStoredMembers } from './settings/stored-members.js'
 import { checkPaths, type SalvageSource } from './source-paths.js'
 import { makeRestorable, writeRecovery } from './write-snapshot.js'
 
@@ -67,7 +68,7 @@ export async function salvage(
   })
 }
 
-/** What a salvage of a data directory would save, and where the member's log ends. */
+/** What a salvage would save, and where the member's log ends. */
 export interface SalvageAssessment
   extends Pick<SalvageReport, 'revision' | 'keyCount' | 'losses' | 'cluster'> {
   /** False if the salvage would save nothing. */
@@ -80,13 +81,14 @@ export interface SalvageAssessment
   }
 }
 
-/** Salvages a data directory without saving the result. */
-export function assessSalvage(
+/** Salvages `source` without saving the result. */
+export async function assessSalvage(
   source: SalvageSource,
   deps: SalvageDeps,
 ): Promise<SalvageAssessment> {
   const tempFile = path.join(tmpdir(), `tsctl-salvage-${deps.random.bytes(8).toString('hex')}`)
-  const job = { source, isMember: true, tempFile }
+  const isMember = (await deps.files.stat(source.path))?.isDirectory === true
+  const job = { source, isMember, tempFile }
   return withRecovery(job, { ...deps, files: cancelable(deps) }, async (result) => {
     const { recovery, cluster, uncommittedCount } = result
     const { revision, keyCount, losses } = recovery
@@ -112,7 +114,7 @@ async function withRecovery<T>(
   use: (result: RecoveryResult) => Promise<T>,
 ): Promise<T> {
   const file = isMember ? await findStoppedDatabase(source.path, files, source.walDir) : source.path
-  const walDir = isMember ? (source.walDir ?? `${source.path}/member/wal`) : undefined
+  const walDir = source.walDir ?? (isMember ? `${source.path}/member/wal` : undefined)
   await using unpacked = await unpackSnapshot(file, { files, signal })
   await using temp = await createTempFile(tempFile, files)
   await using database = (await files.exists(file))
@@ -132,8 +134,18 @@ async function withRecovery<T>(
     return await use({ recovery, evidence, cluster, uncommittedCount: 0 })
   }
   const { includesUncommitted = false } = source
-  const dirs = { snapDir: path.dirname(file), walDir, includesUncommitted }
-  return await use({ evidence, ...(await recoverMember(dirs, evidence, files)) })
+  const snapDir = isMember ? path.dirname(file) : path.join(walDir, '..', 'snap')
+  const result = await recoverMember({ snapDir, walDir, includesUncommitted }, evidence, files)
+  if (!isMember && !(await sharesMember(evidence, result.cluster)))
+    throw new SnapshotError(`the WAL in ${walDir} is not known to be of the cluster of ${file}`)
+  return await use({ evidence, ...result })
+}
+
+/** Returns whether a member of the database is the owner of the WAL, or is named in it. */
+async function sharesMember(evidence: Evidence, { local }: MemberCluster): Promise<boolean> {
+  const { memberId, attributes } = evidence.survey
+  const { members } = await readStoredMembers(evidence)
+  return members.some(({ id }) => id === memberId || (local !== undefined && attributes.has(id)))
 }
 
 /** The file holds secrets. Without a name, it disappears however this process ends. */

@@ -6,7 +6,7 @@ import { SnapshotError } from '../snapshot/errors.js'
 export interface SalvageSource {
   /** A data directory, a snapshot, or a database file. */
   readonly path: string
-  /** The WAL of a data directory, if it is not in `member/wal`. */
+  /** A member's WAL that is not in `member/wal`, or a WAL that continues a snapshot. */
   readonly walDir?: string | undefined
   /** Whether to replay the entries that the member does not know to be committed. */
   readonly includesUncommitted?: boolean | undefined
@@ -25,9 +25,6 @@ export async function checkPaths(
       throw new SnapshotError(`stat ${name}: no such file or directory`)
   }
   const isMember = (await files.stat(source.path))?.isDirectory === true
-  if (walDir !== undefined && !isMember) {
-    throw new SnapshotError(`--wal-dir needs a data directory, but ${source.path} is a file`)
-  }
   const realTarget = path.join(await files.realPath(targetDir), path.basename(target))
   for (const name of [source.path, walDir ?? source.path]) {
     const real = await files.realPath(name)

@@ -50,6 +50,10 @@ interface MemberOptions {
   /** The number of requests that are known to be committed. */
   committed?: number
   voters?: number
+  /** The position of the member among the voters. */
+  position?: number
+  term?: number
+  clusterId?: bigint
   /** Adds a snapshot record after this many requests. */
   snapshot?: number
   /** The requests from which the database is built, if they are not those of the log. */
@@ -67,7 +71,8 @@ export async function createMember(requests: readonly object[], options: MemberO
     name: `m${i + 1}`,
     isLearner: false,
     peerUrls: [`http://127.0.0.${i + 1}:2380`],
-    clientUrls: [`http://127.0.0.${i + 1}:2379`],
+    // `doctor --from` dials these, so they have a port at which nothing listens.
+    clientUrls: [`http://127.0.0.1:${i + 1}`],
   }))
   const db = `${dir}/member/snap/db`
   const state = apply(options.storedRequests ?? requests.slice(0, stored))
@@ -75,7 +80,8 @@ export async function createMember(requests: readonly object[], options: MemberO
 
   const log = new RecordWriter(0)
   log.addChecksum()
-  log.addMetadata({ nodeId: 0xa1n, clusterId: 1n })
+  const { position = 0, term = 2, clusterId = 1n } = options
+  log.addMetadata({ nodeId: BigInt(0xa1 + position), clusterId })
   if (purged === undefined) {
     log.addSnapshot({ index: 0, term: 0 })
     for (const entry of bootstrapEntries(members)) log.addEntry(entry)
@@ -84,9 +90,9 @@ export async function createMember(requests: readonly object[], options: MemberO
     const Index = voters + i + 1
     if (i < (purged ?? 0)) continue
     const Data = encodeRequest(request)
-    log.addEntry({ Type: 0, Term: 2, Index, Data })
-    if (i < committed) log.addState({ term: 2, vote: 0xa1n, commit: Index })
-    if (i + 1 === options.snapshot) log.addSnapshot({ index: Index, term: 2 })
+    log.addEntry({ Type: 0, Term: term, Index, Data })
+    if (i < committed) log.addState({ term, vote: 0xa1n, commit: Index })
+    if (i + 1 === options.snapshot) log.addSnapshot({ index: Index, term })
   }
   const segment =
     purged === undefined ? describeSegment(0, 0) : describeSegment(1, voters + purged + 1)

@@ -16,19 +16,18 @@ import type { Member } from './member.js'
 
 /** Returns the commands in a text, each of which ends its line. */
 const commandsIn = (text: string): string[] =>
-  text.match(/(?<=: |^ {2})(tsctl|mv|chown|chmod|mount|ETCDCTL_API=2) .*/gm) ?? []
+  text.match(/(?<=: |^ {2,5})(tsctl|mv|chown|chmod|mount|ETCDCTL_API=2) .*/gm) ?? []
 
 async function pasteCommands(drill: Drill, _subject: Member, remedy: string): Promise<void> {
   assert(commandsIn(remedy).length > 0, 'the remedy has a command')
   for (const command of commandsIn(remedy)) await drill.shell(command)
 }
 
-/** Runs the printed salvage, and the restore that it prints. */
+/** Runs the printed salvage and restore. */
 async function salvage(drill: Drill, subject: Member, remedy: string): Promise<void> {
-  const report = await drill.shell(`${commandsIn(remedy).at(-1)} || [ $? = 7 ]`)
-  await pasteCommands(drill, subject, report)
-  subject.dataDir += '.new'
-  subject.walDir &&= `${subject.walDir}.new`
+  const [save, restore] = commandsIn(remedy).filter((command) => command.includes(' snapshot '))
+  const report = await drill.shell(`${save} || [ $? = 7 ]`)
+  await drill.shell(restore ?? 'false')
   // A salvage that says what it has lost is followed by a comparison with its own result.
   if (report.includes('Nothing is missing')) return
   await subject.start()
@@ -298,6 +297,7 @@ const removed = (name: string, { isLeader }: { isLeader: boolean }): Kind => ({
     const settings = [`--initial-cluster=${cluster}`, '--initial-cluster-state=existing']
     subject.flags = [...subject.flags, ...settings]
     await subject.start()
+    await retry(() => drill.shell(/tsctl .*member promote.*/.exec(output)?.[0] ?? 'false'))
     await drill.stop(subject)
   },
 })

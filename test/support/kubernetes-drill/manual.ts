@@ -3,19 +3,11 @@
 //
 // Only paths, ports, moments and the variables of the restore are replaced in those commands.
 import assert from 'node:assert'
-import { readFileSync } from 'node:fs'
+import { readCodeBlocks } from '../code-blocks.js'
 import type { ControlPlane } from './control-plane.js'
 
-const guide = readFileSync(new URL('../../../docs/guides/kubernetes.md', import.meta.url), 'utf8')
-
-/** Returns the blocks of one language below a second-level heading, without indentation. */
-export function codeBlocks(heading: string, language: 'sh' | 'yaml'): string[] {
-  const section = guide.split(/^## /m).find((text) => text.startsWith(`${heading}\n`))
-  assert(section !== undefined, `the guide has no section "${heading}"`)
-  return [...section.matchAll(/^( *)```(\w+)\n(.*?)^ *```/gms)]
-    .filter((match) => match[2] === language)
-    .map(([, indent, , code = '']) => code.replace(new RegExp(`^${indent}`, 'gm'), ''))
-}
+export const codeBlocks = (heading: string, language: 'sh' | 'yaml'): string[] =>
+  readCodeBlocks('docs/guides/kubernetes.md', heading, language)
 
 /** Runs commands of the manual, and shows them with their output. */
 export async function follow(

@@ -12,9 +12,10 @@ import { formatSuggestedCommand } from '../../framework/hints/suggested-command.
 import { withSource } from '../../framework/sources/sources.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { openBackupStore } from '../backup/folder.js'
+import { asksForRecovery, type CheckedPaths } from './checked-paths.js'
 import { type FileFinding, okFileFinding, runFileCheck } from './finding.js'
 import { checkIntegrity } from './integrity.js'
-import type { CheckedPaths } from './recovery-remedy.js'
+import { planMemberRecovery } from './recovery.js'
 import { checkAlarms, checkRemoval, checkStartConditions } from './start-conditions.js'
 import { checkStoredTypes } from './stored-types.js'
 import { checkMemberUpgrade, checkSnapshotUpgrade } from './upgrade-problems.js'
@@ -26,9 +27,11 @@ export async function checkFiles(ctx: CommandContext, paths: CheckedPaths): Prom
   if (walDir !== undefined && !(await files.exists(`${path}/member`))) {
     throw new UsageError('--wal-dir needs --from with a data directory')
   }
-  if (await isBackup(path, files)) return checkBackup(ctx, path)
+  if (asksForRecovery(paths) && !(await files.exists(`${path}/member`)))
+    throw new UsageError('--member-dir and --lost need --from with a data directory')
+  if (await isBackup(path, files)) return checkBackup(ctx, paths)
   const isDirectory = (await files.stat(path))?.isDirectory === true
-  return isDirectory ? checkDataDir(ctx, paths) : checkSnapshot(ctx, path)
+  return isDirectory ? checkDataDir(ctx, paths) : checkSnapshot(ctx, paths)
 }
 
 async function checkDataDir(ctx: CommandContext, paths: CheckedPaths): Promise<FileFinding[]> {
@@ -43,6 +46,7 @@ async function checkDataDir(ctx: CommandContext, paths: CheckedPaths): Promise<F
     ...checkStartConditions(paths, member),
     ...checkAlarms(member),
     ...(await checkRemoval(ctx, paths, member)),
+    ...(await checkQuorum(ctx, paths, integrity)),
     ...checkMemberUpgrade(member),
   ]
   if (member.database === undefined) return findings
@@ -52,11 +56,28 @@ async function checkDataDir(ctx: CommandContext, paths: CheckedPaths): Promise<F
   return [...findings, ...(await checkObjects(ctx, objectsPath, integrity))]
 }
 
-async function checkSnapshot(ctx: CommandContext, path: string): Promise<FileFinding[]> {
+/** Plans the recovery that the operator asks for, unless the remedy for a damage has done that. */
+async function checkQuorum(
+  ctx: CommandContext,
+  paths: CheckedPaths,
+  integrity: readonly FileFinding[],
+): Promise<FileFinding[]> {
+  if (!asksForRecovery(paths) || integrity.some(({ remedy }) => remedy !== undefined)) return []
+  const { hasQuorum, steps } = await planMemberRecovery(ctx, paths)
+  if (hasQuorum) {
+    const seen = 'the other members have a quorum, so nothing needs a recovery; start this member'
+    return [okFileFinding('members', seen)]
+  }
+  const seen = 'the cluster needs a recovery'
+  return [{ step: 'members', result: 'failure', problem: 'noQuorum', seen, remedy: steps }]
+}
+
+async function checkSnapshot(ctx: CommandContext, paths: CheckedPaths): Promise<FileFinding[]> {
+  const { path } = paths
   const inspection = await withSpinner(ctx, `Checking ${path}`, (progress) =>
     inspectSnapshot(path, { files: ctx.files, progress }),
   )
-  const integrity = await checkIntegrity(ctx, { path }, inspection)
+  const integrity = await checkIntegrity(ctx, paths, inspection)
   if (inspection.database === undefined) return integrity
   return [
     ...integrity,
@@ -86,7 +107,8 @@ async function checkObjects(
 }
 
 /** Verifies a whole `backup follow` directory, and then checks its newest snapshot. */
-async function checkBackup(ctx: CommandContext, path: string): Promise<FileFinding[]> {
+async function checkBackup(ctx: CommandContext, paths: CheckedPaths): Promise<FileFinding[]> {
+  const { path } = paths
   const { files } = ctx
   const store = await openBackupStore(ctx, path)
   const { snapshotCount, comparedCount, problems } = await verifyBackup({
@@ -116,7 +138,7 @@ async function checkBackup(ctx: CommandContext, path: string): Promise<FileFindi
   if (newestSnapshot === undefined) return [backupFinding]
   const snapshotFindings = await runFileCheck('version', async () => {
     // The verification of the backup has covered the integrity of this snapshot.
-    const [, ...others] = await checkSnapshot(ctx, `${path}/${newestSnapshot}`)
+    const [, ...others] = await checkSnapshot(ctx, { ...paths, path: `${path}/${newestSnapshot}` })
     return others
   })
   return [backupFinding, ...snapshotFindings]

@@ -1,18 +1,24 @@
 // This module reports for `doctor --from` whether a database and its WAL are damaged. A finding
 // that passes says what was checked, because the database of a member has no checksums.
+
+import path from 'node:path'
 import type { LogComparison, RecordComparison } from '../../../data/salvage/compare-with-log.js'
 import type {
   DatabaseInfo,
   SnapshotInspection,
   WalInfo,
 } from '../../../data/snapshot/checks/examine.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../framework/command.js'
+import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { displayText } from '../../output/display-text.js'
 import { humanSize } from '../../output/numbers.js'
 import { formatRanges } from '../snapshot/revision-ranges.js'
+import { asksForRecovery, type CheckedPaths } from './checked-paths.js'
 import { type FileFinding, okFileFinding } from './finding.js'
-import { type CheckedPaths, chooseComparison, chooseRemedy } from './recovery-remedy.js'
+import { formatCommandOfOthers, readCluster } from './other-members.js'
+import { chooseOutputDir, planMemberRecovery } from './recovery.js'
 
 type Inspection = SnapshotInspection & { readonly comparison?: LogComparison | undefined }
 
@@ -35,15 +41,42 @@ export async function checkIntegrity(
 }
 
 async function describeRemedy(ctx: CommandContext, paths: CheckedPaths, inspection: Inspection) {
-  const recovery = await chooseRemedy(ctx, paths, inspection)
+  const { wal, database, comparison } = inspection
+  if (wal === undefined) {
+    const target = path.join(await chooseOutputDir(ctx, paths), 'salvaged.db')
+    const args = ['snapshot', 'save', target, '--from', paths.path, '--salvage']
+    const salvage = formatSuggestedCommand(args)
+    return `use another snapshot; if there is none, save what is readable: ${salvage}`
+  }
+  const recovery = await describeRecovery(ctx, paths)
   if (paths.walDir !== undefined && replaysOntoOlderDatabase(inspection)) {
-    const restore = 'restore it again, with --wal-dir and an empty directory'
+    const restore = 'repeat that restore with --replace and --wal-dir'
     return `if the directory was restored, ${restore}\notherwise, ${recovery}`
   }
-  if (inspection.comparison?.records?.divergence === undefined) return recovery
-  const comparison = await chooseComparison(ctx, paths, inspection)
+  if (paths.walDir === undefined && !(await ctx.files.exists(`${paths.path}/member/wal`)))
+    return `if etcd runs with --wal-dir, run this command again with it\notherwise, ${recovery}`
+  if (comparison?.records?.divergence === undefined) return recovery
   const limit = 'a salvage keeps these records as they are, and does not bring back a lost write'
-  return [comparison, recovery, limit].filter(Boolean).join('\n')
+  const cluster = await readCluster(ctx, paths, database)
+  if (cluster.members.length <= 1) return `${recovery}\n${limit}`
+  // Most members may have applied the request in the same way, and the others are then replaced.
+  const compare = formatCommandOfOthers(['endpoint', 'hashkv', '--cluster'], cluster, ctx)
+  return [
+    `first start this member, and compare the members: ${compare}`,
+    'if it agrees with the majority, keep it, and replace any member that differs; if it does not:',
+    recovery,
+    limit,
+  ].join('\n')
+}
+
+/** The findings are printed even if no plan can be made, unless the plan is what was asked for. */
+async function describeRecovery(ctx: CommandContext, paths: CheckedPaths): Promise<string> {
+  try {
+    return (await planMemberRecovery(ctx, paths)).steps
+  } catch (error) {
+    if (asksForRecovery(paths) || ctx.signal.aborted) throw error
+    return `no recovery could be planned: ${errorMessage(error)}`
+  }
 }
 
 /** Up to 3.6, etcd ignores a Raft snapshot without a .snap file, as in a restored directory. */

@@ -45,7 +45,7 @@ export async function reportFindings(
     if (row.isIncomplete && (isForReader || hasMetricsEndpoints)) return true
     return !isBrief && isRequested(row) && row.step !== 'consistency'
   })
-  await printRows(ctx, rows, { isForReader })
+  await printRows(ctx, rows, { isForReader, isOfCluster })
   const unmeasured = findings.filter(({ isIncomplete }) => isIncomplete)
   const unlisted = unmeasured.filter((row) => !rows.includes(row))
   for (const line of explainUnmeasured(unlisted)) ctx.warning(line)
@@ -92,7 +92,7 @@ const resultLabels = { ok: 'ok', warning: 'warning', failure: 'FAILURE', unknown
 async function printRows(
   ctx: CommandContext,
   rows: readonly FindingRow[],
-  { isForReader }: { isForReader: boolean },
+  { isForReader, isOfCluster }: { isForReader: boolean; isOfCluster: boolean },
 ): Promise<void> {
   await ctx.printRows(columns, [rows], (out, row) => {
     const { step, endpoint = '', seen, remedy } = row
@@ -103,8 +103,9 @@ async function printRows(
     out
       .styled([[resultStyles[result], resultLabels[result].padEnd(8)]])
       .text(` ${step.padEnd(14)} ${endpointPrefix}${seen}\n`)
-    // Several members often have the same problem, whose remedy then follows the last of them.
-    const isRepeated = isForReader && rows[rows.indexOf(row) + 1]?.remedy === remedy
+    // Several members or files often have one remedy, which then follows the last of them.
+    const isRepeated =
+      (isForReader || !isOfCluster) && rows[rows.indexOf(row) + 1]?.remedy === remedy
     if (remedy === undefined || isRepeated) return
     for (const line of remedy.split('\n')) out.text(`${' '.repeat(24)}${line}\n`)
   })

@@ -9,8 +9,10 @@ import { AlarmType } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'
 import { quoteForLocalShell as quote } from '../../framework/hints/suggested-command.js'
 import { humanSize } from '../../output/numbers.js'
+import type { CheckedPaths } from './checked-paths.js'
 import { type FileFinding, okFileFinding } from './finding.js'
-import { type CheckedPaths, formatCommandOfOthers, readCluster } from './recovery-remedy.js'
+import { formatCommandOfOthers, readCluster } from './other-members.js'
+import { replaceArgs } from './recovery-steps.js'
 
 export function* checkStartConditions(
   paths: CheckedPaths,
@@ -169,14 +171,9 @@ export async function checkRemoval(
 ): Promise<FileFinding[]> {
   if (membership?.removal === undefined) return []
   const cluster = await readCluster(ctx, paths, database)
-  const { name, peerUrls = [] } = cluster.localRecord ?? {}
-  const addArgs = ['member', 'add', name || 'NAME', '--peer-urls', peerUrls.join(',') || 'URL']
-  const dirs = [path.join(paths.path, 'member'), paths.walDir].filter((it) => it !== undefined)
-  const steps = [
-    'set its files aside, add it again, and start etcd with the settings that this prints:',
-    ...dirs.map((dir) => `  mv ${quote(dir)} ${quote(`${path.resolve(dir)}.removed`)}`),
-    `  ${formatCommandOfOthers(addArgs, cluster, ctx)}`,
-  ].join('\n')
+  const replace = formatCommandOfOthers(replaceArgs(cluster.localRecord, paths), cluster, ctx)
+  const effect = 'the command keeps its old files, and prints how to start it'
+  const steps = `add it again; ${effect}:\n  ${replace}`
   if (membership.removal === 'committed') {
     const seen = 'this member was removed from its cluster, so etcd exits at every start'
     const remedy = `if it should be a member, ${steps}`

@@ -3,6 +3,7 @@
 // which it might not reach. Conditions that would make the cluster reject the new member are
 // checked before anything changes.
 
+import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
 import { pause } from '../../../connection/retry.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
@@ -10,6 +11,8 @@ import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import { dirArgs } from '../snapshot/restore-steps.js'
+import type { OldDirectory } from './old-directory.js'
 import { type NewMember, replacementClientUrls, serverStartArgs } from './start-command.js'
 
 export interface ReplaceOptions {
@@ -17,6 +20,8 @@ export interface ReplaceOptions {
   memberId: string
   /** The peer URLs of the new member. If empty, those of the old member are reused. */
   peerUrlList: readonly string[]
+  /** The data directory of the old member, if the new one will use it. */
+  directory?: OldDirectory | undefined
 }
 
 /** The time that each member has to respond to the status request. */
@@ -24,12 +29,15 @@ const statusTimeoutMs = 2000
 
 /** Replaces the member, then prints the commands that start and promote the new one. */
 export async function replaceMember(ctx: CommandContext, options: ReplaceOptions): Promise<void> {
-  const { memberId } = options
+  const { memberId, directory } = options
   const views = await surveyMembers(ctx, { timeoutMs: statusTimeoutMs })
   await (await ctx.connect()).abilities.require('administration', ctx.startCommandTimeout()())
   const otherMembers = views.filter(({ member }) => member.ID !== memberId)
-  const oldMember = views.find(({ member }) => member.ID === memberId)?.member
+  const listedMember = views.find(({ member }) => member.ID === memberId)?.member
+  // Only its directory still describes a member that was already removed.
+  const oldMember = listedMember ?? findRemovedMember(memberId, directory)
   if (oldMember === undefined) throw new EtcdError('memberNotFound')
+  checkOwner(directory, oldMember)
   const peerUrlList = options.peerUrlList.length > 0 ? options.peerUrlList : oldMember.peerURLs
   checkCanAddLearner(
     otherMembers.map(({ member }) => member),
@@ -41,26 +49,57 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
   const connection = await ctx.connect({ endpoints })
   const name = oldMember.name || BigInt(oldMember.ID).toString(16)
   const budget = ctx.startCommandTimeout()
-  const removeResponse = await connection.cluster.memberRemove({ ID: memberId }, budget())
+  const removeResponse =
+    listedMember && (await connection.cluster.memberRemove({ ID: memberId }, budget()))
   const peerUrls = peerUrlList.join(',')
   const addResponse = await addLearnerWithRetry(ctx, connection, peerUrlList).catch((error) => {
-    const args = ['member', 'add', name, '--learner', '--peer-urls', peerUrls]
+    const hexId = BigInt(memberId).toString(16)
+    const args = directory?.owner
+      ? ['member', 'replace', hexId, '--peer-urls', peerUrls, ...absoluteDirArgs(directory)]
+      : ['member', 'add', name, '--learner', '--peer-urls', peerUrls]
     const addCommand = formatSuggestedCommand(args, ctx, { endpoints })
     const problem = 'the old member was removed, but the new one was not added'
     ctx.warning(`${problem}; to add it, run:\n  ${addCommand}`)
     throw error
   })
+  await directory?.setAside()
   // Print only after both changes have been made. Printing can fail, for example on a closed output
   // or an unsupported format, and must not stop the command between them.
   try {
-    await ctx.print({ kind: 'memberRemove', response: removeResponse, memberId })
+    if (removeResponse !== undefined)
+      await ctx.print({ kind: 'memberRemove', response: removeResponse, memberId })
     await ctx.print({ kind: 'memberAdd', response: addResponse, name, peerUrls })
   } finally {
     const clientUrls = replacementClientUrls(oldMember, peerUrlList)
     const newMember = { id: addResponse.member?.ID ?? '0', name, peerUrls: peerUrlList, clientUrls }
-    printNextSteps(ctx, newMember, { members: addResponse.members, cluster: { endpoints } })
+    printNextSteps(ctx, newMember, {
+      members: addResponse.members,
+      cluster: { endpoints },
+      directory,
+    })
   }
 }
+
+type OldMember = Pick<Member, 'ID' | 'name' | 'peerURLs' | 'clientURLs'>
+
+function findRemovedMember(id: string, directory: OldDirectory | undefined): OldMember | undefined {
+  const owner = directory?.owner
+  if (owner === undefined || `${owner.id}` !== id) return undefined
+  const { name, peerUrls, clientUrls } = owner
+  return { ID: id, name, peerURLs: [...peerUrls], clientURLs: [...clientUrls] }
+}
+
+/** A restore gives a member a new ID, so its peer URL identifies it too. */
+function checkOwner(directory: OldDirectory | undefined, member: OldMember): void {
+  const owner = directory?.owner
+  if (owner === undefined || `${owner.id}` === member.ID) return
+  if (owner.peerUrls.some((url) => member.peerURLs.includes(url))) return
+  const name = owner.name || owner.id.toString(16)
+  throw nothingChangedError(`${directory?.dataDir} is the data directory of ${name}`)
+}
+
+const absoluteDirArgs = ({ dataDir, walDir }: OldDirectory) =>
+  dirArgs(path.resolve(dataDir), walDir && path.resolve(walDir))
 
 /**
  * Handles a second run, and returns whether this is one. The new member has no name until it
@@ -68,7 +107,7 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
  */
 export async function repeatNextSteps(
   ctx: CommandContext,
-  { name, memberId, peerUrlList }: ReplaceOptions & { name: string },
+  { name, memberId, peerUrlList, directory }: ReplaceOptions & { name: string },
 ): Promise<boolean> {
   const { cluster } = await ctx.connect()
   const { members } = await cluster.memberList({ linearizable: false }, ctx.startCommandTimeout()())
@@ -84,25 +123,49 @@ export async function repeatNextSteps(
       `${problem}; to change them, run ${formatSuggestedCommand(args, ctx)}`,
     )
   }
+  // The first run may have ended before it emptied the directory.
+  const owner = directory?.owner
+  if (owner !== undefined) {
+    const hasSameUrl = [...owner.peerUrls, ...peerUrlList].some((url) => peerUrls.includes(url))
+    if (!hasSameUrl || members.some(({ ID }) => ID === `${owner.id}`)) return false
+  }
+  await directory?.setAside()
   ctx.warning(
-    `nothing was changed: there is no member ${name}, ` +
+    `${directory ? 'the cluster was not' : 'nothing was'} changed: there is no member ${name}, ` +
       `probably because it was already replaced by the learner ${hexId} (not started yet)`,
   )
   ctx.hint("the cluster does not know the learner's client URLs, so check them in the next command")
   const clientUrls = replacementClientUrls(learner, peerUrls)
-  printNextSteps(ctx, { id, name, peerUrls, clientUrls }, { members })
+  printNextSteps(
+    ctx,
+    { id, name: owner?.name || name, peerUrls, clientUrls },
+    { members, directory },
+  )
   return true
 }
 
 function printNextSteps(
   ctx: CommandContext,
   newMember: NewMember,
-  { members, cluster }: { members: readonly Member[]; cluster?: { endpoints: readonly string[] } },
+  {
+    members,
+    cluster,
+    directory,
+  }: {
+    members: readonly Member[]
+    cluster?: { endpoints: readonly string[] }
+    directory: OldDirectory | undefined
+  },
 ): void {
-  const startCommand = formatSuggestedCommand(serverStartArgs(newMember, members))
+  const startCommand = formatSuggestedCommand([
+    ...serverStartArgs(newMember, members),
+    ...(directory ? absoluteDirArgs(directory) : []),
+  ])
   const promoteArgs = ['member', 'promote', BigInt(newMember.id).toString(16)]
   const promoteCommand = formatSuggestedCommand(promoteArgs, ctx, cluster)
-  const startStep = 'start the new member with an empty data directory (add TLS flags if needed)'
+  const startStep = directory
+    ? 'start etcd with the settings above, or run this command (add TLS flags if needed)'
+    : 'start the new member with an empty data directory (add TLS flags if needed)'
   ctx.hint(`${startStep}:\n  ${startCommand}`)
   ctx.hint(`promote it once it has caught up:\n  ${promoteCommand}`)
 }

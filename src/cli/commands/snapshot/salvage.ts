@@ -1,11 +1,13 @@
 // This module implements `snapshot save --salvage`. It prints what was recovered and what is lost.
+
+import { planCluster } from '../../../data/recovery/plan.js'
 import { isExact, type SalvageReport } from '../../../data/salvage/report.js'
 import { salvage } from '../../../data/salvage/salvage.js'
 import type { SalvageSource } from '../../../data/salvage/source-paths.js'
 import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
-import { formatRestoreCommand } from './restore-command.js'
+import { formatRestores } from './restore-steps.js'
 import { formatRanges } from './revision-ranges.js'
 import { parseObjectLocation, uploadViaTempFile } from './upload.js'
 
@@ -30,24 +32,36 @@ export async function runSalvage(
   })
   await ctx.write(`Snapshot saved at ${file}\nRevision ${report.revision}\n`)
   for (const line of describeSalvage(report)) ctx.writeStderr(`${line}\n`)
-  const oldDataDir = (await ctx.files.stat(source.path))?.isDirectory ? source.path : undefined
-  const command = formatRestoreCommand(
-    { source: file, oldDataDir, oldWalDir: source.walDir, member: report.cluster.local },
-    ctx,
-  )
-  const advice = !report.cluster.local?.name
-    ? ', and add the name and peer URLs of your member'
-    : ''
-  // The command is the last part of the report, in a pipe too.
-  ctx.writeStderr(
-    `To create a new data directory from the snapshot, run this command${advice}:\n  ${command}\n`,
-  )
-  if (source.walDir !== undefined)
-    ctx.warning('start etcd with both new directories: the old WAL would corrupt the restored data')
+  const dirs = (await ctx.files.stat(source.path))?.isDirectory ? source : undefined
+  // The next step is the last part of the report, in a pipe too.
+  for (const line of describeRestore(ctx, { file, dirs, report })) ctx.writeStderr(`${line}\n`)
   if (isExact(report.losses)) return
   throw new CommandError(`${file} was saved, but it is not an exact copy of ${source.path}`, {
     code: 'conditionNotMet',
   })
+}
+
+/** Another member may have more data, so only `doctor` chooses the source for several members. */
+function describeRestore(
+  ctx: CommandContext,
+  { file, dirs, report }: { file: string; dirs: SalvageSource | undefined; report: SalvageReport },
+): string[] {
+  const { members, local } = report.cluster
+  if (members.length > 1) {
+    return [
+      `The cluster has ${members.length} members, and a restore must give every member the same ` +
+        'file. Follow the steps that `doctor --from` prints for the damaged one.',
+    ]
+  }
+  const cluster = planCluster({
+    members: members.map((record) => ({ record, state: 'stopped', data: 'read' })),
+    highestRevision: report.revision,
+    nowMs: ctx.clock.wall(),
+  })
+  const restore = { file, cluster, local: local && dirs && { ...dirs, id: local.id } }
+  const [first = '', ...rest] = formatRestores(restore, ctx)
+  const step = 'To restore the snapshot and keep the old files, stop etcd and run this command'
+  return rest.length === 0 ? [`${step}:`, first] : [`${step} ${first}`, ...rest]
 }
 
 const baseNames = {

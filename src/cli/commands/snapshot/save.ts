@@ -45,7 +45,7 @@ export const saveCommand = defineCommand({
       .option('--salvage', 'with --from, recover a damaged data directory or snapshot', false)
       .option(
         '--wal-dir <dir>',
-        "with --salvage, the member's WAL if it is not in its data directory",
+        'with --salvage, a WAL outside the data directory, or one that continues the snapshot',
       )
       .option(
         '--include-uncommitted',

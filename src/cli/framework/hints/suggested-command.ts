@@ -19,6 +19,9 @@ import { type Shell, shellQuote } from './shell-quote.js'
 /** The part of a command's context that a suggested command repeats. */
 export type ClusterSettings = Pick<CommandContext, 'settings' | 'env'>
 
+/** An argument, or a shell variable that the user sets. The command fails if it is not set. */
+export type SuggestedArg = string | { readonly variable: string }
+
 type Target = { readonly endpoints: readonly string[] }
 
 /**
@@ -27,13 +30,21 @@ type Target = { readonly endpoints: readonly string[] }
  * `tsctl --context prod`.
  */
 export function formatSuggestedCommand(
-  args: readonly string[],
+  args: readonly SuggestedArg[],
   ctx?: ClusterSettings,
   target?: Target,
 ): string {
   const cluster = ctx === undefined ? [] : clusterArgs(ctx, target)
-  const bucket = ctx && args.some((arg) => /^s3:/i.test(arg)) ? bucketArgs(ctx) : []
-  return ['tsctl', ...cluster, ...bucket, ...args].map(quoteForLocalShell).join(' ')
+  const hasBucket = args.some((arg) => typeof arg === 'string' && /^s3:/i.test(arg))
+  const bucket = ctx && hasBucket ? bucketArgs(ctx) : []
+  return ['tsctl', ...cluster, ...bucket, ...args].map(formatArg).join(' ')
+}
+
+function formatArg(arg: SuggestedArg): string {
+  if (typeof arg === 'string') return quoteForLocalShell(arg)
+  const { variable } = arg
+  if (localShell() === 'posix') return `"\${${variable}:?}"`
+  return `(Get-Variable ${variable} -ValueOnly -ErrorAction Stop)`
 }
 
 /**

@@ -60,9 +60,14 @@ $ tsctl member remove m3
 # member replace
 Removes a failed member and adds a learner with the same name. It then prints the commands that
 start and promote the new member. Without --peer-urls, the new member uses the old member's URLs,
-with an empty data directory.
+with an empty data directory. On the member's own machine, --data-dir empties that directory, and
+keeps the old files in a dated folder. With it, a member that was already removed can be named by
+its ID, and joins again.
 - replace the lost machine of m3 with 10.0.0.9
 $ tsctl member replace m3 --peer-urls http://10.0.0.9:2380
+! needs a cluster of three
+- let m3, whose files are damaged, join again on the same machine
+$ tsctl member replace m3 --data-dir /var/lib/etcd
 ! needs a cluster of three
 * The commands are printed to standard error. If the old member was removed but the new one could
 not be added, the exit code is 1, and the printed command completes the replacement.

@@ -92,6 +92,10 @@ removed. It says which values are too old to verify. It also reports which etcd 
 the files, and what would break an upgrade: members that reappear or lose their vote, data and
 requests of the v2 API, and Kubernetes objects that are malformed or stored in a removed API
 version. For a snapshot or backup, it verifies the checksums, and runs the checks that need no WAL.
+
+For a damaged data directory, it plans the recovery. It asks the other members whether they have a
+quorum. If they do not, it compares the copies of their directories (--member-dir) and the context's
+backup, says what each would lose, and prints the commands that restore every member from the best.
 - diagnose the cluster
 $ tsctl doctor
 ! prints times and sizes that vary
@@ -100,6 +104,9 @@ $ tsctl doctor --endpoints=https://10.0.0.7:2379 --cacert=ca.crt --user=alice
 ! needs a TLS server
 - check a stopped member before an upgrade
 $ tsctl doctor --from /var/lib/etcd
+! needs a data directory
+- plan the recovery of a cluster whose members m2 and m3 will not return
+$ tsctl doctor --from /var/lib/etcd --lost m2 --lost m3
 ! needs a data directory
 - list the problems in a script
 $ tsctl doctor -w jsonl | jq -r 'select(.problem) | .problem'

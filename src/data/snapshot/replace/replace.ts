@@ -75,6 +75,13 @@ export async function setMemberAside(dirs: MemberDirs, deps: StoppedMemberDeps):
   })
 }
 
+/** Throws if the member is running, or if its WAL is in a directory that `dirs` does not name. */
+export function checkCanSetAside(dirs: MemberDirs, deps: StoppedMemberDeps): Promise<void> {
+  return withReplacement(dirs, deps, async (replacement, { files }) => {
+    if (!dirs.walDir) await checkWalIsPresent(replacement, files)
+  })
+}
+
 /** Calls `work` while the directory is locked, and after an interrupted replacement is resumed. */
 async function withReplacement<T>(
   dirs: MemberDirs,

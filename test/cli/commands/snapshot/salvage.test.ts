@@ -36,9 +36,27 @@ test('an exact result exits with 0, and its printed command restores the member'
   const [, ...args] = command.trim().split(' ')
   expect(args.join(' ')).toContain('--name m1 --initial-cluster m1=http://127.0.0.1:2380')
   expect((await run(args)).code).toBe(0)
-  expect(`${(await salvage(target, `${dir}.new`)).stderr}`).toContain(
-    '39 keys at revision 1000000040',
-  )
+  const revision = args.at(-1)
+  expect(Number(revision)).toBeGreaterThan(1e15)
+  expect(`${(await salvage(target, dir)).stderr}`).toContain(`39 keys at revision ${revision}`)
+})
+
+test('a member of a larger cluster gets no command that would restore it alone', async () => {
+  const { dir, target } = await createMember(puts(4), { voters: 3 })
+  const { stderr } = await salvage(target, dir)
+  expect(stderr).toContain('every member the same file')
+  expect(stderr).not.toContain('snapshot restore')
+})
+
+test('a WAL continues a snapshot of its own cluster only', async () => {
+  const earlier = await createMember(puts(9))
+  await salvage(earlier.target, earlier.dir)
+  const continueWith = ({ dir, target }: Member) =>
+    salvage(target, earlier.target, '--wal-dir', `${dir}/member/wal`)
+  const later = await createMember(puts(20), { purged: 5 })
+  expect((await continueWith(later)).stderr).toMatch(/^Recovered 19 keys .* Nothing is missing/)
+  const foreign = await createMember(puts(20), { purged: 5, position: 7 })
+  expect(lastLine(await continueWith(foreign))).toContain('is not known to be of the cluster')
 })
 
 test('an inexact result exits with 7, and names the users first', async () => {
@@ -73,7 +91,7 @@ test('--wal-dir names a log outside the data directory', async () => {
   const { dir, parent, target } = await createMember(puts(40), { stored: 9 })
   await rename(`${dir}/member/wal`, `${parent}/wal`)
   const { code, stdout, stderr } = await salvage(target, dir, '--wal-dir', `${parent}/wal`)
-  expect(stderr).toContain(`--wal-dir ${quote(path.join(parent, 'wal.new'))}`)
+  expect(stderr).toContain(`--wal-dir ${quote(path.join(parent, 'wal'))}`)
   expect([code, `${stdout}`]).toEqual([0, expect.stringContaining('Revision 40')])
   expect((await run(['doctor', '--from', dir, '--wal-dir', `${parent}/wal`])).code).toBe(0)
 })
@@ -117,8 +135,8 @@ test.each([
 })
 
 describe('doctor --from', () => {
-  async function findFailures(dir: string, env = {}) {
-    const { code, stdout } = await run(['doctor', '--from', dir, '-w', 'json'], { env })
+  async function findFailures(dir: string) {
+    const { code, stdout } = await run(['doctor', '--from', dir, '-w', 'json'])
     expect(code).toBe(1)
     return JSON.parse(`${stdout}`).filter(({ result }: { result: string }) => result === 'failure')
   }
@@ -146,36 +164,10 @@ describe('doctor --from', () => {
     async (problem, options, damage) => {
       const member = await createMember(puts(20), options)
       await damage(member)
-      const remedy = expect.stringMatching(/^save .* --from \S+ --salvage$/)
+      const remedy = expect.stringMatching(
+        / snapshot save .* --salvage\n.* snapshot restore .* --replace /s,
+      )
       expect(await findFailures(member.dir)).toMatchObject([{ problem, remedy }])
     },
   )
-
-  const otherMembers = 'http://127.0.0.2:2379,http://127.0.0.3:2379'
-
-  test.each([
-    [2, '--force-new-cluster'],
-    [3, `tsctl --endpoints ${quote(otherMembers)} member replace a1`],
-  ])('first relies on the other members of a cluster of %d', async (voters, advice) => {
-    const { dir, db } = await createMember(puts(20), { voters })
-    await rm(db)
-    const [{ remedy }] = await findFailures(dir)
-    expect(remedy.split('\n')).toEqual([
-      expect.stringContaining(advice),
-      expect.stringContaining('--salvage'),
-    ])
-  })
-
-  test('prefers the backup of the context to a salvage', async () => {
-    const { dir, db, parent } = await createMember(puts(20))
-    await rm(db)
-    const env = { HOME: parent }
-    const backup = path.resolve('/backup/prod')
-    await run(['context', 'set', 'prod', '--endpoints', '127.0.0.1:1', '--backup', backup], { env })
-    await run(['context', 'use', 'prod'], { env })
-    const [{ remedy }] = await findFailures(dir, env)
-    expect(remedy.split('\n')[0]).toContain(
-      `tsctl snapshot restore ${quote(backup)} --data-dir ${quote(`${dir}.new`)} --name m1`,
-    )
-  })
 })

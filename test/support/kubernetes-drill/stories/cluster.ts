@@ -23,7 +23,8 @@ export async function drillCluster(node: ControlPlane): Promise<void> {
   }
   assert.deepEqual(variables.match(/^\w+(?==)/gm), Object.keys(ownValues))
   Object.assign(node.env, ownValues)
-  for (const step of steps) await follow(node, step)
+  // The steps share the shell variable REVISION.
+  await follow(node, steps.join(''))
   assert((await currentRevision(node)) > 1_000_000_000, 'etcd does not serve the restored data')
   // A namespace is deleted only when the controllers are at work, so they have had their chance to
   // remove restored objects by then.

@@ -7,11 +7,11 @@ import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
 import { readMetas, readTree } from '../../../simulation/salvage/bbolt-image.js'
 import { currentRevision } from '../backup.js'
 import type { ControlPlane } from '../control-plane.js'
-import { codeBlocks, follow } from '../manual.js'
+import { codeBlocks, follow, followNotes } from '../manual.js'
 import { type KubernetesObject, readState } from '../objects.js'
 
 export async function drillPowerLoss(node: ControlPlane): Promise<void> {
-  const [, , stop, restore, start] = codeBlocks('Restore the whole cluster', 'sh')
+  const [, , stop, , start] = codeBlocks('Restore the whole cluster', 'sh')
   const state = await readState(node)
   const uids = await readAllUids(node)
   const revision = await currentRevision(node)
@@ -26,14 +26,10 @@ export async function drillPowerLoss(node: ControlPlane): Promise<void> {
     await assertEtcdPanics(node)
     await follow(node, stop)
   })
-  await assert.rejects(follow(node, 'tsctl doctor --from /var/lib/etcd'), { stdout: /FAILURE/ })
-  await follow(node, 'tsctl snapshot save restore.db --from /var/lib/etcd --salvage')
-  Object.assign(node.env, {
-    NAME: 'node-1',
-    PEER_URL: node.peerUrl,
-    CLUSTER: `node-1=${node.peerUrl}`,
-  })
-  await follow(node, restore)
+  const plan = await node.shell(node.relocate('! tsctl doctor --from /var/lib/etcd'))
+  const commands = plan.stdout.replace(/^ +/gm, '  ')
+  await followNotes(node, commands, /snapshot (save|restore)/)
+  await follow(node, 'mv /etc/kubernetes/stopped/etcd.yaml /etc/kubernetes/manifests/')
   await follow(node, start)
 
   assert((await currentRevision(node)) > revision + 1_000_000_000, 'the revision was not bumped')

@@ -1,0 +1,31 @@
+// `CheckedPaths` names the files that `doctor --from` checks, and what it knows of other members.
+import { ValueError } from '../../framework/arguments/flag-values.js'
+
+/** A copy of another member's data directory. */
+export interface MemberCopy {
+  readonly name: string
+  readonly path: string
+}
+
+export interface CheckedPaths {
+  readonly path: string
+  readonly walDir?: string | undefined
+  readonly copies?: readonly MemberCopy[]
+  /** The names of the members whose machines will not return. */
+  readonly lost?: readonly string[]
+  /** The timeout for each request to another member. */
+  readonly timeoutMs: number
+}
+
+/** Parses one --member-dir flag. */
+export function addMemberCopy(text: string, previous: readonly MemberCopy[] = []): MemberCopy[] {
+  const [, name, path] = /^([^=]+)=(.+)$/s.exec(text) ?? []
+  if (name === undefined || path === undefined) throw new ValueError('must be NAME=DIR')
+  return [...previous, { name, path }]
+}
+
+/** Returns whether the operator asks for a recovery, even if the checked files are intact. */
+export const asksForRecovery = ({
+  copies = [],
+  lost = [],
+}: Pick<CheckedPaths, 'copies' | 'lost'>): boolean => copies.length + lost.length > 0

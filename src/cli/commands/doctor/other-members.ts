@@ -1,0 +1,36 @@
+// This module formats commands for the other members of a stopped member's cluster.
+import { findCluster, type MemberCluster } from '../../../data/salvage/log/cluster.js'
+import { surveyLog } from '../../../data/salvage/log/survey.js'
+import type { DatabaseInfo } from '../../../data/snapshot/checks/examine.js'
+import type { CommandContext } from '../../framework/command.js'
+import {
+  formatSuggestedCommand,
+  type SuggestedArg,
+} from '../../framework/hints/suggested-command.js'
+import type { CheckedPaths } from './checked-paths.js'
+
+/** Reads the member's cluster from whatever is left of its files. */
+export async function readCluster(
+  { files }: CommandContext,
+  { path, walDir = `${path}/member/wal` }: CheckedPaths,
+  database: DatabaseInfo | undefined,
+): Promise<MemberCluster> {
+  const stored = { members: database?.members ?? [], index: database?.consistentIndex ?? 0 }
+  const survey = await surveyLog(walDir, files)
+  return findCluster(survey, { snapDir: `${path}/member/snap`, stored }, files)
+}
+
+/** Formats a command for the context, or else for the other voters of the cluster. */
+export function formatCommandOfOthers(
+  args: readonly SuggestedArg[],
+  { members, local }: MemberCluster,
+  ctx: CommandContext,
+): string {
+  if (ctx.settings.context !== undefined) return formatSuggestedCommand(args, ctx)
+  const endpoints = members
+    .filter(({ id, isLearner }) => id !== local?.id && !isLearner)
+    .flatMap(({ clientUrls }) => clientUrls)
+  return endpoints.length > 0
+    ? formatSuggestedCommand(args, ctx, { endpoints })
+    : formatSuggestedCommand(['--endpoints', { variable: 'ENDPOINTS' }, ...args])
+}

@@ -1,0 +1,113 @@
+// This module gathers for `doctor --from` what a recovery depends on: the data of the members, the
+// context's backup, and which members respond. `planRecovery` decides, and `formatPlan` words it.
+import path from 'node:path'
+import { type MemberSituation, planRecovery } from '../../../data/recovery/plan.js'
+import { queryCluster } from '../../../data/recovery/query-members.js'
+import { readBackupSource } from '../../../data/recovery/read-backup.js'
+import {
+  combineSources,
+  type ReadMembers,
+  readMembers,
+} from '../../../data/recovery/read-members.js'
+import type { BackupSource } from '../../../data/recovery/sources.js'
+import { errorMessage } from '../../../platform/error-message.js'
+import type { MemberRecord } from '../../../storage/schema.js'
+import { type CommandContext, UsageError } from '../../framework/command.js'
+import { withSpinner } from '../../framework/terminal/progress-line.js'
+import type { CheckedPaths } from './checked-paths.js'
+import { formatPlan } from './recovery-steps.js'
+
+export interface PlannedRecovery {
+  /** Whether the other members serve, so that the cluster needs no recovery. */
+  readonly hasQuorum: boolean
+  /** The steps, as lines of text. Each command is on an indented line of its own. */
+  readonly steps: string
+}
+
+export async function planMemberRecovery(
+  ctx: CommandContext,
+  paths: CheckedPaths,
+): Promise<PlannedRecovery> {
+  const { copies = [], lost = [], timeoutMs } = paths
+  const { stored, backup, sources } = await withSpinner(ctx, 'Planning a recovery', async () => {
+    const stored = await readMembers(paths, copies, ctx)
+    const backup = await readContextBackup(ctx, stored)
+    const single = [...stored.sources, ...(backup.source ? [backup.source] : [])]
+    const combined = await combineSources(single, stored.newestLog, ctx)
+    return { stored, backup, sources: [...single, ...combined] }
+  })
+  // The members are queried last, so that no source is newer than a cluster that works.
+  const { members, local, hasGivenEndpoint } = await queryCluster(
+    stored,
+    hasNamedCluster(ctx) ? await ctx.endpoints() : [],
+    { open: ctx.connect, clock: ctx.clock, timeoutMs },
+  )
+  const names = copies.map(({ name }) => name)
+  checkNames([...names, ...lost], [...stored.members, ...members.map(({ record }) => record)])
+  const dataOf = (record: MemberRecord): MemberSituation['data'] => {
+    if (lost.some((name) => isNamed(record, name))) return 'lost'
+    const isRead = record.id === local?.id || names.some((name) => isNamed(record, name))
+    return isRead ? 'read' : 'notRead'
+  }
+  const nowMs = ctx.clock.wall()
+  const situation = {
+    members: members.map((member) => ({ ...member, data: dataOf(member.record) })),
+    local,
+    sources,
+    nowMs,
+  }
+  const plan = planRecovery(situation)
+  const steps = formatPlan(plan, {
+    ctx,
+    paths,
+    situation,
+    hasGivenEndpoint,
+    outputDir: await chooseOutputDir(ctx, paths),
+    backupProblem: backup.problem,
+  })
+  return { hasQuorum: plan.kind === 'replaceMember', steps }
+}
+
+/** Returns the working directory, unless a salvage would refuse it as a part of its source. */
+export async function chooseOutputDir(
+  { files }: CommandContext,
+  { path: source, walDir = source, copies = [] }: CheckedPaths,
+): Promise<string> {
+  const workDir = await files.realPath('.')
+  for (const dir of [source, walDir, ...copies.map((copy) => copy.path)]) {
+    const real = await files.realPath(dir).catch(() => path.resolve(dir))
+    if (`${workDir}${path.sep}`.startsWith(real + path.sep)) return path.dirname(real)
+  }
+  return '.'
+}
+
+/** The default endpoint is not named by the operator, and may be that of another cluster. */
+const hasNamedCluster = ({ settings }: CommandContext): boolean =>
+  settings.all.some(
+    ({ flag, origin }) => ['endpoints', 'discoverySrv'].includes(flag.key) && origin !== 'default',
+  )
+
+/** A backup that cannot be read does not prevent a recovery from the other sources. */
+async function readContextBackup(
+  ctx: CommandContext,
+  stored: ReadMembers,
+): Promise<{ source?: BackupSource; problem?: string }> {
+  const location = ctx.settings.context?.backupLocation
+  if (location === undefined) return {}
+  try {
+    const source = await readBackupSource(location, stored, ctx)
+    return source ? { source } : { problem: `the backup ${location}: it has nothing to restore` }
+  } catch (error) {
+    return { problem: `the backup ${location}: it cannot be read (${errorMessage(error)})` }
+  }
+}
+
+const isNamed = ({ id, name, peerUrls }: MemberRecord, text: string): boolean =>
+  [name, id.toString(16), ...peerUrls].includes(text)
+
+function checkNames(names: readonly string[], members: readonly MemberRecord[]): void {
+  const unknown = names.find((name) => !members.some((member) => isNamed(member, name)))
+  if (unknown === undefined || members.length === 0) return
+  const labels = new Set(members.map(({ id, name }) => name || id.toString(16)))
+  throw new UsageError(`the cluster has no member ${unknown}; it has ${[...labels].join(', ')}`)
+}

@@ -1,0 +1,39 @@
+// This module handles the --data-dir of `member replace`: it checks before any change that the
+// directory is that of the replaced member, and empties it afterwards.
+import path from 'node:path'
+import { readOldMember } from '../../../data/snapshot/replace/old-member.js'
+import { checkCanSetAside, setMemberAside } from '../../../data/snapshot/replace/replace.js'
+import type { MemberDirs } from '../../../data/snapshot/replace/replacement.js'
+import type { MemberRecord } from '../../../storage/schema.js'
+import type { CommandContext } from '../../framework/command.js'
+import { confirmingStopped } from '../defrag/offline.js'
+
+export interface OldDirectory extends MemberDirs {
+  /** The member to which the files belong. It is undefined if they do not tell. */
+  readonly owner: MemberRecord | undefined
+  /** Moves the files into a dated folder, and prints where they are. */
+  setAside(): Promise<void>
+}
+
+/** Throws if the directory does not exist, or is in use. */
+export async function openOldDirectory(
+  ctx: CommandContext,
+  dirs: MemberDirs,
+): Promise<OldDirectory> {
+  const { files, clock } = ctx
+  const deps = await confirmingStopped(ctx, async (assumesStopped) => {
+    await checkCanSetAside(dirs, { files, clock, assumesStopped })
+    return { files, clock, assumesStopped }
+  })
+  const snapDir = path.join(dirs.dataDir, 'member', 'snap')
+  const walDir = dirs.walDir ?? path.join(dirs.dataDir, 'member', 'wal')
+  const { cluster } = await readOldMember({ snapDir, walDir }, files)
+  return {
+    ...dirs,
+    owner: cluster?.localRecord,
+    async setAside() {
+      for (const keptPath of await setMemberAside(dirs, deps))
+        ctx.writeStderr(`the old files are kept in ${keptPath}\n`)
+    },
+  }
+}

@@ -1,0 +1,74 @@
+// This module formats the commands that restore every member of a cluster from one snapshot file.
+import path from 'node:path'
+import type { NewCluster } from '../../../data/recovery/plan.js'
+import type { MemberRecord } from '../../../storage/schema.js'
+import {
+  type ClusterSettings,
+  formatSuggestedCommand,
+  type SuggestedArg,
+} from '../../framework/hints/suggested-command.js'
+
+/** The member whose data directory is on this machine. */
+export interface LocalMember {
+  readonly id: bigint | undefined
+  readonly path: string
+  readonly walDir?: string | undefined
+}
+
+interface Restore {
+  readonly file: SuggestedArg
+  readonly cluster: NewCluster
+  readonly local: LocalMember | undefined
+}
+
+/** Returns lines that say where each command runs, each followed by its indented command. */
+export function formatRestores({ file, cluster, local }: Restore, ctx: ClusterSettings): string[] {
+  const { members, token, startRevision } = cluster
+  const isInBucket = typeof file === 'string' && /^s3:/i.test(file)
+  const format = (source: SuggestedArg, args: readonly SuggestedArg[]): string => {
+    const shared = ['--initial-cluster-token', token, '--start-revision', `${startRevision}`]
+    const all = ['snapshot', 'restore', source, '--replace', ...args, ...shared]
+    // Only a bucket needs the settings of the running command.
+    return `  ${formatSuggestedCommand(all, isInBucket ? ctx : undefined)}`
+  }
+  const copy = typeof file === 'string' && !isInBucket ? path.basename(file) : file
+  const hasWalDir = local?.walDir !== undefined
+  const otherDirs = dirArgs(
+    { variable: 'DATA_DIR' },
+    hasWalDir ? { variable: 'WAL_DIR' } : undefined,
+  )
+  const variables = hasWalDir ? 'DATA_DIR and WAL_DIR' : 'DATA_DIR'
+  if (members === undefined) {
+    const args = [
+      ...['--name', { variable: 'NAME' }, '--initial-cluster', { variable: 'CLUSTER' }],
+      ...['--initial-advertise-peer-urls', { variable: 'PEER_URL' }],
+    ]
+    return [
+      `on every member, with NAME, PEER_URL, CLUSTER and ${variables} set as in its etcd flags:`,
+      format(copy, [...otherDirs, ...args]),
+    ]
+  }
+  return members.flatMap((member) => {
+    const args = memberArgs(member, members)
+    if (local === undefined || member.id !== local.id) {
+      const where = `on ${member.name}, with ${variables} set as in its etcd flags:`
+      return [where, format(copy, [...otherDirs, ...args])]
+    }
+    const walDir = local.walDir && path.resolve(local.walDir)
+    const command = format(file, [...dirArgs(path.resolve(local.path), walDir), ...args])
+    return members.length === 1 ? [command] : [`on ${member.name}, this machine:`, command]
+  })
+}
+
+export const dirArgs = (
+  dataDir: SuggestedArg,
+  walDir: SuggestedArg | undefined,
+): SuggestedArg[] => ['--data-dir', dataDir, ...(walDir === undefined ? [] : ['--wal-dir', walDir])]
+
+function memberArgs({ name, peerUrls }: MemberRecord, members: readonly MemberRecord[]): string[] {
+  const pairs = members.flatMap((member) => member.peerUrls.map((url) => `${member.name}=${url}`))
+  return [
+    ...['--name', name, '--initial-cluster', pairs.join(',')],
+    ...['--initial-advertise-peer-urls', peerUrls.join(',')],
+  ]
+}

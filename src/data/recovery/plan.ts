@@ -1,0 +1,152 @@
+// `planRecovery` decides how a cluster recovers from the failure of a member, without I/O.
+//
+//     the other members have a leader      replaceMember    this member joins again, empty
+//     they do not, or it lacks writes      collectMembers   until every member's data is compared
+//                                          restoreCluster   all members, from the best source
+//
+// A restore always covers every member that remains, with one file, one token and one revision. A
+// member that is restored alone would be a second cluster, and two plans that are mixed give
+// different cluster IDs, so at most one of them reaches a quorum.
+import { quorumSize } from '../../protocol/etcd/quorum-size.js'
+import type { MemberRecord } from '../../storage/schema.js'
+import { startRevisionAt } from '../snapshot/member/start-revision.js'
+import { type RankedSource, type RecoverySource, rankSources } from './sources.js'
+
+/** What is known about one member of the failed cluster. */
+export interface MemberSituation {
+  /** A name or a URL that no file has is empty. */
+  readonly record: MemberRecord
+  /**
+   *     stopped      it is the member that is checked, or its port is closed or does not respond
+   *     running      it responds, but does not tell this client whether it has a leader
+   *     leaderless   it responds, and has no leader
+   *     serving      it responds, and has a leader
+   *     unknown      no file has its client URL
+   */
+  readonly state: 'stopped' | 'running' | 'leaderless' | 'serving' | 'unknown'
+  /** The revision that it has reported. */
+  readonly revision?: number | undefined
+  /** Whether its files were read, or the operator has given up its machine. */
+  readonly data: 'read' | 'lost' | 'notRead'
+}
+
+export interface RecoverySituation {
+  /** It is empty if no file names the members. */
+  readonly members: readonly MemberSituation[]
+  /** The member whose directory is checked, if that is known. It may have been removed. */
+  readonly local: MemberRecord | undefined
+  readonly sources: readonly RecoverySource[]
+  readonly nowMs: number
+}
+
+/** The settings that all members of a restored cluster share. */
+export interface NewCluster {
+  /** It is undefined if the files do not have the names and URLs of the members. */
+  readonly members: readonly MemberRecord[] | undefined
+  /** The learners, and the members that are lost or have never started. */
+  readonly leftOut: readonly MemberRecord[]
+  readonly token: string
+  readonly startRevision: number
+}
+
+export type RecoveryPlan =
+  | { readonly kind: 'replaceMember'; readonly member: MemberRecord | undefined }
+  | {
+      readonly kind: 'collectMembers'
+      readonly others: readonly MemberSituation[]
+      /** The members whose data must still be compared. */
+      readonly missing: readonly MemberRecord[]
+      /** The members whose start would give the others a quorum. It is empty if none would. */
+      readonly toStart: readonly MemberRecord[]
+      /** Set if the others have a leader, but lack writes that a source has. */
+      readonly behind?: { readonly revision: number; readonly sourceRevision: number }
+    }
+  | {
+      readonly kind: 'restoreCluster'
+      /** The best source comes first. The list is empty if none has any data. */
+      readonly sources: readonly RankedSource[]
+      readonly cluster: NewCluster
+    }
+
+export function planRecovery(situation: RecoverySituation): RecoveryPlan {
+  const { members, local, sources } = situation
+  const voters = members.filter(({ record }) => !record.isLearner)
+  const others = voters.filter(({ record }) => record.id !== local?.id)
+  const needed = quorumSize(voters.length)
+  const running = others.filter(({ state }) => state === 'serving' || state === 'running')
+  const hasQuorum = running.length >= needed
+  const behind = hasQuorum ? findLostWrites(running, sources) : undefined
+  if (hasQuorum && behind === undefined)
+    return { kind: 'replaceMember', member: local ?? findOnlyStopped(members) }
+
+  const missing = others.filter(({ record, data }) => data === 'notRead' && hasStarted(record))
+  if (missing.length === 0) {
+    const highestRevision = Math.max(
+      0,
+      ...sources.map((it) => (it.kind === 'backup' ? it.highestRevision : it.revision)),
+      ...members.map(({ revision = 0 }) => revision),
+    )
+    const cluster = planCluster({ ...situation, highestRevision })
+    return { kind: 'restoreCluster', sources: rankSources(sources), cluster }
+  }
+  const remaining = others.filter(({ data }) => data !== 'lost')
+  const canHaveQuorum = !hasQuorum && remaining.length >= needed
+  const absent = remaining.filter(({ state }) => state === 'stopped' || state === 'unknown')
+  return {
+    kind: 'collectMembers',
+    others,
+    missing: missing.map(({ record }) => record),
+    toStart: canHaveQuorum ? absent.map(({ record }) => record) : [],
+    ...(behind && { behind }),
+  }
+}
+
+/** Chooses the members, the token and the first revision of the restored cluster. */
+export function planCluster({
+  members,
+  highestRevision,
+  nowMs,
+}: Pick<RecoverySituation, 'members' | 'nowMs'> & { highestRevision: number }): NewCluster {
+  const startRevision = startRevisionAt(nowMs, highestRevision)
+  const remains = ({ record, data }: MemberSituation): boolean =>
+    !record.isLearner && data !== 'lost' && hasStarted(record)
+  const remaining = members.filter(remains).map(({ record }) => record)
+  const isKnown =
+    remaining.length > 0 && remaining.every(({ name, peerUrls }) => name && peerUrls.length > 0)
+  return {
+    members: isKnown ? remaining : undefined,
+    leftOut: isKnown ? members.filter((it) => !remains(it)).map(({ record }) => record) : [],
+    token: `restored-${startRevision}`,
+    startRevision,
+  }
+}
+
+/** A member that was added has peer URLs, and gets its name when it starts. */
+const hasStarted = ({ name, peerUrls }: MemberRecord): boolean =>
+  name !== '' || peerUrls.length === 0
+
+/**
+ * A quorum has every committed write, unless its members have lost their data and started again as
+ * a new cluster. That cluster has the old ID if it has the old token.
+ */
+function findLostWrites(running: readonly MemberSituation[], sources: readonly RecoverySource[]) {
+  const revisions = running.flatMap(({ revision }) => revision ?? [])
+  if (revisions.length === 0) return undefined
+  const revision = Math.max(...revisions)
+  const sourceRevision = Math.max(0, ...sources.map(verifiedRevisionOf))
+  return sourceRevision > revision ? { revision, sourceRevision } : undefined
+}
+
+/** Returns a revision that the member's cluster has certainly committed. */
+function verifiedRevisionOf(source: RecoverySource): number {
+  if (source.kind === 'backup') return 0
+  const { revision, uncommittedCount, losses } = source
+  const unknownEnd = losses.revisions.find(({ to }) => to >= revision)
+  return Math.min(revision - uncommittedCount, (unknownEnd?.from ?? Number.POSITIVE_INFINITY) - 1)
+}
+
+/** A directory without a WAL does not name its member, but a member that runs is another one. */
+function findOnlyStopped(members: readonly MemberSituation[]): MemberRecord | undefined {
+  const absent = members.filter(({ state }) => state === 'stopped' || state === 'unknown')
+  return absent.length === 1 ? absent[0]?.record : undefined
+}

@@ -1,0 +1,124 @@
+// This module finds out which members of a failed cluster respond, at the client URLs in its files
+// and at the endpoints that the operator has named.
+import {
+  type EndpointView,
+  findPermanentProblem,
+  LoginTimeoutError,
+  queryEndpoint,
+  type StatusQueryDeps,
+} from '../../connection/diagnosis/cluster-view.js'
+import { diagnose } from '../../connection/diagnosis/diagnosis.js'
+import type { Member } from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { MemberRecord } from '../../storage/schema.js'
+import type { MemberSituation } from './plan.js'
+import type { ReadMembers } from './read-members.js'
+
+type StoredCluster = Pick<ReadMembers, 'members' | 'local' | 'clusterId'>
+
+export interface QueriedCluster {
+  readonly members: readonly Omit<MemberSituation, 'data'>[]
+  readonly local: MemberRecord | undefined
+  /** Whether the operator's endpoints lead to this cluster. */
+  readonly hasGivenEndpoint: boolean
+}
+
+export async function queryCluster(
+  stored: StoredCluster,
+  givenEndpoints: readonly string[],
+  deps: StatusQueryDeps,
+): Promise<QueriedCluster> {
+  const query = cachedQuery(givenEndpoints, deps)
+  const urlsOf = (members: readonly MemberRecord[], local: MemberRecord | undefined): string[] =>
+    members.filter(({ id }) => id !== local?.id).flatMap(({ clientUrls }) => clientUrls)
+  const firstUrls = [...givenEndpoints, ...urlsOf(stored.members, stored.local)]
+  const firstViews = await Promise.all(firstUrls.map(query))
+
+  // The membership may have changed since this member stopped, or the cluster may have been
+  // restored without it, which changes all IDs.
+  const hasOwnUrl = (urls: readonly string[]): boolean =>
+    urls.some((url) => stored.local?.peerUrls.includes(url))
+  const isRelated = ({ result, members }: EndpointView): boolean =>
+    result?.status.header?.cluster_id === `${stored.clusterId}` ||
+    members.some(({ ID, peerURLs }) => hasOwnUrl(peerURLs) || isListed(ID, stored.members))
+  const current = firstViews
+    .filter((view) => hasLeader(view) && isRelated(view) && isSuccessor(view, stored))
+    .sort((a, b) => b.members.length - a.members.length)[0]
+  const members = current?.members.length ? current.members.map(toRecord) : stored.members
+  const local = members.find(({ peerUrls }) => hasOwnUrl(peerUrls)) ?? stored.local
+
+  const givenViews = firstViews.slice(0, givenEndpoints.length)
+  const describe = async (record: MemberRecord): Promise<Omit<MemberSituation, 'data'>> => {
+    if (record.id === local?.id) return { record, state: 'stopped' }
+    const advertised = await Promise.all(record.clientUrls.map(query))
+    const view = [...givenViews, ...advertised].find(
+      (it) => it.result?.status.header?.member_id === `${record.id}` && isSuccessor(it, stored),
+    )
+    if (view === undefined) return { record, state: stateWithoutStatus(advertised) }
+    const revision = Number(view.result?.status.header?.revision ?? 0)
+    return { record, state: hasLeader(view) ? 'serving' : 'leaderless', revision }
+  }
+  const hosts = members.flatMap(({ clientUrls }) => clientUrls.map(withoutScheme))
+  return {
+    members: await Promise.all(members.map(describe)),
+    local,
+    hasGivenEndpoint: givenViews.some(
+      (view) => isRelated(view) || hosts.includes(withoutScheme(view.endpoint)),
+    ),
+  }
+}
+
+/** A URL from a file gets no password and no token, because the operator has not named it. */
+function cachedQuery(
+  givenEndpoints: readonly string[],
+  deps: StatusQueryDeps,
+): (endpoint: string) => Promise<EndpointView> {
+  const anonymous: StatusQueryDeps = {
+    ...deps,
+    open: (overrides) => deps.open({ ...overrides, user: undefined, token: undefined }),
+  }
+  const views = new Map<string, Promise<EndpointView>>()
+  return (endpoint) => {
+    const view =
+      views.get(endpoint) ??
+      queryEndpoint(endpoint, givenEndpoints.includes(endpoint) ? deps : anonymous)
+    views.set(endpoint, view)
+    return view
+  }
+}
+
+const withoutScheme = (endpoint: string): string => endpoint.replace(/^https?:\/\//, '')
+
+const hasLeader = ({ result }: EndpointView): boolean => (result?.status.leader ?? '0') !== '0'
+
+const isListed = (id: string, members: readonly MemberRecord[]): boolean =>
+  members.some((member) => `${member.id}` === id)
+
+/** A member that has started a cluster of its own keeps its ID, but lists no other member. */
+function isSuccessor({ result, members }: EndpointView, stored: StoredCluster) {
+  const hasSameId = result?.status.header?.cluster_id === `${stored.clusterId}`
+  return hasSameId || members.length !== 1
+}
+
+/** A member that rejects this client's certificate or requires a login is not down. */
+function stateWithoutStatus(views: readonly EndpointView[]): MemberSituation['state'] {
+  if (views.length === 0) return 'unknown'
+  const errors = views.map(({ error }) => error)
+  if (errors.some((it) => it instanceof LoginTimeoutError && !it.hasLeader)) return 'leaderless'
+  const isRejection = (error: unknown): boolean =>
+    error instanceof EtcdError || error instanceof LoginTimeoutError || isTlsFailure(error)
+  return errors.some(isRejection) ? 'running' : 'stopped'
+}
+
+function isTlsFailure(error: unknown): boolean {
+  const problem = findPermanentProblem(error)
+  return problem !== undefined && diagnose(problem).step === 'tls'
+}
+
+const toRecord = ({ ID, name, peerURLs, clientURLs, isLearner }: Member): MemberRecord => ({
+  id: BigInt(ID),
+  name,
+  peerUrls: peerURLs,
+  clientUrls: clientURLs,
+  isLearner,
+})

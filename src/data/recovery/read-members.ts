@@ -1,0 +1,171 @@
+// This module reads the data directories of a failed cluster, and returns what a salvage of each
+// would save. It writes nothing to them.
+import path from 'node:path'
+import { OperatingError } from '../../platform/operating-error.js'
+import type { MemberRecord } from '../../storage/schema.js'
+import { assessSalvage, type SalvageAssessment, type SalvageDeps } from '../salvage/salvage.js'
+import { SnapshotError } from '../snapshot/errors.js'
+import { isComplete, type MemberSource, type RecoverySource, rankSources } from './sources.js'
+
+/** The directories are not those of one cluster, or not those of the named members. */
+export class WrongDirectoryError extends OperatingError {
+  readonly code = 'wrongMemberDirectory'
+}
+
+export interface MemberDirectory {
+  /** The name under which the operator has given the directory. */
+  readonly name?: string | undefined
+  readonly path: string
+  readonly walDir?: string | undefined
+}
+
+export interface ReadMembers {
+  /** The members according to the newest log that names them. */
+  readonly members: readonly MemberRecord[]
+  /** The member to which the first directory belongs, even if it was removed. */
+  readonly local: MemberRecord | undefined
+  readonly clusterId: bigint | undefined
+  readonly sources: readonly MemberSource[]
+  /** The directory with the newest log. It is undefined if none has a log. */
+  readonly newestLog: MemberDirectory | undefined
+}
+
+interface Reading extends MemberDirectory {
+  readonly walOwner?: string | undefined
+  readonly assessment: SalvageAssessment
+}
+
+/** An empty directory among `copies` stands for a member that has lost all its files. */
+export async function readMembers(
+  own: MemberDirectory,
+  copies: readonly MemberDirectory[],
+  deps: SalvageDeps,
+): Promise<ReadMembers> {
+  const first = await read(own, deps)
+  const readings = [first]
+  for (const copy of copies) {
+    if (await isEmptyCopy(copy, deps)) continue
+    const reading = await read(copy, deps)
+    checkCopy(reading, readings)
+    readings.push(reading)
+  }
+  const [newest = first, ...older] = readings.toSorted(compareLogs)
+  const usable: Reading[] = []
+  for (const reading of readings) {
+    // A later leader may have replaced the uncommitted entries of an earlier term.
+    const { lastTerm, uncommittedCount } = reading.assessment.log
+    const isReplaced = uncommittedCount > 0 && lastTerm < newest.assessment.log.lastTerm
+    usable.push(isReplaced ? await read(reading, deps, { includesUncommitted: false }) : reading)
+  }
+
+  const lists = [newest, ...older].map(({ assessment }) => assessment.cluster.members)
+  const [clusterId] = readings.flatMap(({ assessment }) => assessment.log.clusterId ?? [])
+  const members = (lists.find((list) => list.length > 0) ?? []).map((member) =>
+    withAttributes(member, lists.flat()),
+  )
+  const local = first.assessment.cluster.localRecord
+  const newestLog = newest.assessment.log.lastIndex > 0 ? newest : undefined
+  return { members, local, clusterId, sources: toSources(usable), newestLog }
+}
+
+/**
+ * All members have the same log, so the newest WAL can continue the database of another member, or
+ * a snapshot of the backup. Returns those combinations, unless a source is complete by itself.
+ */
+export async function combineSources(
+  sources: readonly RecoverySource[],
+  log: MemberDirectory | undefined,
+  deps: SalvageDeps,
+): Promise<MemberSource[]> {
+  const [best] = rankSources(sources)
+  if (log === undefined || best === undefined || isComplete(best)) return []
+  const walDir = log.walDir ?? path.join(log.path, 'member', 'wal')
+  const readings: Reading[] = []
+  for (const source of sources) {
+    const database =
+      source.kind === 'member'
+        ? source
+        : { name: 'the backup', path: source.isOfCluster ? source.snapshotPath : undefined }
+    if (database.path === undefined || database.path === log.path) continue
+    const { name, path } = database
+    try {
+      readings.push(await read({ name, path, walDir, walOwner: log.name ?? log.path }, deps))
+    } catch (error) {
+      // The salvage refuses a snapshot that has no member in common with the WAL.
+      if (!(error instanceof SnapshotError)) throw error
+    }
+  }
+  return toSources(readings)
+}
+
+/**
+ * A member can acknowledge a write before it records that the write is committed, so the end of its
+ * log counts. Raft would commit it too, if this member were elected.
+ */
+async function read(
+  directory: MemberDirectory & Pick<Reading, 'walOwner'>,
+  deps: SalvageDeps,
+  { includesUncommitted = true } = {},
+): Promise<Reading> {
+  const { path, walDir } = directory
+  const assessment = await assessSalvage({ path, walDir, includesUncommitted }, deps)
+  const name = directory.name ?? (assessment.cluster.localRecord?.name || undefined)
+  return { ...directory, name, assessment }
+}
+
+/** Orders the logs as a Raft election does, with the newest one first. */
+const compareLogs = ({ assessment: a }: Reading, { assessment: b }: Reading): number =>
+  b.log.lastTerm - a.log.lastTerm || b.log.lastIndex - a.log.lastIndex
+
+async function isEmptyCopy({ name, path: dir }: MemberDirectory, { files }: SalvageDeps) {
+  if (!(await files.stat(dir))?.isDirectory) {
+    throw new WrongDirectoryError(
+      `${dir} is not a directory; copy the data directory of ${name} there, ` +
+        'or create it empty if that member has lost its files',
+    )
+  }
+  const names = (await files.list(dir)).filter((it) => it !== 'lost+found')
+  // A member that was set aside or replaced keeps its old files under a name with this prefix.
+  return names.every((it) => it.startsWith('member.'))
+}
+
+function checkCopy({ name, path: dir, assessment }: Reading, earlier: readonly Reading[]): void {
+  const { cluster, log } = assessment
+  const isOfOtherCluster = earlier.some(({ assessment: other }) => {
+    if (log.clusterId !== undefined && other.log.clusterId !== undefined)
+      return log.clusterId !== other.log.clusterId
+    const [own, others] = [cluster.members, other.cluster.members]
+    const sharesMember = own.some(({ id }) => others.some((it) => it.id === id))
+    return own.length > 0 && others.length > 0 && !sharesMember
+  })
+  if (isOfOtherCluster) {
+    throw new WrongDirectoryError(
+      `${dir} belongs to another cluster than ${earlier[0]?.path}; if ${name} was already ` +
+        'restored, complete that restore on the other members, and otherwise check the copy',
+    )
+  }
+  const owner = cluster.localRecord?.name
+  if (owner && owner !== name)
+    throw new WrongDirectoryError(`${dir} is the data directory of ${owner}, not of ${name}`)
+}
+
+/** Damaged files can have a member's ID without its name or its URLs. */
+function withAttributes(member: MemberRecord, all: readonly MemberRecord[]): MemberRecord {
+  const records = [member, ...all.filter(({ id }) => id === member.id)]
+  return {
+    ...member,
+    name: records.find(({ name }) => name !== '')?.name ?? '',
+    peerUrls: records.find(({ peerUrls }) => peerUrls.length > 0)?.peerUrls ?? [],
+    clientUrls: records.find(({ clientUrls }) => clientUrls.length > 0)?.clientUrls ?? [],
+  }
+}
+
+const toSources = (readings: readonly Reading[]): MemberSource[] =>
+  readings
+    .filter(({ assessment }) => assessment.hasData)
+    .map(({ name, path, walDir, walOwner, assessment: { revision, keyCount, losses, log } }) => ({
+      kind: 'member',
+      name: name ?? path,
+      ...{ path, walDir, walOwner, revision, keyCount, losses },
+      uncommittedCount: log.uncommittedCount,
+    }))

@@ -1,0 +1,88 @@
+// This module compares the sources from which a cluster can be restored, without I/O. All sources
+// of one cluster hold parts of the same history, so the revisions that each lacks measure its loss.
+import {
+  clipRanges,
+  isExact,
+  type Losses,
+  mergeRanges,
+  type RevisionRange,
+  rangeAfter,
+} from '../salvage/report.js'
+
+/** What a salvage of a database and a WAL would save. */
+export interface MemberSource {
+  readonly kind: 'member'
+  /** The member or the backup to which the database belongs, as it is shown. */
+  readonly name: string
+  /** A data directory, or a snapshot of a backup. */
+  readonly path: string
+  readonly walDir: string | undefined
+  /** The member whose WAL is used, if it is not the one whose database is used. */
+  readonly walOwner?: string | undefined
+  /** The number of replayed entries that the member does not know to be committed. */
+  readonly uncommittedCount: number
+  readonly revision: number
+  readonly keyCount: number
+  readonly losses: Losses
+}
+
+/** The newest state of a continuous backup. */
+export interface BackupSource {
+  readonly kind: 'backup'
+  readonly path: string
+  /** The moment that names this state, such as `h1:120`. */
+  readonly moment: string
+  readonly revision: number
+  readonly timeMs: number
+  /** The path of its newest snapshot, if that is a local file. */
+  readonly snapshotPath: string | undefined
+  /** The highest revision that the backup has seen in any history. */
+  readonly highestRevision: number
+  /** Whether it is known to be of this cluster. If not, its revisions cannot be compared. */
+  readonly isOfCluster: boolean
+}
+
+export type RecoverySource = MemberSource | BackupSource
+
+export interface RankedSource {
+  readonly source: RecoverySource
+  /**
+   * The revisions that the source lacks or cannot verify, up to the highest one of any source.
+   * It is undefined for a backup that may be of another cluster.
+   */
+  readonly lostRevisions: readonly RevisionRange[] | undefined
+}
+
+/** Orders the sources so that the one that loses least comes first. */
+export function rankSources(sources: readonly RecoverySource[]): RankedSource[] {
+  const end = Math.max(...sources.filter(isComparable).map(({ revision }) => revision))
+  const ranked = sources.map((source) => {
+    if (!isComparable(source)) return { source, lostRevisions: undefined }
+    const own = source.kind === 'member' ? source.losses.revisions : []
+    const all = mergeRanges([...own, rangeAfter(source.revision)])
+    return { source, lostRevisions: clipRanges(all, { from: 1, to: end }) }
+  })
+  const sorted = ranked.toSorted(
+    (a, b) => countLost(a) - countLost(b) || tieRank(a.source) - tieRank(b.source),
+  )
+  // A combination of two members' files is of interest only if it is better than each alone.
+  return sorted.filter(
+    ({ source }, index) => index === 0 || source.kind === 'backup' || !source.walOwner,
+  )
+}
+
+/** Returns whether nothing is known or suspected to be missing from the source. */
+export const isComplete = ({ source, lostRevisions }: RankedSource): boolean =>
+  source.kind === 'member' && isExact(source.losses) && lostRevisions?.length === 0
+
+const isComparable = (source: RecoverySource): boolean =>
+  source.kind === 'member' || source.isOfCluster
+
+const countLost = ({ lostRevisions }: RankedSource): number =>
+  lostRevisions?.reduce((sum, { from, to }) => sum + to - from + 1, 0) ?? Number.MAX_SAFE_INTEGER
+
+/** The users and roles of a backup can be older than its keys, but it has checksums. */
+function tieRank(source: RecoverySource): number {
+  if (source.kind === 'backup') return 1
+  return isExact(source.losses) ? 0 : 2
+}

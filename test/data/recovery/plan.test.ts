@@ -1,0 +1,114 @@
+// Tests the decisions of `planRecovery` and `rankSources`, for situations that are written out.
+import { describe, expect, test } from 'vitest'
+import { type MemberSituation, planRecovery } from '../../../src/data/recovery/plan.js'
+import { type RecoverySource, rankSources } from '../../../src/data/recovery/sources.js'
+
+const nowMs = 1_800_000_000_000
+const open = Number.POSITIVE_INFINITY
+
+function member(number: number, state: MemberSituation['state'], rest = {}, record = {}) {
+  const urls = { peerUrls: [`http://127.0.0.${number}:2380`], clientUrls: [] }
+  return {
+    record: { id: BigInt(number), name: `m${number}`, isLearner: false, ...urls, ...record },
+    ...{ state, data: number === 1 ? 'read' : 'notRead', ...rest },
+  } as MemberSituation
+}
+
+const files = (name: string, revision: number, lost: [number, number][] = [], rest = {}) =>
+  ({
+    ...{ kind: 'member', name, path: name, revision, keyCount: 1, uncommittedCount: 0 },
+    losses: { revisions: lost.map(([from, to]) => ({ from, to })), auth: false, leases: false },
+    ...rest,
+  }) as RecoverySource
+
+const backup = (revision: number, rest = {}) =>
+  ({
+    ...{ kind: 'backup', path: 'backup', revision, highestRevision: revision, isOfCluster: true },
+    ...rest,
+  }) as RecoverySource
+
+const plan = (others: MemberSituation[], sources = [files('m1', 100)]) => {
+  const local = member(1, 'stopped')
+  return planRecovery({ members: [local, ...others], local: local.record, sources, nowMs })
+}
+
+const named = (...names: string[]) => names.map((name) => ({ name }))
+
+describe('the plan', () => {
+  test('replaces the member if the others have a quorum', () => {
+    const others = [member(2, 'serving', { revision: 100 }), member(3, 'running')]
+    expect(plan(others)).toMatchObject({ kind: 'replaceMember', member: { name: 'm1' } })
+  })
+
+  test('does not replace a member that has committed writes which the others lack', () => {
+    const others = [2, 3].map((number) => member(number, 'serving', { revision: 40 }))
+    expect(plan(others)).toMatchObject({
+      kind: 'collectMembers',
+      behind: { revision: 40, sourceRevision: 100 },
+    })
+    expect(plan(others, [files('m1', 100, [], { uncommittedCount: 60 })]).kind).toBe(
+      'replaceMember',
+    )
+    expect(plan(others, [files('m1', 100, [[41, open]])]).kind).toBe('replaceMember')
+  })
+
+  test('restores nothing while the data of a member has not been compared', () => {
+    expect(plan([member(2, 'stopped'), member(3, 'leaderless')])).toMatchObject({
+      kind: 'collectMembers',
+      missing: named('m2', 'm3'),
+      toStart: named('m2'),
+    })
+  })
+
+  test('does not suggest a start that cannot give a quorum', () => {
+    const others = [member(2, 'stopped', { data: 'lost' }), member(3, 'stopped')]
+    expect(plan(others)).toMatchObject({ missing: named('m3'), toStart: [] })
+  })
+
+  test('does not count a learner toward the quorum', () => {
+    const others = [member(2, 'serving'), member(3, 'serving', {}, { isLearner: true })]
+    expect(plan(others).kind).toBe('collectMembers')
+  })
+
+  test('restores every remaining voter, above every revision that was seen', () => {
+    const highestRevision = nowMs * 1000 + 5
+    const others = [
+      member(2, 'stopped', { data: 'read' }),
+      member(3, 'stopped', { data: 'lost' }),
+      member(4, 'unknown', {}, { name: '' }),
+      member(5, 'stopped', {}, { isLearner: true }),
+    ]
+    const result = plan(others, [files('m1', 100), backup(5, { highestRevision })])
+    expect(result).toMatchObject({
+      kind: 'restoreCluster',
+      cluster: { members: named('m1', 'm2'), leftOut: named('m3', '', 'm5') },
+    })
+    const startRevision = result.kind === 'restoreCluster' ? result.cluster.startRevision : 0
+    expect(startRevision).toBeGreaterThan(highestRevision)
+    expect(Number.isSafeInteger(startRevision)).toBe(true)
+  })
+})
+
+test.for<[string, RecoverySource[], string[]]>([
+  ['a member before a stale backup', [backup(5), files('m1', 100)], ['m1', 'backup']],
+  ['a fresh backup before a member', [files('m1', 90), backup(100)], ['backup', 'm1']],
+  ['an exact member before an equal backup', [backup(9), files('m1', 9)], ['m1', 'backup']],
+  [
+    'a backup before an inexact member',
+    [files('m1', 9, [[10, open]]), backup(9)],
+    ['backup', 'm1'],
+  ],
+  ['few missing writes first', [files('m1', 100, [[2, 80]]), files('m2', 90)], ['m2', 'm1']],
+  [
+    "another cluster's backup last",
+    [backup(900, { isOfCluster: false }), files('m1', 9)],
+    ['m1', 'backup'],
+  ],
+  [
+    'a combination only if it is best',
+    [files('m1', 9), files('m2', 9, [], { walOwner: 'm1' })],
+    ['m1'],
+  ],
+])('the ranking puts %s', ([, sources, expected]) => {
+  expect(rankSources(sources).map(({ source }) => source.path)).toEqual(expected)
+})

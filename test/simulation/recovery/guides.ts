@@ -1,0 +1,178 @@
+// This module executes the code blocks of the recovery guides on a real cluster that is down, and
+// then again. Only their paths and the values of their variables are replaced.
+import assert from 'node:assert/strict'
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readCodeBlocks } from '../../support/code-blocks.js'
+import type { Member, Program } from '../stopped-member/member.js'
+import { damages } from './damage.js'
+import { withTranscript } from './drill.js'
+import { Operator } from './operator.js'
+import { type Layout, Site, type Variables } from './site.js'
+
+export interface Procedure {
+  readonly name: string
+  /** Takes the cluster down, follows the guide, and returns the revision that must be restored. */
+  run(site: Site): Promise<number>
+}
+
+export async function drillGuide(
+  procedure: Procedure,
+  { seed, server, layout }: { seed: number; server: Program; layout: Layout },
+): Promise<string[]> {
+  await using site = await Site.create(seed, { server, size: 3, layout })
+  // The drill starts and stops the members itself, as these programs would.
+  for (const name of ['systemctl', 'crictl', 'kubectl'])
+    writeFileSync(`${site.dir}/bin/${name}`, '#!/bin/sh\n', { mode: 0o755 })
+  await withTranscript(site, async () => {
+    await site.startAll()
+    for (let round = 0; round < 2; round++) {
+      await site.writeKeys(15)
+      await site.checkRecovered(await procedure.run(site))
+    }
+    await site.writeKeys(1)
+  })
+  return []
+}
+
+const recoveryBlocks = (heading: string): string[] =>
+  readCodeBlocks('docs/guides/disaster-recovery.md', heading, 'sh')
+
+function relocate(site: Site, member: Member, block: string | undefined): string {
+  assert(block !== undefined, 'the guide lacks a block that the drill expects')
+  return block
+    .replaceAll('/var/lib/etcd', member.dataDir)
+    .replaceAll('/etc/kubernetes', `${site.machineOf(member)}/kubernetes`)
+    .replace(/\/backup\/prod|\/var\/backups\/etcd\/prod/g, site.backupDir)
+}
+
+/** Runs one block on the given machines, and returns the output of the last one. */
+async function runBlock(
+  site: Site,
+  block: string | undefined,
+  { on = site.members, variables = {} }: { on?: readonly Member[]; variables?: Variables },
+): Promise<string> {
+  let last = ''
+  for (const member of on) {
+    const { code, output } = await site.run(member, relocate(site, member, block), {
+      ...{ NAME: member.name, PEER_URL: member.peerUrl, CLUSTER: site.initialCluster },
+      ETCDCTL_ENDPOINTS: member.clientUrl,
+      ...variables,
+    })
+    assert.equal(code, 0, `the exit code on ${member.name}`)
+    last = output
+  }
+  return last
+}
+
+/** Runs the block that saves the file, copies that, and returns the number in its name. */
+async function saveAndCopy(site: Site, block: string | undefined, variables: Variables = {}) {
+  const [home, ...others] = site.members
+  assert(home !== undefined)
+  const output = await runBlock(site, block, { on: [home], variables })
+  const [file, REVISION] = /restore-(\d+)\.db/.exec(output) ?? []
+  for (const other of others)
+    cpSync(`${site.machineOf(home)}/${file}`, `${site.machineOf(other)}/${file}`)
+  return { REVISION }
+}
+
+const stopAll = (site: Site): Promise<unknown> =>
+  Promise.all(site.members.map((member) => member.stop('SIGKILL')))
+
+const namesIn = (block = ''): string[] => block.match(/^\w+(?==)/gm) ?? []
+
+async function restoreFrom(site: Site, source: 'backup' | 'snapshot'): Promise<number> {
+  const [variables, save, stop, restore, start, check] = recoveryBlocks(
+    'Restore the cluster from a backup',
+  )
+  assert.deepEqual(namesIn(variables), ['NAME', 'PEER_URL', 'CLUSTER'])
+  const snapshot = `${site.dir}/backup.db`
+  if (source === 'backup') await site.backUp()
+  else await site.shell(`tsctl --endpoints ${site.named('m1').clientUrl} snapshot save ${snapshot}`)
+  const revision = site.lastRevision
+  const before = source === 'snapshot' && readFileSync(snapshot)
+  // Clients have seen revisions that the source lacks.
+  await site.stopBackup()
+  await site.writeKeys(10)
+  await stopAll(site)
+  damages.disk.apply(site.choices.pick(site.members))
+
+  const saved = await saveAndCopy(site, before ? save?.replace('/backup/prod', snapshot) : save)
+  await runBlock(site, stop, {})
+  await runBlock(site, restore, { variables: saved })
+  await runBlock(site, start, {})
+  await site.startAll()
+  await runBlock(site, check, { on: site.members.slice(0, 1) })
+  if (before) assert(before.equals(readFileSync(snapshot)), 'the snapshot is unchanged')
+  return revision
+}
+
+async function restoreKubernetes(site: Site): Promise<number> {
+  const [variables, save, stop, restore, start] = readCodeBlocks(
+    'docs/guides/kubernetes.md',
+    'Restore the whole cluster',
+    'sh',
+  )
+  assert.deepEqual(namesIn(variables), ['MOMENT', 'NAME', 'PEER_URL', 'CLUSTER'])
+  const manifestsOf = (member: Member) => `${site.machineOf(member)}/kubernetes/manifests`
+  const components = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler']
+  for (const dir of site.members.map(manifestsOf)) {
+    mkdirSync(dir, { recursive: true })
+    for (const name of components) writeFileSync(`${dir}/${name}.yaml`, '')
+  }
+  await site.backUp()
+  const revision = site.lastRevision
+  await site.writeKeys(10)
+  await site.backUp()
+  await stopAll(site)
+
+  const saved = await saveAndCopy(site, save, { MOMENT: `${revision}` })
+  await runBlock(site, stop, {})
+  await runBlock(site, restore, { variables: saved })
+  await site.startAll(site.members.filter((it) => existsSync(`${manifestsOf(it)}/etcd.yaml`)))
+  await runBlock(site, start, {})
+  for (const member of site.members) assert.equal(readdirSync(manifestsOf(member)).length, 4)
+  return revision
+}
+
+async function recoverQuorum(site: Site): Promise<number> {
+  const [doctor, exportKeys] = recoveryBlocks('Recover from a lost quorum')
+  const [survivor, ...lost] = site.members
+  assert(survivor !== undefined)
+  const keys = await site.shell(`tsctl --endpoints ${survivor.clientUrl} export ''`)
+  await stopAll(site)
+  await runBlock(site, exportKeys, { on: [survivor] })
+  const exported = readFileSync(`${site.machineOf(survivor)}/keys.jsonl`, 'utf8')
+  // The first line names the source.
+  assert.deepEqual(exported.split('\n').slice(1), keys.split('\n').slice(1))
+  const operator = new Operator(site)
+  await operator.runDoctor(survivor, relocate(site, survivor, doctor))
+  for (const member of lost) {
+    damages.disk.apply(member)
+    const endpoints = site.running.map(({ clientUrl }) => clientUrl)
+    const add = `member add ${member.name} --learner --peer-urls ${member.peerUrl}`
+    await operator.join(member, `tsctl --endpoints ${endpoints} ${add}`)
+  }
+  return site.lastRevision
+}
+
+async function recoverMembers(site: Site): Promise<number> {
+  const [doctor] = recoveryBlocks('Recover members that do not start')
+  await stopAll(site)
+  const operator = new Operator(site)
+  const [first, second] = site.members
+  assert(first !== undefined && second !== undefined)
+  for (const member of [first, second]) {
+    damages.metaPages.apply(member)
+    operator.damaged.add(member)
+  }
+  await operator.runDoctor(first, relocate(site, first, doctor))
+  return site.lastRevision
+}
+
+export const procedures: readonly Procedure[] = [
+  { name: 'the guide for members that do not start', run: recoverMembers },
+  { name: 'the guide for a lost quorum', run: recoverQuorum },
+  { name: 'the guide for a continuous backup', run: (site) => restoreFrom(site, 'backup') },
+  { name: 'the guide for a snapshot', run: (site) => restoreFrom(site, 'snapshot') },
+  { name: 'the Kubernetes guide', run: restoreKubernetes },
+]
