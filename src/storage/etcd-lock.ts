@@ -2,7 +2,7 @@
 // system calls that Node does not expose. On Linux, /proc/locks lists those locks by inode;
 // elsewhere, `Files.locks` tests them. That reveals an etcd that is running now, but cannot prevent
 // one from starting later.
-import type { Files } from '../platform/files.js'
+import type { FileStat, Files } from '../platform/files.js'
 import { readTrimmedFile, waitForExit } from '../platform/process-state.js'
 
 export interface LockedFile {
@@ -35,13 +35,15 @@ async function findLockedFile(
   files: Files,
 ): Promise<LockedFile | 'unknown' | undefined> {
   const lockList = await readTrimmedFile('/proc/locks', files)
-  const pidsByInode = lockList === undefined ? undefined : parseLocks(lockList)
+  const locks = lockList === undefined ? undefined : parseLocks(lockList)
   let result: 'unknown' | undefined
   for (const file of candidates) {
     const stat = await files.stat(file)
     if (stat === undefined) continue
-    if (pidsByInode !== undefined) {
-      const pid = pidsByInode.get(stat.inode)
+    if (locks !== undefined) {
+      const matches = locks.filter(({ inode }) => inode === stat.inode)
+      const device = matches.length > 0 ? await findLockDevice(stat, files) : undefined
+      const pid = matches.find((lock) => device === undefined || lock.device === device)?.pid
       if (pid !== undefined) return { file, pid: pid === '-1' ? undefined : pid }
     } else if (files.locks !== undefined) {
       const isHeld = await files.locks.isHeld(file)
@@ -52,16 +54,35 @@ async function findLockedFile(
   return result
 }
 
+interface Lock {
+  readonly pid: string
+  /** The major and minor number in decimal, such as `254:0`. */
+  readonly device: string
+  readonly inode: bigint
+}
+
+/** Parses /proc/locks. A line looks like `1: OFDLCK ADVISORY WRITE -1 fe:00:1234 0 EOF`. */
+function parseLocks(text: string): Lock[] {
+  const linePattern = /^\d+: (?:FLOCK|OFDLCK)\s+\S+\s+WRITE\s+(-?\d+) (\w+):(\w+):(\d+) /gm
+  return [...text.matchAll(linePattern)].map(
+    ([, pid = '', major = '', minor = '', inode = '']) => ({
+      pid,
+      device: `${Number.parseInt(major, 16)}:${Number.parseInt(minor, 16)}`,
+      inode: BigInt(inode),
+    }),
+  )
+}
+
 /**
- * Parses /proc/locks into a map from inode to process ID. A line looks like `1: OFDLCK ADVISORY
- * WRITE -1 fe:00:1234 0 EOF`.
+ * Returns the device that a lock on the file would name. It is undefined unless the file system is
+ * known to report the same device in both places, which Btrfs and OverlayFS do not.
  */
-function parseLocks(text: string): Map<bigint, string> {
-  const linePattern = /^\d+: (?:FLOCK|OFDLCK)\s+\S+\s+WRITE\s+(-?\d+) [0-9a-f]+:[0-9a-f]+:(\d+) /
-  const pidsByInode = new Map<bigint, string>()
-  for (const lock of text.split('\n')) {
-    const [, pid, inode] = linePattern.exec(lock) ?? []
-    if (pid !== undefined && inode !== undefined) pidsByInode.set(BigInt(inode), pid)
-  }
-  return pidsByInode
+async function findLockDevice({ posix }: FileStat, files: Files): Promise<string | undefined> {
+  if (posix === undefined) return undefined
+  const major = (posix.device >> 8n) & 0xfffn
+  const minor = (posix.device & 0xffn) | ((posix.device >> 12n) & 0xfff00n)
+  const device = `${major}:${minor}`
+  const mounts = (await readTrimmedFile('/proc/self/mountinfo', files)) ?? ''
+  const mountPattern = new RegExp(`^\\d+ \\d+ ${device} .* - (ext[234]|xfs|tmpfs) `, 'm')
+  return mountPattern.test(mounts) ? device : undefined
 }

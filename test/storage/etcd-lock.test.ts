@@ -1,0 +1,22 @@
+// Tests how a lock in /proc/locks is attributed to a file. data-dir.test.ts uses real locks.
+import { expect, test } from 'vitest'
+import { type FileStat, type Files, systemFiles } from '../../src/platform/files.js'
+import { findFileLockedByEtcd } from '../../src/storage/etcd-lock.js'
+
+test.for([
+  ['the same file system', '103:123', 'ext4', true],
+  ['another file system with the same inode number', '103:01', 'ext4', false],
+  ['a file system that reports two devices', '00:2a', 'btrfs', true],
+] as const)('a lock on %s', async ([, lockDevice, type, isLocked]) => {
+  const texts: Record<string, string> = {
+    '/proc/locks': `1: OFDLCK ADVISORY  WRITE -1 ${lockDevice}:12 0 EOF\n`,
+    '/proc/self/mountinfo': `31 1 259:291 / /data rw shared:1 - ${type} /dev/disk rw\n`,
+  }
+  const files: Files = {
+    ...systemFiles,
+    readFile: async (file) => Buffer.from(texts[file] ?? ''),
+    stat: async () => ({ inode: 12n, posix: { device: 0x110323n } }) as FileStat,
+  }
+  const expected = isLocked ? { file: '/data/db', pid: undefined } : undefined
+  expect(await findFileLockedByEtcd(['/data/db'], files)).toEqual(expected)
+})
