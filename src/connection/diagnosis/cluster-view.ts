@@ -247,7 +247,7 @@ export function compareClusterIds(ids: readonly EndpointCluster[]): Observation 
 }
 
 /** Finished or pending endpoint queries, keyed by the endpoint without its scheme. */
-type EndpointViews = ReadonlyMap<string, EndpointView | Promise<EndpointView>>
+export type EndpointViews = ReadonlyMap<string, EndpointView | Promise<EndpointView>>
 
 export const queryEndpoints = (
   endpoints: readonly string[],
