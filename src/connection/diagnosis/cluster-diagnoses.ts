@@ -390,7 +390,7 @@ export const clusterDiagnoses = {
     ),
     memoryFull: permanent(
       'the memory of {member} is full, and the cluster refuses writes',
-      'restart it with more memory (its log shows the heap and memory limits), or delete keys\n' +
+      'restart it with more memory (its log shows the limits), or delete keys, leases or users\n' +
         `then remove all history and allow writes again:\n  ${compactAll} && ` +
         '{tsctl} alarm disarm',
     ),
