@@ -31,6 +31,7 @@ export interface ReadMembers {
 }
 
 interface Reading extends MemberDirectory {
+  name?: string | undefined
   readonly walOwner?: string | undefined
   readonly assessment: SalvageAssessment
 }
@@ -46,10 +47,25 @@ export async function readMembers(
   for (const copy of copies) {
     if (await isEmptyCopy(copy, deps)) continue
     const reading = await read(copy, deps)
-    checkCopy(reading, readings)
+    checkSameCluster(reading, readings)
     readings.push(reading)
   }
   const [newest = first, ...older] = readings.toSorted(compareLogs)
+  const lists = [newest, ...older].map(({ assessment }) => assessment.cluster.members)
+  // A purged WAL has only the ID of its member, whose name is then in the files of the others.
+  const ownerOf = ({ assessment: { cluster, log } }: Reading): MemberRecord | undefined => {
+    const record = cluster.localRecord ?? lists.flat().find(({ id }) => id === log.memberId)
+    return record && withAttributes(record, lists.flat())
+  }
+  for (const reading of readings) {
+    const owner = ownerOf(reading)?.name || undefined
+    reading.name ??= owner
+    if (owner !== undefined && owner !== reading.name) {
+      throw new WrongDirectoryError(
+        `${reading.path} is the data directory of ${owner}, not of ${reading.name}`,
+      )
+    }
+  }
   const usable: Reading[] = []
   for (const reading of readings) {
     // A later leader may have replaced the uncommitted entries of an earlier term.
@@ -58,14 +74,12 @@ export async function readMembers(
     usable.push(isReplaced ? await read(reading, deps, { includesUncommitted: false }) : reading)
   }
 
-  const lists = [newest, ...older].map(({ assessment }) => assessment.cluster.members)
   const [clusterId] = readings.flatMap(({ assessment }) => assessment.log.clusterId ?? [])
   const members = (lists.find((list) => list.length > 0) ?? []).map((member) =>
     withAttributes(member, lists.flat()),
   )
-  const local = first.assessment.cluster.localRecord
   const newestLog = newest.assessment.log.lastIndex > 0 ? newest : undefined
-  return { members, local, clusterId, sources: toSources(usable), newestLog }
+  return { members, local: ownerOf(first), clusterId, sources: toSources(usable), newestLog }
 }
 
 /**
@@ -109,8 +123,7 @@ async function read(
 ): Promise<Reading> {
   const { path, walDir } = directory
   const assessment = await assessSalvage({ path, walDir, includesUncommitted }, deps)
-  const name = directory.name ?? (assessment.cluster.localRecord?.name || undefined)
-  return { ...directory, name, assessment }
+  return { ...directory, assessment }
 }
 
 /** Orders the logs as a Raft election does, with the newest one first. */
@@ -129,7 +142,10 @@ async function isEmptyCopy({ name, path: dir }: MemberDirectory, { files }: Salv
   return names.every((it) => it.startsWith('member.'))
 }
 
-function checkCopy({ name, path: dir, assessment }: Reading, earlier: readonly Reading[]): void {
+function checkSameCluster(
+  { name, path: dir, assessment }: Reading,
+  earlier: readonly Reading[],
+): void {
   const { cluster, log } = assessment
   const isOfOtherCluster = earlier.some(({ assessment: other }) => {
     if (log.clusterId !== undefined && other.log.clusterId !== undefined)
@@ -144,9 +160,6 @@ function checkCopy({ name, path: dir, assessment }: Reading, earlier: readonly R
         'restored, complete that restore on the other members, and otherwise check the copy',
     )
   }
-  const owner = cluster.localRecord?.name
-  if (owner && owner !== name)
-    throw new WrongDirectoryError(`${dir} is the data directory of ${owner}, not of ${name}`)
 }
 
 /** Damaged files can have a member's ID without its name or its URLs. */

@@ -75,6 +75,7 @@ export interface SalvageAssessment
   readonly hasData: boolean
   readonly log: {
     readonly clusterId: bigint | undefined
+    readonly memberId: bigint | undefined
     readonly lastTerm: number
     readonly lastIndex: number
     readonly uncommittedCount: number
@@ -92,8 +93,8 @@ export async function assessSalvage(
   return withRecovery(job, { ...deps, files: cancelable(deps) }, async (result) => {
     const { recovery, cluster, uncommittedCount } = result
     const { revision, keyCount, losses } = recovery
-    const { clusterId, lastTerm, log } = result.evidence.survey
-    const position = { clusterId, lastTerm, lastIndex: log.lastIndex, uncommittedCount }
+    const { clusterId, memberId, lastTerm, log } = result.evidence.survey
+    const position = { clusterId, memberId, lastTerm, lastIndex: log.lastIndex, uncommittedCount }
     return { revision, keyCount, losses, cluster, hasData: hasData(recovery), log: position }
   })
 }

@@ -3,7 +3,8 @@
 // changes.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Writable } from 'node:stream'
@@ -99,6 +100,35 @@ test.for(programs)('replaces a dead member of a %s cluster', async (program, { s
     '"m2",false',
     '"m3",false',
   ])
+})
+
+test('--data-dir empties only the stopped directory of the named member', async ({ skip }) => {
+  skip(skipsEtcd, etcdSkipReason)
+  cluster = await startProcessCluster({ programs: ['etcd', 'etcd', 'etcd'], flags })
+  const [first, , third] = cluster.members
+  if (first === undefined || third === undefined) throw new Error('the cluster lacks members')
+  const tsctl = (...args: string[]) =>
+    run([...args, '--endpoints', first.endpoint], { connection: 'real' })
+  const replace = (name: string) => tsctl('member', 'replace', name, '--data-dir', third.dataDir)
+  const before = `${(await tsctl('member', 'list')).stdout}`
+
+  expect(lastLine(await replace('m3'))).toContain('in use')
+  await third.stop('SIGKILL')
+  await waitForLeader(cluster.members)
+  expect(lastLine(await replace('m2'))).toContain('is the data directory of m3')
+  expect(`${(await tsctl('member', 'list')).stdout}`).toBe(before)
+  expect(await readdir(third.dataDir)).toEqual(['member'])
+
+  // An earlier run may have ended after the removal.
+  const [id = ''] = /^\w+(?=, started, m3)/m.exec(before) ?? []
+  expect((await tsctl('member', 'remove', id)).code).toBe(0)
+  const result = await replace(id)
+  expect([result.code, `${result.stdout}`]).toEqual([0, expect.stringContaining('as learner')])
+  const kept = await readdir(third.dataDir)
+  expect(await readdir(`${third.dataDir}/${kept.at(-1)}/snap`)).toContain('db')
+  expect(existsSync(`${third.dataDir}/member/snap/db`)).toBe(false)
+  expect((await replace(id)).code).toBe(0)
+  expect(await readdir(third.dataDir)).toEqual(kept)
 })
 
 test('completes the replacement and prints the remaining steps even if stdout is closed', async () => {
