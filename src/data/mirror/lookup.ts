@@ -4,15 +4,16 @@
 import type { CallOptions } from '../../connection/calls.js'
 import { prefixRange } from '../../connection/key-range.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { destinationPrefix } from '../keyspace/key-directory.js'
+import { destinationPrefix, startsWith } from '../keyspace/key-directory.js'
 import {
+  type Mirror,
   type MirrorConnection,
   type MirrorSettings,
   type PositionDeps,
   positionDirectory,
 } from './mirror.js'
-import { type Position, PositionFormatError, parsePosition } from './position.js'
-import { readPosition, type StoredPosition } from './position-store.js'
+import { type Position, PositionFormatError } from './position.js'
+import { readPosition, type StoredPosition, toStoredPosition } from './position-store.js'
 import type { KeyedPosition } from './state.js'
 
 /** A mirror as it was typed. What was omitted is undefined. */
@@ -85,8 +86,10 @@ const trimSeparator = (prefix: string, separator: string): string =>
 const isSamePrefix = ([first, second]: [string, string], { separator }: Position): boolean =>
   trimSeparator(first, separator) === trimSeparator(second, separator)
 
+export interface ListedPosition extends KeyedPosition, StoredPosition {}
+
 export interface PositionList {
-  readonly positions: readonly KeyedPosition[]
+  readonly positions: readonly ListedPosition[]
   /** These records must not hide the others. */
   readonly unreadable: readonly { readonly key: Buffer; readonly reason: string }[]
 }
@@ -97,11 +100,12 @@ export async function listPositions(
   call: CallOptions,
   range: { key: Buffer } = prefixRange(positionDirectory),
 ): Promise<PositionList> {
-  const positions: KeyedPosition[] = []
+  const positions: ListedPosition[] = []
   const unreadable: { key: Buffer; reason: string }[] = []
-  for (const kv of (await connection.kv.range(range, call)).kvs) {
+  const { kvs, header } = await connection.kv.range(range, call)
+  for (const kv of kvs) {
     try {
-      positions.push({ key: kv.key, position: parsePosition(kv) })
+      positions.push({ key: kv.key, ...toStoredPosition(kv, Number(header?.revision)) })
     } catch (error) {
       if (!(error instanceof PositionFormatError)) throw error
       unreadable.push({ key: kv.key, reason: error.message })
@@ -125,6 +129,19 @@ export async function readVisiblePositions(
     ),
   )
   return lists.flatMap((list) => list?.positions ?? [])
+}
+
+/** Returns the positions in the source, including one under the same --position-key. */
+export async function readSourcePositions({
+  source: { connection },
+  settings: { sourcePrefix: prefix, separator },
+  positionKey: key,
+  call,
+}: Mirror): Promise<readonly KeyedPosition[]> {
+  const positions = await readVisiblePositions(connection, { prefix, separator }, call)
+  if (startsWith(key, positionDirectory)) return positions
+  const custom = await listPositions(connection, call, { key }).catch(ignoreDenial)
+  return [...positions, ...(custom?.positions ?? [])]
 }
 
 export function ignoreDenial(error: unknown): undefined {

@@ -26,14 +26,23 @@ export async function readPosition(deps: PositionDeps): Promise<StoredPosition |
   const { kvs, header } = await destination.connection.kv.range({ key }, call)
   await destination.connection.abilities.require('transactions', call)
   const [kv] = kvs
-  if (kv === undefined) return undefined
-  return {
-    position: parsePosition(kv),
-    value: kv.value,
-    modRevision: Number(kv.mod_revision),
-    readRevision: Number(header?.revision),
-  }
+  return kv && toStoredPosition(kv, Number(header?.revision))
 }
+
+/** @throws PositionFormatError */
+export const toStoredPosition = (
+  kv: { key: Buffer; value: Buffer; mod_revision: string },
+  readRevision: number,
+): StoredPosition => ({
+  position: parsePosition(kv),
+  value: kv.value,
+  modRevision: Number(kv.mod_revision),
+  readRevision,
+})
+
+/** Returns the last revision of the destination in which the mirror may have changed the copy. */
+export const lastWriteRevision = ({ position, modRevision }: StoredPosition): number =>
+  position.writeRevision ?? modRevision
 
 /** Replaces `expected` by `next`. Returns undefined if the position has another value. */
 export async function commitPosition(
@@ -66,9 +75,8 @@ export function updatePosition(
   expected: StoredPosition,
   fields: Partial<Position>,
 ): Promise<Commit | undefined> {
-  const { position, modRevision } = expected
-  const writeRevision = position.writeRevision ?? modRevision
-  return commitPosition(deps, { expected, next: { ...position, writeRevision, ...fields } })
+  const next = { ...expected.position, writeRevision: lastWriteRevision(expected), ...fields }
+  return commitPosition(deps, { expected, next })
 }
 
 export async function deletePosition(deps: PositionDeps, expected: StoredPosition): Promise<void> {

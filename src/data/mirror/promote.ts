@@ -11,14 +11,26 @@ import {
   ResetRequiredError,
 } from './mirror.js'
 import { type Position, withoutAgent } from './position.js'
-import { readPosition, type StoredPosition, updatePosition } from './position-store.js'
+import {
+  lastWriteRevision,
+  readPosition,
+  type StoredPosition,
+  updatePosition,
+} from './position-store.js'
 import { findRevisionGap } from './revision-gap.js'
-import { checkClusters, sampleSource } from './source-checks.js'
+import { checkClusters, rejectOtherName, sampleSource } from './source-checks.js'
 import { type RevisionGap, requireAllowed } from './state.js'
 
 const pollIntervalMs = 100
 /** A promotion competes with the agent for the position, and gives up after so many attempts. */
 const maxAttempts = 100
+
+export interface PromotionOptions {
+  readonly timeoutMs: number
+  readonly dryRun: boolean
+}
+
+export type Promotion = KeyCounts & { readonly revision: number }
 
 const promoted = { state: 'promoted', ...withoutAgent } as const
 
@@ -26,13 +38,21 @@ const promoted = { state: 'promoted', ...withoutAgent } as const
  * Promotes the copy once it equals the source. A copy that is already promoted is compared again.
  * `timeoutMs` limits the wait for the agent.
  */
-export async function promoteMirror(
-  mirror: Mirror,
-  { timeoutMs, dryRun }: { timeoutMs: number; dryRun: boolean },
-): Promise<KeyCounts & { revision: number }> {
-  const { source, destination } = mirror
+export async function promoteMirror(mirror: Mirror, options: PromotionOptions): Promise<Promotion> {
   const first = await readPromotable(mirror, 'promote')
   await checkClusters(mirror, 'promote', first)
+  return compareAndPromote(mirror, first, options).catch((error) => {
+    rejectOtherName(mirror, error, { action: 'promote', position: first.position })
+    throw error
+  })
+}
+
+async function compareAndPromote(
+  mirror: Mirror,
+  first: StoredPosition,
+  { timeoutMs, dryRun }: PromotionOptions,
+): Promise<Promotion> {
+  const { source, destination } = mirror
   const { identity, timeMs: reachedMs } = await sampleSource(mirror, first.position)
   const revision = identity.seenRevision
   const requireNoGap = async (sourceRevision: number): Promise<void> => {
@@ -92,7 +112,7 @@ export async function forcePromotion(
     const commit = dryRun ? undefined : await updatePosition(deps, stored, promoted)
     if (commit === undefined && !dryRun) continue
     const to = commit === undefined ? stored.readRevision : commit.modRevision - 1
-    const isIntact = await isUnchanged(deps, copy, { from: stored.modRevision, to })
+    const isIntact = await isUnchanged(deps, copy, { from: lastWriteRevision(stored), to })
     return { position, isIntact, revisionGap }
   }
   throw contentionError()

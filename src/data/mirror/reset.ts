@@ -21,13 +21,13 @@ import {
   updatePosition,
 } from './position-store.js'
 import { checkClusters, createPosition, sampleSource } from './source-checks.js'
-import type { Assessment } from './state.js'
+import { type Assessment, assessMirror } from './state.js'
 
 export interface Reset {
   readonly sourceRevision: number
   readonly assessment: Assessment
   /** Why the plan may only be previewed. */
-  readonly obstacle: string | undefined
+  readonly obstacle: Assessment | undefined
   changes(): AsyncIterable<readonly PlanItem[]>
   /** Stops the mirror. It must precede the first write of the plan. */
   begin(): Promise<void>
@@ -57,7 +57,7 @@ export async function planReset(
   return {
     sourceRevision,
     assessment,
-    obstacle: await findObstacle(mirror, planned),
+    obstacle: await findObstacle(mirror, planned, previous?.position),
     changes: () => planChanges(mirror, planned),
     async begin() {
       stopped = await stopMirror(mirror, { initial, previous })
@@ -104,13 +104,11 @@ async function* planChanges(mirror: Mirror, revisions: ComparedRevisions) {
 async function findObstacle(
   mirror: Mirror,
   revisions: ComparedRevisions,
-): Promise<string | undefined> {
+  position: Position | undefined,
+): Promise<Assessment | undefined> {
   if (await isCopyEmpty(mirror, revisions.destinationRevision)) return undefined
   if (await isSourceEmpty(mirror, revisions)) {
-    return (
-      'the source has no keys to mirror, so a reset would delete the whole copy; ' +
-      'if that is intended, delete the copy with `tsctl del` first'
-    )
+    return assessMirror('reset', { position, wouldEmptyCopy: true })
   }
   // A key that the plan leaves alone would stop the mirror again.
   const leased = new KeySample()
@@ -119,10 +117,10 @@ async function findObstacle(
   }
   if (leased.count === 0) return undefined
   const keys = formatCount(leased.count, 'key has a lease', 'keys have a lease')
-  return (
+  const problem =
     `a program may still be using the destination, where ${keys}: ${leased.format(displayText)}; ` +
     'stop it, and then delete these keys or wait until they expire'
-  )
+  return { state: position?.state ?? 'none', problem, next: [] }
 }
 
 async function isSourceEmpty(mirror: Mirror, revisions: ComparedRevisions): Promise<boolean> {

@@ -7,7 +7,7 @@ import { rangesOverlap } from '../../connection/key-range.js'
 import { pause } from '../../connection/retry.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { fetchHeader } from './comparison.js'
-import { readVisiblePositions } from './lookup.js'
+import { ignoreDenial, listPositions, readSourcePositions } from './lookup.js'
 import {
   InterruptedError,
   type Mirror,
@@ -15,6 +15,7 @@ import {
   ResetRequiredError,
   type Side,
 } from './mirror.js'
+import { findOverlapping } from './overlap.js'
 import type { Position, SourceIdentity } from './position.js'
 import { commitPosition, deletePosition, type StoredPosition } from './position-store.js'
 import { type Assessment, type MirrorAction, requireAllowed } from './state.js'
@@ -86,7 +87,7 @@ function requireContinuation(known: SourceIdentity, current: SourceIdentity): vo
 }
 
 /**
- * Reads the identities of both clusters and the positions in the source, and assesses the mirror.
+ * Reads the identities of both clusters and their other positions, and assesses the mirror.
  * @throws MirrorError if the command line names the wrong clusters, or `action` is not allowed
  */
 export async function checkClusters(
@@ -97,16 +98,38 @@ export async function checkClusters(
   const { source, destination, settings, call } = mirror
   const identify = async (side: Side, name: string) => ({
     name,
-    clusterId: (await fetchHeader(mirror, side)).clusterId,
+    ...(await fetchHeader(mirror, side)),
   })
-  const directory = { prefix: settings.sourcePrefix, separator: settings.separator }
   if (stored !== undefined) await requireSeparateSource(mirror, stored)
   const clusters = {
+    sourcePositions: await readSourcePositions(mirror),
     source: await identify(source, mirror.sourceName),
     destination: await identify(destination, mirror.destinationName),
-    sourcePositions: await readVisiblePositions(source.connection, directory, call),
   }
-  return requireAllowed(action, { position: stored?.position, settings, clusters })
+  const startsMirror = action === 'reset' || stored === undefined
+  // `requireNoOverlap` has warned if the user may not list the positions.
+  const list = startsMirror
+    ? await listPositions(destination.connection, call).catch(ignoreDenial)
+    : undefined
+  const overlapping = findOverlapping(mirror, list?.positions ?? [])
+  const facts = { position: stored?.position, settings, clusters, overlapping }
+  const assessment = requireAllowed(action, facts)
+  if (assessment.warning !== undefined) mirror.warn(assessment.warning)
+  return assessment
+}
+
+/**
+ * Clusters can have equal IDs. If `error` says that the copy does not match a source that has
+ * another name than the recorded one, this throws an error that names the recorded source instead.
+ */
+export function rejectOtherName(
+  mirror: Mirror,
+  error: unknown,
+  { action, position }: { action: MirrorAction; position: Position },
+): void {
+  if (!(error instanceof ResetRequiredError) || error.stopCause === 'foreignWrite') return
+  if (mirror.sourceName === position.source) return
+  requireAllowed(action, { position, finding: { reason: error.message }, hasOtherName: true })
 }
 
 /**

@@ -14,6 +14,8 @@ export type MirrorAction = 'follow' | 'status' | 'promote' | 'forcePromote' | 'u
 export interface ClusterIdentity {
   readonly name: string
   readonly clusterId: string
+  /** It must be read after the positions, which an agent may advance. */
+  readonly revision: number
 }
 
 export interface KeyedPosition {
@@ -38,6 +40,14 @@ export interface MirrorFacts {
     /** The positions in the source, which describe the mirrors that write to it. */
     readonly sourcePositions: readonly KeyedPosition[]
   }
+  /** The other mirrors that write, or once wrote, to keys of this copy. */
+  readonly overlapping?: readonly Position[]
+  /** Whether the copy is unchanged since the last write of the mirror. */
+  readonly isIntact?: boolean | undefined
+  /** The number of keys in the copy. */
+  readonly keyCount?: number | undefined
+  /** Set if the source has no keys to mirror, but the copy has keys. */
+  readonly wouldEmptyCopy?: boolean
   /** What this command has found in the keys or revisions, in the form of a recorded stop. */
   readonly finding?: Pick<Position, 'cause' | 'reason'>
   /** Set if `finding` comes from a source whose name is not the recorded one. */
@@ -50,7 +60,7 @@ export type NextStep =
   | { readonly name: 'followRecorded'; readonly position: Position }
   | { readonly name: 'swapClusters' | 'keepSource'; readonly reverse: KeyedPosition }
   | { readonly name: 'raiseRevision'; readonly gap: RevisionGap }
-  | { readonly name: 'keepCopy' | 'overwriteCopy' | 'copyBack' | 'removePosition' }
+  | { readonly name: 'keepCopy' | 'overwriteCopy' | 'copyBack' | 'removePosition' | 'deleteCopy' }
 
 export interface Assessment {
   readonly state: Position['state'] | 'none' | 'reversed' | 'otherSource' | 'otherSettings'
@@ -58,6 +68,10 @@ export interface Assessment {
   readonly atRisk?: 'source' | 'destination' | 'both'
   /** Why the command must fail. It is undefined if the command may continue. */
   readonly problem?: string | undefined
+  /** What the operator must know although the command may continue. */
+  readonly warning?: string | undefined
+  /** What a reset must confirm even if it changes no key, as a verb phrase. */
+  readonly confirmation?: string | undefined
   readonly next: readonly NextStep[]
 }
 
@@ -66,27 +80,33 @@ export function assessMirror(action: MirrorAction, facts: MirrorFacts): Assessme
   // An active mirror must keep running even if the opposite one was never promoted.
   const isActive = position !== undefined && position.state !== 'promoted'
   const reverse = action === 'reset' || !isActive ? findReverseMirror(facts) : undefined
-  if (reverse !== undefined) return assessReversed(reverse)
+  if (reverse !== undefined) return assessReversed(reverse, facts)
+  if (action === 'reset') return assessReset(facts)
   if (position === undefined) return assessMissing(action, facts)
   const { state } = position
   if (action === 'useCopy') return assessForcedCopy(position, revisionGap)
-  if (action === 'reset') return { ...assessMirror('status', { position }), problem: undefined }
   const mismatch = findOtherSettings(position, facts)
   if (mismatch !== undefined) return mismatch
   if (state === 'promoted' && (action !== 'promote' || finding !== undefined)) {
     const isOnlyListed = action === 'status' && facts.lagLimit === undefined
-    const assessment = assessPromoted(position, finding?.reason)
+    const assessment = assessPromoted(position, facts)
     return isOnlyListed ? { ...assessment, problem: undefined } : assessment
   }
   if (action === 'forcePromote') return { state, atRisk: 'source', next: [] }
   if (state === 'stopped') {
-    return assessStop(`${nameOf(position)} has stopped: ${position.reason}`, position.cause)
+    const reason = `${nameOf(position)} has stopped: ${position.reason}`
+    return assessStop(position, { reason, cause: position.cause })
   }
   const otherSource = findOtherSource(position, facts)
   if (otherSource !== undefined) return otherSource
-  if (finding !== undefined) return assessStop(`${finding.reason}`, finding.cause)
+  if (finding !== undefined) return assessStop(position, finding)
+  if (facts.isIntact === false) {
+    const reason = `another client has changed the copy since the last write of ${nameOf(position)}`
+    return assessStop(position, { reason, cause: 'foreignWrite' })
+  }
   if (revisionGap !== undefined) return { state, ...describeGap(revisionGap) }
-  return { state, problem: findLagProblem(position, facts), next: [] }
+  const problem = findLagProblem(position, facts)
+  return { state, problem, warning: findWarning(action, position, facts), next: [] }
 }
 
 /** A command was refused because of the state of the mirror. */
@@ -137,26 +157,80 @@ function overlaps(first: string, second: string, { separator }: Position): boole
   return contains(first, second) || contains(second, first)
 }
 
-const assessReversed = (reverse: KeyedPosition): Assessment => ({
-  state: 'reversed',
-  atRisk: 'destination',
-  problem:
-    'the clusters may be swapped: the source is itself a copy of the destination, ' +
-    'and has not been promoted',
-  next: [
-    { name: 'swapClusters', reverse },
-    { name: 'keepSource', reverse },
-  ],
-})
+/** Returns whether the source of a position is known to have been restored, wiped or replaced. */
+function hasLostHistory(position: Position, source: ClusterIdentity | undefined): boolean {
+  if (position.cause === 'sourceHistory') return true
+  if (source?.name !== position.source) return false
+  return source.clusterId !== position.clusterId || source.revision < position.seenRevision
+}
 
-function assessMissing(action: MirrorAction, { finding }: MirrorFacts): Assessment {
-  const state = 'none'
-  if (finding !== undefined) {
-    const next = [{ name: 'overwriteCopy' }] as const
-    return { state, atRisk: 'destination', problem: finding.reason, next }
+function assessReversed(reverse: KeyedPosition, { clusters }: MirrorFacts): Assessment {
+  const state = 'reversed'
+  const unpromoted = 'the source is itself a copy of the destination, and has not been promoted'
+  const keepSource = { name: 'keepSource', reverse } as const
+  if (hasLostHistory(reverse.position, clusters?.destination)) {
+    const problem =
+      `${unpromoted}; it may have the only newer data, ` +
+      'because the destination was restored, wiped or replaced'
+    return { state, problem, next: [keepSource] }
   }
-  const createsMirror = action === 'follow' || action === 'reset'
-  return { state, problem: createsMirror ? undefined : 'there is no such mirror', next: [] }
+  const problem = `the clusters may be swapped: ${unpromoted}`
+  const next = [{ name: 'swapClusters', reverse }, keepSource] as const
+  return { state, atRisk: 'destination', problem, next }
+}
+
+function assessReset(facts: MirrorFacts): Assessment {
+  const { position } = facts
+  const state = position?.state ?? 'none'
+  const warning = findIncompleteSource(facts)
+  if (facts.wouldEmptyCopy) {
+    const problem = 'the source has no keys to mirror, so a reset would delete the whole copy'
+    const next = [...listFailbackSteps(position), { name: 'deleteCopy' }] as const
+    return { state, atRisk: 'destination', problem, warning, next }
+  }
+  const overlap = findPromotedOverlap(facts)
+  const confirmations = [
+    state === 'promoted' && 'discard what was written to the destination since `mirror promote`',
+    overlap && `take over keys of ${nameOf(overlap)}, which was promoted for the applications`,
+  ].filter(Boolean)
+  return { state, warning, confirmation: confirmations.join(', and ') || undefined, next: [] }
+}
+
+const findPromotedOverlap = ({ overlapping }: MirrorFacts): Position | undefined =>
+  overlapping?.find(({ state }) => state === 'promoted')
+
+function findIncompleteSource({ settings, clusters }: MirrorFacts): string | undefined {
+  if (settings === undefined) return undefined
+  const copy = clusters?.sourcePositions.find(
+    ({ position }) =>
+      position.state === 'promoted' &&
+      position.partial &&
+      overlaps(position.destinationPrefix, settings.sourcePrefix, position),
+  )
+  if (copy === undefined) return undefined
+  return (
+    `the source was promoted as an incomplete copy of ${copy.position.source}, so unless it has ` +
+    'been completed since, this reset deletes or reverts the keys that it never received'
+  )
+}
+
+/** An incomplete copy must not be offered as a replacement for the source. */
+function listFailbackSteps(position: Position | undefined): NextStep[] {
+  const steps: NextStep[] = []
+  if (position !== undefined && position.state !== 'promoted') steps.push({ name: 'keepCopy' })
+  if (!position?.partial) steps.push({ name: 'copyBack' })
+  return steps
+}
+
+function assessMissing(action: MirrorAction, facts: MirrorFacts): Assessment {
+  const state = 'none'
+  if (action !== 'follow') return { state, problem: 'there is no such mirror', next: [] }
+  const overlap = findPromotedOverlap(facts)
+  const problem = overlap
+    ? `the destination prefix overlaps ${nameOf(overlap)}, which was promoted earlier`
+    : facts.finding?.reason
+  if (problem === undefined) return { state, next: [] }
+  return { state, atRisk: 'destination', problem, next: [{ name: 'overwriteCopy' }] }
 }
 
 const settingNames = [
@@ -178,49 +252,74 @@ function findOtherSettings(position: Position, { settings }: MirrorFacts): Asses
   }
 }
 
+const describeSource = (position: Position): string =>
+  `the source of ${nameOf(position)} is ${position.source}`
+
+const describeFinding = (position: Position, { finding, hasOtherName }: MirrorFacts) =>
+  hasOtherName
+    ? `${describeSource(position)}, and this source does not match the copy: ${finding?.reason}`
+    : finding?.reason
+
 function findOtherSource(position: Position, facts: MirrorFacts): Assessment | undefined {
   const source = facts.clusters?.source
-  const recorded = `the source of ${nameOf(position)} is ${position.source}`
-  const refuse = (problem: string): Assessment => ({
+  const refuse = (problem: string | undefined): Assessment => ({
     state: 'otherSource',
     atRisk: 'destination',
     problem,
     next: [{ name: 'followRecorded', position }, { name: 'keepCopy' }, { name: 'overwriteCopy' }],
   })
-  if (facts.hasOtherName) {
-    return refuse(`${recorded}, and this source does not match the copy: ${facts.finding?.reason}`)
-  }
+  if (facts.hasOtherName) return refuse(describeFinding(position, facts))
   if (source === undefined || source.clusterId === position.clusterId) return undefined
   const ids = `from ${position.clusterId} to ${source.clusterId}`
+  const reason = `the source was replaced: its cluster ID has changed ${ids}`
   return source.name === position.source
-    ? assessStop(`the source was replaced: its cluster ID has changed ${ids}`, 'sourceHistory')
-    : refuse(`${recorded}, but ${source.name} has another cluster ID`)
+    ? assessStop(position, { reason, cause: 'sourceHistory' })
+    : refuse(`${describeSource(position)}, but ${source.name} has another cluster ID`)
 }
 
 /** An unknown cause gets the advice that loses nothing. */
-function assessStop(problem: string, cause: Position['cause']): Assessment {
-  const state = 'stopped'
-  if (cause === 'valueSize' || cause === 'unfinishedReset') {
-    return { state, atRisk: 'source', problem, next: [{ name: 'overwriteCopy' }] }
+function assessStop(
+  position: Position,
+  { reason, cause }: Pick<Position, 'cause' | 'reason'>,
+): Assessment {
+  const stop = { state: 'stopped', problem: `${reason}` } as const
+  const keep = { name: 'keepCopy' } as const
+  const overwrite = { name: 'overwriteCopy' } as const
+  switch (cause) {
+    case 'valueSize':
+      return { ...stop, atRisk: 'source', next: [overwrite] }
+    case 'unfinishedReset':
+      // The reset may not yet have reached the keys that exist only in the copy.
+      return { ...stop, atRisk: 'both', next: [overwrite, keep] }
+    case 'sourceHistory':
+      return { ...stop, atRisk: 'destination', next: [...listFailbackSteps(position), overwrite] }
+    default:
+      return { ...stop, atRisk: 'destination', next: [keep, overwrite] }
   }
-  const next = [{ name: 'keepCopy' }, { name: 'overwriteCopy' }] as const
-  return { state, atRisk: 'destination', problem, next }
 }
 
-function assessPromoted(position: Position, difference: string | undefined): Assessment {
+function assessPromoted(position: Position, facts: MirrorFacts): Assessment {
   const { reachedMs } = position
   const since = reachedMs === undefined ? '' : ` after ${formatLocalTime(reachedMs)}`
   const details = [
     `${nameOf(position)} was promoted earlier, and copies no change made${since || ' since'}`,
     findIncompleteness(position),
-    difference,
+    describeFinding(position, facts),
   ]
   return {
     state: 'promoted',
     atRisk: 'both',
     problem: details.filter((detail) => detail !== undefined).join('; '),
-    next: [{ name: 'overwriteCopy' }, { name: 'copyBack' }, { name: 'removePosition' }],
+    next: listPromotedSteps(position, facts),
   }
+}
+
+function listPromotedSteps(position: Position, { finding, clusters }: MirrorFacts): NextStep[] {
+  // Only the position records that the copy is incomplete, so it should not be removed either.
+  if (position.partial) return [{ name: 'overwriteCopy' }]
+  return finding?.cause === 'sourceHistory' || hasLostHistory(position, clusters?.source)
+    ? [{ name: 'copyBack' }, { name: 'overwriteCopy' }, { name: 'removePosition' }]
+    : [{ name: 'overwriteCopy' }, { name: 'copyBack' }, { name: 'removePosition' }]
 }
 
 function assessForcedCopy(position: Position, gap: RevisionGap | undefined): Assessment {
@@ -250,6 +349,23 @@ const describeGap = (gap: RevisionGap): Pick<Assessment, 'problem' | 'next'> => 
     `revision ${gap.sourceRevision} of the source`,
   next: [{ name: 'raiseRevision', gap }],
 })
+
+function findWarning(
+  action: MirrorAction,
+  position: Position,
+  { clusters, lagLimit, keyCount }: MirrorFacts,
+): string | undefined {
+  // A position cannot distinguish a clone of the source from a source with new endpoints.
+  if (action === 'promote' && clusters !== undefined && clusters.source.name !== position.source) {
+    return (
+      `${describeSource(position)}, but the copy is compared with ${clusters.source.name}; ` +
+      'if that is another cluster with the same ID, the copy may lack changes'
+    )
+  }
+  if (lagLimit === undefined || keyCount !== 0 || position.partial) return undefined
+  const advice = `check its source prefix "${position.sourcePrefix}"`
+  return `${nameOf(position)} has no keys; ${advice}, which matches whole path segments`
+}
 
 function findLagProblem(position: Position, { lagLimit }: MirrorFacts): string | undefined {
   if (lagLimit === undefined) return undefined

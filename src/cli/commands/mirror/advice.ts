@@ -1,6 +1,10 @@
 // This module turns the assessment of a mirror into an error, with a command for each next step.
 
-import { defaultPositionKey } from '../../../data/mirror/lookup.js'
+import {
+  defaultPositionKey,
+  type MirrorRequest,
+  resolveSettings,
+} from '../../../data/mirror/lookup.js'
 import {
   MirrorError,
   type MirrorSettings,
@@ -46,7 +50,8 @@ export async function explainFailure(
   const outcome = outcomes[action] ?? ''
   const assessment = assessError(error, situation)
   if (assessment?.problem === undefined) return new MirrorError(outcome + error.message)
-  if (assessment.state === 'none' && action !== 'follow') return noMirrorError(target)
+  const createsMirror = action === 'follow' || action === 'reset'
+  if (assessment.state === 'none' && !createsMirror) return noMirrorError(target)
   return new MirrorError(outcome + (await formatAssessment(ctx, assessment, situation)))
 }
 
@@ -57,7 +62,20 @@ function assessError(error: MirrorError, { action, position }: Situation): Asses
   return assessMirror(action, { position, finding })
 }
 
-const denialError = ({ settings, positionKey }: Situation['target']): Error =>
+/**
+ * Returns a handler for a failed lookup of the position. The general advice for a denied read would
+ * grant only read permission, which is not enough for a command that writes.
+ */
+export const explainDenial =
+  (request: MirrorRequest) =>
+  (error: unknown): never => {
+    if (!isEtcdError(error, 'permissionDenied')) throw error
+    const settings = resolveSettings(request, undefined)
+    const positionKey = request.positionKey ?? defaultPositionKey(settings.destinationPrefix)
+    throw denialError({ settings, positionKey })
+  }
+
+const denialError = ({ settings, positionKey }: Omit<Situation['target'], 'destination'>): Error =>
   new CommandError(
     'permission denied: a mirror needs read permission for the prefix ' +
       `"${settings.sourcePrefix}" in the source, and readwrite permission for the prefix ` +
@@ -118,8 +136,11 @@ async function formatStep(
     case 'followRecorded': {
       const recorded = await findRecordedSource(ctx, step.position)
       const mirror = { ...forwards, settings: step.position }
-      const command = recorded && formatMirrorCommand(recorded, ['follow'], mirror)
-      return format('To continue the mirror, run `mirror follow` as it was recorded', command)
+      const [purpose, args]: [string, MirrorArgs] =
+        situation.action === 'promote'
+          ? ['To rehearse the promotion of the mirror as it was recorded', ['promote', '--dry-run']]
+          : ['To continue the mirror, run `mirror follow` as it was recorded', ['follow']]
+      return format(purpose, recorded && formatMirrorCommand(recorded, args, mirror))
     }
     case 'swapClusters': {
       const { key, position } = step.reverse
@@ -147,10 +168,13 @@ async function formatStep(
     case 'copyBack': {
       const { sourcePrefix: destinationPrefix, destinationPrefix: sourcePrefix } = settings
       return format(
-        `To overwrite the source with ${destination.name}, do the same in the other direction`,
+        `To fail back and overwrite the source with ${destination.name}, ` +
+          'preview `mirror reset` in the other direction, and then run it without --dry-run',
         backwards(preview, { settings: { ...settings, sourcePrefix, destinationPrefix } }),
       )
     }
+    case 'deleteCopy':
+      return 'If the source is meant to be empty, delete the copy with `tsctl del` first.'
     case 'removePosition':
       return format(
         'If the move is final and no agent will start again, remove the mirror',

@@ -25,7 +25,7 @@ import {
   serveMetrics,
 } from '../../framework/metrics-server.js'
 import { type Destination, openDestination } from '../../framework/sources/destination.js'
-import { explainFailure } from './advice.js'
+import { explainDenial, explainFailure } from './advice.js'
 import {
   declareLeasesFlag,
   declareMirrorArgs,
@@ -76,7 +76,11 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
   })
   try {
     const call = { ...destination.call, signal }
-    const target = await waitForTarget(ctx, { ...destination, call }, { request: options, log })
+    const target = await waitForTarget(
+      ctx,
+      { ...destination, call },
+      { request: options, log },
+    ).catch(explainDenial(options))
     const { mirror, source } = await openMirror(ctx, target)
     await requireNoOverlap(mirror)
     // A context that forbids deletions would otherwise end the agent only at the first of them.

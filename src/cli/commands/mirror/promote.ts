@@ -8,6 +8,7 @@ import { type Mirror, MirrorError, skippedLeasesWarning } from '../../../data/mi
 import {
   type ForcedPromotion,
   forcePromotion,
+  type PromotionOptions,
   promoteMirror,
 } from '../../../data/mirror/promote.js'
 import { assessMirror, formatLag, requireAllowed } from '../../../data/mirror/state.js'
@@ -21,17 +22,12 @@ import {
   UsageError,
 } from '../../framework/command.js'
 import { openDestination } from '../../framework/sources/destination.js'
-import { explainFailure, formatAssessment } from './advice.js'
+import { explainDenial, explainFailure, formatAssessment } from './advice.js'
 import { declareMirrorArgs, parseMirrorOptions } from './arguments.js'
 import { findTarget, type MirrorTarget, openMirror } from './clusters.js'
 
 /** The default leaves a standby agent the time to take over. */
 const defaultTimeoutMs = 60_000
-
-interface PromoteOptions {
-  readonly dryRun: boolean
-  readonly timeoutMs: number
-}
 
 export const promoteCommand = defineCommand({
   declareArgs: (command) =>
@@ -54,7 +50,8 @@ export const promoteCommand = defineCommand({
   },
   formats: 'any',
   async run(ctx, options) {
-    const target = await findTarget(ctx, await openDestination(ctx, options.to), options)
+    const destination = await openDestination(ctx, options.to)
+    const target = await findTarget(ctx, destination, options).catch(explainDenial(options))
     const action = options.force ? 'forcePromote' : 'promote'
     const position = target.stored?.position
     const explain = async (error: unknown): Promise<never> => {
@@ -73,13 +70,13 @@ export const promoteCommand = defineCommand({
   },
 })
 
-const formatOutcome = ({ dryRun }: Pick<PromoteOptions, 'dryRun'>): string =>
+const formatOutcome = ({ dryRun }: Pick<PromotionOptions, 'dryRun'>): string =>
   dryRun ? 'Nothing was changed.' : 'The mirror has ended.'
 
 async function promoteAfterComparison(
   ctx: CommandContext,
   target: MirrorTarget,
-  options: PromoteOptions,
+  options: PromotionOptions,
 ): Promise<void> {
   const mirror = await reachSource(ctx, target)
   // The count below replaces the general warning about leased keys.

@@ -4,6 +4,7 @@
 import { MirrorError } from '../../../data/mirror/mirror.js'
 import { requireNoOverlap } from '../../../data/mirror/overlap.js'
 import { planReset } from '../../../data/mirror/reset.js'
+import { MirrorStateError } from '../../../data/mirror/state.js'
 import { defineCommand } from '../../framework/command.js'
 import {
   confirmAction,
@@ -12,7 +13,7 @@ import {
   planFormats,
 } from '../../framework/plans/execute-plan.js'
 import { openDestination } from '../../framework/sources/destination.js'
-import { explainFailure, formatMirrorCommand } from './advice.js'
+import { explainDenial, explainFailure, formatMirrorCommand } from './advice.js'
 import { declareLeasesFlag, declareMirrorArgs, parseMirrorOptions } from './arguments.js'
 import { findTarget, openMirror } from './clusters.js'
 
@@ -32,7 +33,7 @@ export const resetCommand = defineCommand({
   formats: planFormats,
   async run(ctx, options) {
     const destination = await openDestination(ctx, options.to)
-    const target = await findTarget(ctx, destination, options)
+    const target = await findTarget(ctx, destination, options).catch(explainDenial(options))
     const { settings, stored } = target
     const position = stored?.position
     if (position && !options.hasNewPrefix && position.sourcePrefix !== settings.sourcePrefix) {
@@ -41,19 +42,17 @@ export const resetCommand = defineCommand({
     }
     const { mirror } = await openMirror(ctx, target)
     await requireNoOverlap(mirror)
-    const reset = await planReset(mirror, stored).catch(async (error) => {
+    const explain = async (error: unknown): Promise<never> => {
       throw await explainFailure(ctx, error, { action: 'reset', target, position })
-    })
+    }
+    const reset = await planReset(mirror, stored).catch(explain)
     const { obstacle, assessment } = reset
     if (obstacle !== undefined) {
-      if (!options.dryRun) throw new MirrorError(`nothing written: ${obstacle}`)
-      ctx.warning(`without --dry-run, this would fail, because ${obstacle}`)
+      if (!options.dryRun) await explain(new MirrorStateError(obstacle))
+      ctx.warning(`without --dry-run, this would fail, because ${obstacle.problem}`)
     }
-    if (assessment.state === 'promoted' && !options.dryRun && !options.yes) {
-      await confirmAction(ctx, {
-        action: 'discard what was written to the destination since `mirror promote`',
-        targetName: destination.name,
-      })
+    if (assessment.confirmation !== undefined && !options.dryRun && !options.yes) {
+      await confirmAction(ctx, { action: assessment.confirmation, targetName: destination.name })
     }
     const plan: Plan = {
       destination,
@@ -62,6 +61,7 @@ export const resetCommand = defineCommand({
       beforeWrite: reset.begin,
       fetchLeaseTtl: undefined,
       lacksTtls: true,
+      movesKubernetes: true,
     }
     await executePlan(ctx, plan, { ...options, leases: settings.leases })
     if (options.dryRun) return

@@ -1,15 +1,17 @@
 // `mirror status [prefix]` prints the positions of the mirrors in a destination. It exits with 1 if
 // a mirror has stopped or is not current within --max-lag, for use in monitoring.
 
-import { countCurrentKeys } from '../../../data/mirror/comparison.js'
+import { countCurrentKeys, isUnchanged } from '../../../data/mirror/comparison.js'
 import {
   ignoreDenial,
+  type ListedPosition,
   listPositions,
   type MirrorRequest,
   type PositionList,
 } from '../../../data/mirror/lookup.js'
 import { openCopy, positionDirectory } from '../../../data/mirror/mirror.js'
 import type { Position } from '../../../data/mirror/position.js'
+import { lastWriteRevision } from '../../../data/mirror/position-store.js'
 import { assessMirror, formatLag } from '../../../data/mirror/state.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import {
@@ -62,8 +64,14 @@ export const mirrorStatusCommand = defineCommand({
     })
     const lagLimit = maxLagMs === undefined ? undefined : { nowMs, maxLagMs }
     const problems = list.unreadable.map(({ reason }) => reason)
-    for (const { key: positionKey, position } of list.positions) {
-      const assessment = assessMirror('status', { position, lagLimit })
+    for (const [index, listed] of list.positions.entries()) {
+      const { key: positionKey, position } = listed
+      const keyCount = rows[index]?.keyCount
+      const isActive = position.state === 'following' || position.state === 'copying'
+      const checksCopy = lagLimit !== undefined && isActive && keyCount !== undefined
+      const isIntact = checksCopy ? await isCopyIntact(destination, listed) : undefined
+      const assessment = assessMirror('status', { position, lagLimit, keyCount, isIntact })
+      if (assessment.warning !== undefined) ctx.warning(assessment.warning)
       if (assessment.problem === undefined) continue
       const target = { destination, positionKey, settings: position }
       problems.push(await formatAssessment(ctx, assessment, { action: 'status', target, position }))
@@ -71,6 +79,13 @@ export const mirrorStatusCommand = defineCommand({
     if (problems.length > 0) throw new CommandError(problems.join('\n'))
   },
 })
+
+/** The position shows no write of another client unless an agent was there to record it. */
+function isCopyIntact(destination: Destination, listed: ListedPosition) {
+  const copy = openCopy(destination.connection, listed.position, listed.key)
+  const span = { from: lastWriteRevision(listed), to: listed.readRevision }
+  return isUnchanged(destination, copy, span)
+}
 
 async function readOne(
   ctx: CommandContext,
@@ -80,7 +95,7 @@ async function readOne(
   const target = await findTarget(ctx, destination, request)
   const { stored, positionKey: key } = target
   if (stored === undefined) throw noMirrorError(target)
-  return { positions: [{ key, position: stored.position }], unreadable: [] }
+  return { positions: [{ key, ...stored }], unreadable: [] }
 }
 
 async function readAll({ connection, name, call }: Destination): Promise<PositionList> {

@@ -29,7 +29,7 @@ this destination prefix. It does not contact the source. An idle mirror shows a 
 $ tsctl mirror status --to dr --max-lag 1m
 ! needs a second cluster
 * The exit code is 1 if there is no mirror, or if one has stopped or cannot be read.
-* With --max-lag, it is also 1 if a mirror is promoted or further behind.
+* With --max-lag, it is also 1 if a mirror is promoted or further behind, or its copy was changed.
 
 # mirror promote
 Ends a mirror, so that applications can write to the copy. Stop the writers of the source first.
@@ -45,7 +45,8 @@ $ tsctl mirror promote /app --to dr
 - switch to the copy after the source was lost
 $ tsctl mirror promote /app --to dr --force
 ! needs a second cluster
-* The exit code is 7 if the mirror was not promoted, or if --force promoted an unusable copy.
+* The exit code is 7 if a check refused the promotion, or if --force promoted an unusable copy.
+* It is 1 or 2 if a cluster does not respond, for example because it has no quorum.
 
 # mirror reset
 Makes the copy equal to the source, as \`copy --prune\` does, so that an agent can continue.
@@ -54,5 +55,5 @@ Whatever exists only in the copy is deleted. Stop the agents first, and start th
 $ tsctl mirror reset /app --to dr --dry-run
 $ tsctl mirror reset /app --to dr
 ! needs a second cluster
-* Without a terminal, overwriting or deleting keys, or resetting a promoted mirror, needs --yes.
+* Without a terminal, overwriting or deleting keys, or taking over a promoted copy, needs --yes.
 `

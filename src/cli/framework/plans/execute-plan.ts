@@ -89,6 +89,8 @@ export interface Plan extends PlannedChanges {
   source?: Source
   /** Set if the source is not expected to name TTLs, so that --leases renew is not suggested. */
   lacksTtls?: boolean
+  /** Set if keys of Kubernetes go to a cluster that no API server uses yet, which is safe. */
+  movesKubernetes?: boolean
   /** Set if the plan renames keys, so that its undo treats both names of a key as one. */
   move?: Move | undefined
 }
@@ -127,7 +129,9 @@ export async function executePlan(
   reportEndedLeases(ctx, endedLeaseKeys)
   await reportSkipped(ctx, plan, summary.skipped)
   reportLostLeases(ctx, summary.losingLease)
-  if (summary.kubernetesKeys) ctx.warning(formatKubernetesWarning(summary.kubernetesKeys))
+  if (summary.kubernetesKeys && !plan.movesKubernetes) {
+    ctx.warning(formatKubernetesWarning(summary.kubernetesKeys))
+  }
   const total = summary.written + summary.deleted.count
   if (flags.exitCode && total > 0) throw new CommandExit(ExitCode.conditionNotMet)
   if (flags.dryRun) {
@@ -215,7 +219,7 @@ async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSumma
     plan.overwrites !== undefined && needsConfirmation ? summary.replaced.count : 0
   const targetName = plan.destination.name
   if (deleted + overwritten === 0) {
-    if (summary.kubernetesKeys === undefined || !ctx.isInteractive) return
+    if (summary.kubernetesKeys === undefined || plan.movesKubernetes || !ctx.isInteractive) return
     return confirmAction(ctx, { action: 'bypass the Kubernetes API server', targetName })
   }
   const overwriting = `overwrite ${formatCount(overwritten, 'existing value')}`

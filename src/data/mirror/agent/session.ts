@@ -15,8 +15,7 @@ import { type KeyChange, type Mirror, ResetRequiredError, warnOfEmptySource } fr
 import { initialPosition, type Position } from '../position.js'
 import { type StoredPosition, updatePosition } from '../position-store.js'
 import { findRevisionGap } from '../revision-gap.js'
-import { checkClusters, createPosition, sampleSource } from '../source-checks.js'
-import { requireAllowed } from '../state.js'
+import { checkClusters, createPosition, rejectOtherName, sampleSource } from '../source-checks.js'
 import { BatchWriter } from './batch-writer.js'
 import { DestinationWatch } from './destination-watch.js'
 import { PositionWriter, positionChangedError } from './position-writer.js'
@@ -66,7 +65,10 @@ async function follow(
 
   if (previous) log.info('verifying the copy', { revision: stored.position.revision })
   const { revisions, isEqual } = await verifyCopy(mirror, stored, monitor).catch((error) => {
-    if (previous?.position.agentId !== deps.owner.agentId) rejectOtherName(mirror, stored, error)
+    // A new agent with the wrong source fails without stopping the mirror.
+    if (previous?.position.agentId !== deps.owner.agentId) {
+      rejectOtherName(mirror, error, { action: 'follow', position: stored.position })
+    }
     throw error
   })
   writer.markVerified()
@@ -82,16 +84,6 @@ async function follow(
   await monitor.sample()
   log.info('following the source', { 'after-revision': revision })
   for (;;) await batchWriter.writeRevisions(await feed.take())
-}
-
-/**
- * Clusters can have equal IDs. If the copy does not match a source that has another name than the
- * recorded one, a new agent therefore fails without stopping the mirror.
- */
-function rejectOtherName(mirror: Mirror, { position }: StoredPosition, error: unknown): void {
-  if (!(error instanceof ResetRequiredError) || error.stopCause === 'foreignWrite') return
-  if (mirror.sourceName === position.source) return
-  requireAllowed('follow', { position, finding: { reason: error.message }, hasOtherName: true })
 }
 
 async function warnOfRevisionGap(mirror: Mirror, sourceRevision: number): Promise<void> {

@@ -216,6 +216,8 @@ test('the keys of Kubernetes need a destination that is compacted beyond the sou
   expect(await mirror('promote /registry')).toMatch(/^7 .*not compacted beyond revision 6/)
   await destination.connection.kv.compact({ revision: '7' })
   expect(await mirror('promote /registry')).toMatch(/^0 1 key is identical/)
+  await source.put('/registry/pods/q')
+  expect(await mirror('reset /registry --yes')).toMatch(/^0 1 written/)
 })
 
 test('the advice for a stop of an unknown cause begins with the command that keeps the copy', async () => {
