@@ -7,6 +7,17 @@
 // A restore always covers every member that remains, with one file, one token and one revision. A
 // member that is restored alone would be a second cluster, and two plans that are mixed give
 // different cluster IDs, so at most one of them reaches a quorum.
+
+// `planRecovery` decides how a cluster recovers from the failure of a member, without I/O.
+//
+//     the other members have a leader      replaceMember    this member joins again, empty
+//     they respond, but refuse the client  queryAgain       with the settings that they need
+//     they have none, or lack its writes   collectMembers   until every member's data is compared
+//                                          restoreCluster   all members, from the best source
+//
+// A restore always covers every member that remains, with one file, one token and one revision. A
+// member that is restored alone would be a second cluster, and two plans that are mixed give
+// different cluster IDs, so at most one of them reaches a quorum.
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import { startRevisionAt } from '../snapshot/member/start-revision.js'
@@ -21,11 +32,14 @@ export interface MemberSituation {
    *     running      it responds, but does not tell this client whether it has a leader
    *     leaderless   it responds, and has no leader
    *     serving      it responds, and has a leader
+   *     separate     a member of another cluster responds at its URL
    *     unknown      no file has its client URL
    */
-  readonly state: 'stopped' | 'running' | 'leaderless' | 'serving' | 'unknown'
+  readonly state: 'stopped' | 'running' | 'leaderless' | 'serving' | 'separate' | 'unknown'
   /** The revision that it has reported. */
   readonly revision?: number | undefined
+  /** Whether it has the newest put of the checked member, if that could be determined. */
+  readonly hasLastPut?: boolean | undefined
   /** Whether its files were read, or the operator has given up its machine. */
   readonly data: 'read' | 'lost' | 'notRead'
 }
@@ -50,7 +64,13 @@ export interface NewCluster {
 }
 
 export type RecoveryPlan =
-  | { readonly kind: 'replaceMember'; readonly member: MemberRecord | undefined }
+  | {
+      readonly kind: 'replaceMember'
+      readonly member: MemberRecord | undefined
+      /** Whether the others are known to have the writes of this member. */
+      readonly isVerified: boolean
+    }
+  | { readonly kind: 'queryAgain' }
   | {
       readonly kind: 'collectMembers'
       readonly others: readonly MemberSituation[]
@@ -58,14 +78,15 @@ export type RecoveryPlan =
       readonly missing: readonly MemberRecord[]
       /** The members whose start would give the others a quorum. It is empty if none would. */
       readonly toStart: readonly MemberRecord[]
-      /** Set if the others have a leader, but lack writes that a source has. */
-      readonly behind?: { readonly revision: number; readonly sourceRevision: number }
+      /** Whether the others have a leader, but lack writes that a source has. */
+      readonly isBehind: boolean
     }
   | {
       readonly kind: 'restoreCluster'
       /** The best source comes first. The list is empty if none has any data. */
       readonly sources: readonly RankedSource[]
       readonly cluster: NewCluster
+      readonly isBehind: boolean
     }
 
 export function planRecovery(situation: RecoverySituation): RecoveryPlan {
@@ -75,11 +96,17 @@ export function planRecovery(situation: RecoverySituation): RecoveryPlan {
   const needed = quorumSize(voters.length)
   const running = others.filter(({ state }) => state === 'serving' || state === 'running')
   const hasQuorum = running.length >= needed
-  const behind = hasQuorum ? findLostWrites(running, sources) : undefined
-  if (hasQuorum && behind === undefined)
-    return { kind: 'replaceMember', member: local ?? findOnlyStopped(members) }
+  if (hasQuorum && running.every(({ state }) => state === 'running')) return { kind: 'queryAgain' }
+  const isBehind = hasQuorum && lacksWrites(running, sources)
+  if (hasQuorum && !isBehind) {
+    const isVerified = running.some(({ hasLastPut }) => hasLastPut)
+    return { kind: 'replaceMember', member: local ?? findOnlyStopped(members), isVerified }
+  }
 
-  const missing = others.filter(({ record, data }) => data === 'notRead' && hasStarted(record))
+  // The members that are behind have another history, so their data cannot be compared.
+  const missing = others.filter(
+    (it) => it.data === 'notRead' && hasStarted(it.record) && !(isBehind && running.includes(it)),
+  )
   if (missing.length === 0) {
     const highestRevision = Math.max(
       0,
@@ -87,7 +114,11 @@ export function planRecovery(situation: RecoverySituation): RecoveryPlan {
       ...members.map(({ revision = 0 }) => revision),
     )
     const cluster = planCluster({ ...situation, highestRevision })
-    return { kind: 'restoreCluster', sources: rankSources(sources), cluster }
+    // The backup may have followed the other history too.
+    const comparable = sources.map((it) =>
+      isBehind && it.kind === 'backup' ? { ...it, isOfCluster: false } : it,
+    )
+    return { kind: 'restoreCluster', sources: rankSources(comparable), cluster, isBehind }
   }
   const remaining = others.filter(({ data }) => data !== 'lost')
   const canHaveQuorum = !hasQuorum && remaining.length >= needed
@@ -97,7 +128,7 @@ export function planRecovery(situation: RecoverySituation): RecoveryPlan {
     others,
     missing: missing.map(({ record }) => record),
     toStart: canHaveQuorum ? absent.map(({ record }) => record) : [],
-    ...(behind && { behind }),
+    isBehind,
   }
 }
 
@@ -129,12 +160,11 @@ const hasStarted = ({ name, peerUrls }: MemberRecord): boolean =>
  * A quorum has every committed write, unless its members have lost their data and started again as
  * a new cluster. That cluster has the old ID if it has the old token.
  */
-function findLostWrites(running: readonly MemberSituation[], sources: readonly RecoverySource[]) {
-  const revisions = running.flatMap(({ revision }) => revision ?? [])
-  if (revisions.length === 0) return undefined
-  const revision = Math.max(...revisions)
-  const sourceRevision = Math.max(0, ...sources.map(verifiedRevisionOf))
-  return sourceRevision > revision ? { revision, sourceRevision } : undefined
+function lacksWrites(running: readonly MemberSituation[], sources: readonly RecoverySource[]) {
+  const answers = running.map(({ hasLastPut }) => hasLastPut)
+  if (answers.includes(false) && !answers.includes(true)) return true
+  const revision = Math.max(...running.flatMap(({ revision }) => revision ?? []))
+  return sources.some((source) => verifiedRevisionOf(source) > revision)
 }
 
 /** Returns a revision that the member's cluster has certainly committed. */

@@ -11,10 +11,11 @@ import { diagnose } from '../../connection/diagnosis/diagnosis.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { MemberRecord } from '../../storage/schema.js'
+import { findPut } from './find-put.js'
 import type { MemberSituation } from './plan.js'
 import type { ReadMembers } from './read-members.js'
 
-type StoredCluster = Pick<ReadMembers, 'members' | 'local' | 'clusterId'>
+type StoredCluster = Pick<ReadMembers, 'members' | 'local' | 'clusterId' | 'lastPut'>
 
 export interface QueriedCluster {
   readonly members: readonly Omit<MemberSituation, 'data'>[]
@@ -28,7 +29,9 @@ export async function queryCluster(
   givenEndpoints: readonly string[],
   deps: StatusQueryDeps,
 ): Promise<QueriedCluster> {
-  const query = cachedQuery(givenEndpoints, deps)
+  const depsOf = (endpoint: string): StatusQueryDeps =>
+    givenEndpoints.includes(endpoint) ? deps : withoutCredentials(deps)
+  const query = cachedQuery(depsOf)
   const urlsOf = (members: readonly MemberRecord[], local: MemberRecord | undefined): string[] =>
     members.filter(({ id }) => id !== local?.id).flatMap(({ clientUrls }) => clientUrls)
   const firstUrls = [...givenEndpoints, ...urlsOf(stored.members, stored.local)]
@@ -38,7 +41,10 @@ export async function queryCluster(
   // restored without it, which changes all IDs.
   const hasOwnUrl = (urls: readonly string[]): boolean =>
     urls.some((url) => stored.local?.peerUrls.includes(url))
+  // Files that name no cluster are taken to be of the one that the operator has named.
+  const isAnonymous = stored.clusterId === undefined && stored.members.length === 0
   const isRelated = ({ result, members }: EndpointView): boolean =>
+    (isAnonymous && result !== undefined) ||
     result?.status.header?.cluster_id === `${stored.clusterId}` ||
     members.some(({ ID, peerURLs }) => hasOwnUrl(peerURLs) || isListed(ID, stored.members))
   const current = firstViews
@@ -56,7 +62,18 @@ export async function queryCluster(
     )
     if (view === undefined) return { record, state: stateWithoutStatus(advertised) }
     const revision = Number(view.result?.status.header?.revision ?? 0)
-    return { record, state: hasLeader(view) ? 'serving' : 'leaderless', revision }
+    if (!hasLeader(view)) return { record, state: 'leaderless', revision }
+    const { endpoint } = view
+    const hasLastPut = stored.lastPut && (await findPut(stored.lastPut, endpoint, depsOf(endpoint)))
+    // A restored cluster has only the writes of its snapshot, unless the put shows otherwise.
+    const id = view.result?.status.header?.cluster_id
+    const isRestored = stored.clusterId !== undefined && id !== `${stored.clusterId}`
+    return {
+      record,
+      state: 'serving',
+      revision,
+      hasLastPut: isRestored ? hasLastPut === true : hasLastPut,
+    }
   }
   const hosts = members.flatMap(({ clientUrls }) => clientUrls.map(withoutScheme))
   return {
@@ -69,19 +86,17 @@ export async function queryCluster(
 }
 
 /** A URL from a file gets no password and no token, because the operator has not named it. */
+const withoutCredentials = (deps: StatusQueryDeps): StatusQueryDeps => ({
+  ...deps,
+  open: (overrides) => deps.open({ ...overrides, user: undefined, token: undefined }),
+})
+
 function cachedQuery(
-  givenEndpoints: readonly string[],
-  deps: StatusQueryDeps,
+  depsOf: (endpoint: string) => StatusQueryDeps,
 ): (endpoint: string) => Promise<EndpointView> {
-  const anonymous: StatusQueryDeps = {
-    ...deps,
-    open: (overrides) => deps.open({ ...overrides, user: undefined, token: undefined }),
-  }
   const views = new Map<string, Promise<EndpointView>>()
   return (endpoint) => {
-    const view =
-      views.get(endpoint) ??
-      queryEndpoint(endpoint, givenEndpoints.includes(endpoint) ? deps : anonymous)
+    const view = views.get(endpoint) ?? queryEndpoint(endpoint, depsOf(endpoint))
     views.set(endpoint, view)
     return view
   }
@@ -103,6 +118,7 @@ function isSuccessor({ result, members }: EndpointView, stored: StoredCluster) {
 /** A member that rejects this client's certificate or requires a login is not down. */
 function stateWithoutStatus(views: readonly EndpointView[]): MemberSituation['state'] {
   if (views.length === 0) return 'unknown'
+  if (views.some(({ result }) => result !== undefined)) return 'separate'
   const errors = views.map(({ error }) => error)
   if (errors.some((it) => it instanceof LoginTimeoutError && !it.hasLeader)) return 'leaderless'
   const isRejection = (error: unknown): boolean =>

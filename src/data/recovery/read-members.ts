@@ -4,7 +4,9 @@ import path from 'node:path'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import { assessSalvage, type SalvageAssessment, type SalvageDeps } from '../salvage/salvage.js'
+import { haveOtherHistories, type SampledPut } from '../salvage/sample.js'
 import { SnapshotError } from '../snapshot/errors.js'
+import { isEmptyDataDir } from '../snapshot/wal/member-records.js'
 import { isComplete, type MemberSource, type RecoverySource, rankSources } from './sources.js'
 
 /** The directories are not those of one cluster, or not those of the named members. */
@@ -26,6 +28,8 @@ export interface ReadMembers {
   readonly local: MemberRecord | undefined
   readonly clusterId: bigint | undefined
   readonly sources: readonly MemberSource[]
+  /** The newest put of the first directory that is known to be committed. */
+  readonly lastPut: SampledPut | undefined
   /** The directory with the newest log. It is undefined if none has a log. */
   readonly newestLog: MemberDirectory | undefined
 }
@@ -79,7 +83,15 @@ export async function readMembers(
     withAttributes(member, lists.flat()),
   )
   const newestLog = newest.assessment.log.lastIndex > 0 ? newest : undefined
-  return { members, local: ownerOf(first), clusterId, sources: toSources(usable), newestLog }
+  const lastPut = first.assessment.sample.at(-1)
+  return {
+    members,
+    local: ownerOf(first),
+    clusterId,
+    sources: toSources(usable),
+    lastPut,
+    newestLog,
+  }
 }
 
 /**
@@ -137,9 +149,7 @@ async function isEmptyCopy({ name, path: dir }: MemberDirectory, { files }: Salv
         'or create it empty if that member has lost its files',
     )
   }
-  const names = (await files.list(dir)).filter((it) => it !== 'lost+found')
-  // A member that was set aside or replaced keeps its old files under a name with this prefix.
-  return names.every((it) => it.startsWith('member.'))
+  return isEmptyDataDir(dir, files)
 }
 
 function checkSameCluster(
@@ -160,6 +170,14 @@ function checkSameCluster(
         'restored, complete that restore on the other members, and otherwise check the copy',
     )
   }
+  const diverged = earlier.find((it) => haveOtherHistories(it.assessment.sample, assessment.sample))
+  if (diverged !== undefined) {
+    throw new WrongDirectoryError(
+      `${dir} and ${diverged.path} have different writes at the same revisions, so a member has ` +
+        'started again without its data; run this command on a member with the right data, and ' +
+        'give an empty directory for each member with the wrong data',
+    )
+  }
 }
 
 /** Damaged files can have a member's ID without its name or its URLs. */
@@ -176,9 +194,17 @@ function withAttributes(member: MemberRecord, all: readonly MemberRecord[]): Mem
 const toSources = (readings: readonly Reading[]): MemberSource[] =>
   readings
     .filter(({ assessment }) => assessment.hasData)
-    .map(({ name, path, walDir, walOwner, assessment: { revision, keyCount, losses, log } }) => ({
-      kind: 'member',
-      name: name ?? path,
-      ...{ path, walDir, walOwner, revision, keyCount, losses },
-      uncommittedCount: log.uncommittedCount,
-    }))
+    .map(
+      ({
+        name,
+        path,
+        walDir,
+        walOwner,
+        assessment: { revision, appliedIndex, keyCount, losses, log },
+      }) => ({
+        kind: 'member',
+        name: name ?? path,
+        ...{ path, walDir, walOwner, revision, appliedIndex, keyCount, losses },
+        uncommittedCount: log.uncommittedCount,
+      }),
+    )

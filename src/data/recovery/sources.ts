@@ -22,6 +22,8 @@ export interface MemberSource {
   /** The number of replayed entries that the member does not know to be committed. */
   readonly uncommittedCount: number
   readonly revision: number
+  /** The last log entry that it reflects. Changes of users and leases have no revision. */
+  readonly appliedIndex: number
   readonly keyCount: number
   readonly losses: Losses
 }
@@ -51,19 +53,26 @@ export interface RankedSource {
    * It is undefined for a backup that may be of another cluster.
    */
   readonly lostRevisions: readonly RevisionRange[] | undefined
+  /** Whether it is a member's, and another one reflects later log entries. */
+  readonly lacksEntries: boolean
 }
 
 /** Orders the sources so that the one that loses least comes first. */
 export function rankSources(sources: readonly RecoverySource[]): RankedSource[] {
   const end = Math.max(...sources.filter(isComparable).map(({ revision }) => revision))
+  const lastIndex = Math.max(...sources.map(indexOf))
   const ranked = sources.map((source) => {
-    if (!isComparable(source)) return { source, lostRevisions: undefined }
+    const lacksEntries = source.kind === 'member' && source.appliedIndex < lastIndex
+    if (!isComparable(source)) return { source, lostRevisions: undefined, lacksEntries }
     const own = source.kind === 'member' ? source.losses.revisions : []
     const all = mergeRanges([...own, rangeAfter(source.revision)])
-    return { source, lostRevisions: clipRanges(all, { from: 1, to: end }) }
+    return { source, lostRevisions: clipRanges(all, { from: 1, to: end }), lacksEntries }
   })
   const sorted = ranked.toSorted(
-    (a, b) => countLost(a) - countLost(b) || tieRank(a.source) - tieRank(b.source),
+    (a, b) =>
+      countLost(a) - countLost(b) ||
+      tieRank(a.source) - tieRank(b.source) ||
+      indexOf(b.source) - indexOf(a.source),
   )
   // A combination of two members' files is of interest only if it is better than each alone.
   return sorted.filter(
@@ -72,8 +81,11 @@ export function rankSources(sources: readonly RecoverySource[]): RankedSource[] 
 }
 
 /** Returns whether nothing is known or suspected to be missing from the source. */
-export const isComplete = ({ source, lostRevisions }: RankedSource): boolean =>
-  source.kind === 'member' && isExact(source.losses) && lostRevisions?.length === 0
+export const isComplete = ({ source, lostRevisions, lacksEntries }: RankedSource): boolean =>
+  source.kind === 'member' && isExact(source.losses) && lostRevisions?.length === 0 && !lacksEntries
+
+const indexOf = (source: RecoverySource): number =>
+  source.kind === 'member' ? source.appliedIndex : 0
 
 const isComparable = (source: RecoverySource): boolean =>
   source.kind === 'member' || source.isOfCluster

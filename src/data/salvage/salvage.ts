@@ -17,13 +17,14 @@ import type { FileHandle, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
 import { SnapshotError } from '../snapshot/errors.js'
 import { unpackSnapshot } from '../snapshot/file/compressed.js'
-import { findStoppedDatabase } from '../snapshot/wal/member-records.js'
+import { findDatabaseOfDamaged } from '../snapshot/wal/member-records.js'
 import { storeBytesMax } from './database/leaf-store.js'
 import type { Evidence, Recovery } from './evidence.js'
 import { gatherEvidence } from './gather-evidence.js'
 import type { MemberCluster } from './log/cluster.js'
 import { recoverFile, recoverMember } from './recover.js'
 import { isExact, type SalvageReport } from './report.js'
+import { type SampledPut, samplePuts } from './sample.js'
 import { readStoredMembers } from './settings/stored-members.js'
 import { checkPaths, type SalvageSource } from './source-paths.js'
 import { makeRestorable, writeRecovery } from './write-snapshot.js'
@@ -73,6 +74,10 @@ export interface SalvageAssessment
   extends Pick<SalvageReport, 'revision' | 'keyCount' | 'losses' | 'cluster'> {
   /** False if the salvage would save nothing. */
   readonly hasData: boolean
+  /** The last log entry that the state reflects. */
+  readonly appliedIndex: number
+  /** Some of the puts that are known to be committed, in order. */
+  readonly sample: readonly SampledPut[]
   readonly log: {
     readonly clusterId: bigint | undefined
     readonly memberId: bigint | undefined
@@ -92,10 +97,12 @@ export async function assessSalvage(
   const job = { source, isMember, tempFile }
   return withRecovery(job, { ...deps, files: cancelable(deps) }, async (result) => {
     const { recovery, cluster, uncommittedCount } = result
-    const { revision, keyCount, losses } = recovery
+    const { revision, keyCount, losses, appliedIndex } = recovery
+    const sample = await samplePuts(recovery, revision - uncommittedCount, result.evidence.store)
     const { clusterId, memberId, lastTerm, log } = result.evidence.survey
     const position = { clusterId, memberId, lastTerm, lastIndex: log.lastIndex, uncommittedCount }
-    return { revision, keyCount, losses, cluster, hasData: hasData(recovery), log: position }
+    const state = { revision, keyCount, losses, appliedIndex, sample }
+    return { ...state, cluster, hasData: hasData(recovery), log: position }
   })
 }
 
@@ -114,7 +121,9 @@ async function withRecovery<T>(
   { files, random, signal }: SalvageDeps,
   use: (result: RecoveryResult) => Promise<T>,
 ): Promise<T> {
-  const file = isMember ? await findStoppedDatabase(source.path, files, source.walDir) : source.path
+  const file = isMember
+    ? await findDatabaseOfDamaged(source.path, files, source.walDir)
+    : source.path
   const walDir = source.walDir ?? (isMember ? `${source.path}/member/wal` : undefined)
   await using unpacked = await unpackSnapshot(file, { files, signal })
   await using temp = await createTempFile(tempFile, files)

@@ -16,7 +16,15 @@ function member(number: number, state: MemberSituation['state'], rest = {}, reco
 
 const files = (name: string, revision: number, lost: [number, number][] = [], rest = {}) =>
   ({
-    ...{ kind: 'member', name, path: name, revision, keyCount: 1, uncommittedCount: 0 },
+    ...{
+      kind: 'member',
+      name,
+      path: name,
+      revision,
+      appliedIndex: 0,
+      keyCount: 1,
+      uncommittedCount: 0,
+    },
     losses: { revisions: lost.map(([from, to]) => ({ from, to })), auth: false, leases: false },
     ...rest,
   }) as RecoverySource
@@ -42,14 +50,36 @@ describe('the plan', () => {
 
   test('does not replace a member that has committed writes which the others lack', () => {
     const others = [2, 3].map((number) => member(number, 'serving', { revision: 40 }))
-    expect(plan(others)).toMatchObject({
-      kind: 'collectMembers',
-      behind: { revision: 40, sourceRevision: 100 },
-    })
+    expect(plan(others)).toMatchObject({ kind: 'restoreCluster', isBehind: true })
     expect(plan(others, [files('m1', 100, [], { uncommittedCount: 60 })]).kind).toBe(
       'replaceMember',
     )
     expect(plan(others, [files('m1', 100, [[41, open]])]).kind).toBe('replaceMember')
+  })
+
+  test.for([
+    [true, { kind: 'replaceMember', isVerified: true }],
+    [undefined, { kind: 'replaceMember', isVerified: false }],
+    [false, { kind: 'restoreCluster', isBehind: true }],
+  ] as const)(
+    'asks whether a higher revision includes the last put: %s',
+    ([hasLastPut, expected]) => {
+      const others = [2, 3].map((number) =>
+        member(number, 'serving', { revision: 500, hasLastPut }),
+      )
+      expect(plan(others)).toMatchObject(expected)
+    },
+  )
+
+  test('does not prefer a backup that may have the history of an empty cluster', () => {
+    const others = [2, 3].map((n) => member(n, 'serving', { revision: 500, hasLastPut: false }))
+    expect(plan(others, [backup(500), files('m1', 100)])).toMatchObject({
+      sources: [{ source: { name: 'm1' } }, { lostRevisions: undefined }],
+    })
+  })
+
+  test('decides nothing if the others refuse this client', () => {
+    expect(plan([member(2, 'running'), member(3, 'running')]).kind).toBe('queryAgain')
   })
 
   test('restores nothing while the data of a member has not been compared', () => {

@@ -6,6 +6,7 @@ import { fileKindOf } from '../../../data/backup/store/file-names.js'
 import { examineMember } from '../../../data/examination/examine-member.js'
 import { isBackup } from '../../../data/keyspace/backups/backup-source.js'
 import { inspectSnapshot } from '../../../data/snapshot/checks/examine.js'
+import { isEmptyDataDir } from '../../../data/snapshot/wal/member-records.js'
 import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
@@ -24,13 +25,16 @@ import { checkMemberUpgrade, checkSnapshotUpgrade } from './upgrade-problems.js'
 export async function checkFiles(ctx: CommandContext, paths: CheckedPaths): Promise<FileFinding[]> {
   const { files } = ctx
   const { path, walDir } = paths
-  if (walDir !== undefined && !(await files.exists(`${path}/member`))) {
-    throw new UsageError('--wal-dir needs --from with a data directory')
-  }
-  if (asksForRecovery(paths) && !(await files.exists(`${path}/member`)))
+  const isDirectory = (await files.stat(path))?.isDirectory === true
+  if (
+    isDirectory &&
+    ((await files.exists(`${path}/member`)) || (await isEmptyDataDir(path, files)))
+  )
+    return checkDataDir(ctx, paths)
+  if (walDir !== undefined) throw new UsageError('--wal-dir needs --from with a data directory')
+  if (asksForRecovery(paths))
     throw new UsageError('--member-dir and --lost need --from with a data directory')
   if (await isBackup(path, files)) return checkBackup(ctx, paths)
-  const isDirectory = (await files.stat(path))?.isDirectory === true
   return isDirectory ? checkDataDir(ctx, paths) : checkSnapshot(ctx, paths)
 }
 

@@ -34,6 +34,8 @@ export function formatPlan(plan: RecoveryPlan, facts: PlanFacts): string {
   switch (plan.kind) {
     case 'replaceMember':
       return formatReplacement(plan, facts).join('\n')
+    case 'queryAgain':
+      return formatQuery(facts).join('\n')
     case 'collectMembers':
       return formatCollection(plan, facts).join('\n')
     case 'restoreCluster':
@@ -41,12 +43,16 @@ export function formatPlan(plan: RecoveryPlan, facts: PlanFacts): string {
   }
 }
 
-function formatReplacement({ member }: PlanOf<'replaceMember'>, facts: PlanFacts): string[] {
-  const running = facts.situation.members
+const runningOf = ({ situation }: PlanFacts): MemberRecord[] =>
+  situation.members
     .filter(({ state }) => state === 'serving' || state === 'running')
     .map(({ record }) => record)
+
+function formatReplacement(plan: PlanOf<'replaceMember'>, facts: PlanFacts): string[] {
+  const { member, isVerified } = plan
+  const running = runningOf(facts)
   return [
-    `the cluster runs on ${listMembers(running)}, so no write is lost`,
+    `the cluster runs on ${listMembers(running)}${isVerified ? ', so no write is lost' : ''}`,
     `replace this member${member ? '' : ', with NAME set to its name'}; ` +
       'the command keeps its old files, and prints how to start it:',
     `  ${formatAt(running, replaceArgs(member, facts.paths), facts)}`,
@@ -62,40 +68,55 @@ export const replaceArgs = (
   ...dirArgs(path.resolve(dataDir), walDir && path.resolve(walDir)),
 ]
 
+function formatQuery(facts: PlanFacts): string[] {
+  const running = runningOf(facts)
+  return [
+    `${listMembers(running)} respond, but refuse this client, so their data cannot be checked`,
+    'run this command with --cacert, --cert and --key, or with --user, as the cluster requires:',
+    `  ${formatAt(running, doctorArgs(facts.paths), facts)}`,
+  ]
+}
+
+const doctorArgs = ({ path: dataDir, walDir, copies = [], lost = [] }: CheckedPaths): string[] => [
+  ...['doctor', '--from', path.resolve(dataDir)],
+  ...(walDir === undefined ? [] : ['--wal-dir', path.resolve(walDir)]),
+  ...copies.flatMap((copy) => ['--member-dir', `${copy.name}=${copy.path}`]),
+  ...lost.flatMap((name) => ['--lost', name]),
+]
+
+/** Only the operator can know which of two histories is the right one. */
+function formatOtherHistory(facts: PlanFacts): string[] {
+  const running = runningOf(facts)
+  return [
+    `the cluster runs on ${listMembers(running)}, but may lack writes that this member has, ` +
+      'because it was restored, or has started again without its data',
+    'if its data is the right one, replace this member:',
+    `  ${formatAt(running, replaceArgs(facts.situation.local, facts.paths), facts)}`,
+    'otherwise, follow these steps, which discard what the cluster has written since',
+  ]
+}
+
 function formatCollection(plan: PlanOf<'collectMembers'>, facts: PlanFacts): string[] {
-  const { others, missing, toStart, behind } = plan
+  const { others, missing, toStart, isBehind } = plan
   const { paths, situation, ctx } = facts
-  const { walDir, copies = [], lost = [] } = paths
+  const { walDir, copies = [] } = paths
   const added = missing.map((member) => {
     const name = labelOf(member)
     return { name, path: `${name.replace(/[^\w.-]/g, '_')}-${stampOf(situation)}.etcd` }
   })
-  const args = [
-    ...['doctor', '--from', path.resolve(paths.path)],
-    ...(walDir === undefined ? [] : ['--wal-dir', path.resolve(walDir)]),
-    ...[...copies, ...added].flatMap((copy) => ['--member-dir', `${copy.name}=${copy.path}`]),
-    ...lost.flatMap((name) => ['--lost', name]),
-  ]
+  const args = doctorArgs({ ...paths, copies: [...copies, ...added] })
   const hasCluster = facts.hasGivenEndpoint || ctx.settings.context !== undefined
-  const running = others.filter(({ state }) => state !== 'stopped').map(({ record }) => record)
-  const situationLines = behind
-    ? [
-        `the cluster runs at revision ${behind.revision}, but this member had reached revision ` +
-          `${behind.sourceRevision}, so the others were restored or started without their data`,
-        'if their data is the right one, replace this member:',
-        `  ${formatAt(running, replaceArgs(situation.local, paths), facts)}`,
-      ]
-    : [
-        `the other members have no quorum: ${others.map(describeState).join('; ')}`,
-        ...(toStart.length === 0
-          ? []
-          : [`start ${listMembers(toStart)} if you can, and run this command again`]),
-      ]
-  const isConditional = behind !== undefined || toStart.length > 0
+  const alternatives = [
+    others.some(({ state }) => state === 'separate') &&
+      'if that cluster is the recovered one, add this member to it, empty, with `member add`',
+    toStart.length > 0 && `start ${listMembers(toStart)} if you can, and run this command again`,
+  ].filter((line) => typeof line === 'string')
+  const noQuorum = `the other members have no quorum: ${others.map(describeState).join('; ')}`
+  const condition = alternatives.length > 0 && !isBehind ? 'otherwise, ' : ''
   return [
-    ...situationLines,
-    `${isConditional ? 'otherwise, ' : ''}all members must be restored from the one that has ` +
-      'the most data; do this on one machine only:',
+    ...(isBehind ? formatOtherHistory(facts) : [noQuorum, ...alternatives]),
+    `${condition}all members must be restored from the one that has the most data; ` +
+      'do this on one machine only:',
     ...numbered([
       [`stop etcd on ${listMembers(missing)}`],
       [
@@ -117,13 +138,15 @@ const stateTexts = {
   running: 'responds',
   serving: 'responds',
   leaderless: 'has no leader',
+  separate: 'runs in another cluster',
   unknown: 'was not asked, because its URL is not known (add --endpoints)',
 } as const
 
 const describeState = ({ record, state }: RecoverySituation['members'][number]): string =>
   `${labelOf(record)} ${stateTexts[state]}`
 
-function formatRestore({ sources, cluster }: PlanOf<'restoreCluster'>, facts: PlanFacts): string[] {
+function formatRestore(plan: PlanOf<'restoreCluster'>, facts: PlanFacts): string[] {
+  const { sources, cluster, isBehind } = plan
   const { ctx, paths, situation, outputDir, backupProblem } = facts
   const [best] = sources
   const target = path.join(outputDir, `recovery-${stampOf(situation)}.db`)
@@ -135,6 +158,8 @@ function formatRestore({ sources, cluster }: PlanOf<'restoreCluster'>, facts: Pl
   const stopped = situation.members.filter(({ data }) => data !== 'lost').map((it) => it.record)
   const canCheck = facts.hasGivenEndpoint || members?.some((it) => it.clientUrls.length > 0)
   return [
+    ...(isBehind ? formatOtherHistory(facts) : []),
+    ...(situation.members.length === 0 ? unknownClusterLines : []),
     describeChoice(sources),
     ...[...sources.map(describeSource), ...(backupProblem ? [backupProblem] : [])].map(
       (line) => `- ${line}`,
@@ -164,6 +189,12 @@ function formatRestore({ sources, cluster }: PlanOf<'restoreCluster'>, facts: Pl
   ]
 }
 
+const unknownClusterLines = [
+  'these files do not name their cluster; if other members run, add their --endpoints',
+  'if another member has its data directory, run this command on that one instead',
+  'follow the steps below only if no member has any data',
+]
+
 function describeChoice(sources: readonly RankedSource[]): string {
   const [best] = sources
   if (best === undefined) return 'no key could be read, so the cluster needs an earlier snapshot'
@@ -180,7 +211,7 @@ function nameOf(source: RecoverySource): string {
   return `the database of ${name} and the WAL of ${source.walOwner}`
 }
 
-function describeSource({ source, lostRevisions }: RankedSource): string {
+function describeSource({ source, lostRevisions, lacksEntries }: RankedSource): string {
   const detail =
     source.kind === 'backup' ? formatLocalTime(source.timeMs) : formatCount(source.keyCount, 'key')
   const state = `${nameOf(source)}: revision ${source.revision}, ${detail}`
@@ -190,6 +221,7 @@ function describeSource({ source, lostRevisions }: RankedSource): string {
   const parts = [
     lostRevisions.length > 0 && `${verb} revisions ${formatRanges(lostRevisions)}`,
     losses?.revisions.at(-1)?.to === Number.POSITIVE_INFINITY && 'may lack later writes',
+    lacksEntries && lostRevisions.length === 0 && 'may lack later changes of users and leases',
     losses?.auth && 'may lack users and roles',
     losses?.leases && 'may lack leases',
     losses?.v2Keys && 'lacks the keys of the v2 API',

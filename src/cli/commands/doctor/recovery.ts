@@ -37,12 +37,12 @@ export async function planMemberRecovery(
     return { stored, backup, sources: [...single, ...combined] }
   })
   // The members are queried last, so that no source is newer than a cluster that works.
+  const names = copies.map(({ name }) => name)
   const { members, local, hasGivenEndpoint } = await queryCluster(
-    stored,
+    { ...stored, local: stored.local ?? findOnlyUnnamed(stored.members, [...names, ...lost]) },
     hasNamedCluster(ctx) ? await ctx.endpoints() : [],
     { open: ctx.connect, clock: ctx.clock, timeoutMs },
   )
-  const names = copies.map(({ name }) => name)
   checkNames([...names, ...lost], [...stored.members, ...members.map(({ record }) => record)])
   const dataOf = (record: MemberRecord): MemberSituation['data'] => {
     if (lost.some((name) => isNamed(record, name))) return 'lost'
@@ -92,7 +92,7 @@ async function readContextBackup(
   ctx: CommandContext,
   stored: ReadMembers,
 ): Promise<{ source?: BackupSource; problem?: string }> {
-  const location = ctx.settings.context?.backupLocation
+  const location = (ctx.settings.context ?? ctx.settings.guardContext)?.backupLocation
   if (location === undefined) return {}
   try {
     const source = await readBackupSource(location, stored, ctx)
@@ -104,6 +104,12 @@ async function readContextBackup(
 
 const isNamed = ({ id, name, peerUrls }: MemberRecord, text: string): boolean =>
   [name, id.toString(16), ...peerUrls].includes(text)
+
+/** Files without a WAL do not name their member, but the operator names only the others. */
+function findOnlyUnnamed(members: readonly MemberRecord[], names: readonly string[]) {
+  const unnamed = members.filter((member) => !names.some((name) => isNamed(member, name)))
+  return unnamed.length === 1 ? unnamed[0] : undefined
+}
 
 function checkNames(names: readonly string[], members: readonly MemberRecord[]): void {
   const unknown = names.find((name) => !members.some((member) => isNamed(member, name)))

@@ -4,6 +4,7 @@ import path from 'node:path'
 import { readOldMember } from '../../../data/snapshot/replace/old-member.js'
 import { checkCanSetAside, setMemberAside } from '../../../data/snapshot/replace/replace.js'
 import type { MemberDirs } from '../../../data/snapshot/replace/replacement.js'
+import type { Files } from '../../../platform/files.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import type { CommandContext } from '../../framework/command.js'
 import { confirmingStopped } from '../defrag/offline.js'
@@ -25,15 +26,24 @@ export async function openOldDirectory(
     await checkCanSetAside(dirs, { files, clock, assumesStopped })
     return { files, clock, assumesStopped }
   })
-  const snapDir = path.join(dirs.dataDir, 'member', 'snap')
-  const walDir = dirs.walDir ?? path.join(dirs.dataDir, 'member', 'wal')
-  const { cluster } = await readOldMember({ snapDir, walDir }, files)
   return {
     ...dirs,
-    owner: cluster?.localRecord,
+    owner: await findOwner(dirs, files),
     async setAside() {
       for (const keptPath of await setMemberAside(dirs, deps))
         ctx.writeStderr(`the old files are kept in ${keptPath}\n`)
     },
   }
+}
+
+/** After an earlier run, the files are in the newest dated folder. */
+async function findOwner({ dataDir, walDir }: MemberDirs, files: Files) {
+  const kept = (await files.list(dataDir)).filter((name) => /^member\.\d/.test(name)).sort()
+  for (const name of ['member', ...kept.slice(-1)]) {
+    const snapDir = path.join(dataDir, name, 'snap')
+    const ownWalDir = name === 'member' && walDir ? walDir : path.join(dataDir, name, 'wal')
+    const { cluster } = await readOldMember({ snapDir, walDir: ownWalDir }, files)
+    if (cluster?.members.length || cluster?.localRecord) return cluster.localRecord
+  }
+  return undefined
 }

@@ -70,7 +70,7 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
       await ctx.print({ kind: 'memberRemove', response: removeResponse, memberId })
     await ctx.print({ kind: 'memberAdd', response: addResponse, name, peerUrls })
   } finally {
-    const clientUrls = replacementClientUrls(oldMember, peerUrlList)
+    const clientUrls = replacementClientUrls(withStoredUrls(oldMember, directory), peerUrlList)
     const newMember = { id: addResponse.member?.ID ?? '0', name, peerUrls: peerUrlList, clientUrls }
     printNextSteps(ctx, newMember, {
       members: addResponse.members,
@@ -88,6 +88,12 @@ function findRemovedMember(id: string, directory: OldDirectory | undefined): Old
   const { name, peerUrls, clientUrls } = owner
   return { ID: id, name, peerURLs: [...peerUrls], clientURLs: [...clientUrls] }
 }
+
+/** The cluster learns the client URLs of a member only when that member starts. */
+const withStoredUrls = (member: OldMember, directory: OldDirectory | undefined): OldMember =>
+  member.clientURLs.length > 0
+    ? member
+    : { ...member, clientURLs: [...(directory?.owner?.clientUrls ?? [])] }
 
 /** A restore gives a member a new ID, so its peer URL identifies it too. */
 function checkOwner(directory: OldDirectory | undefined, member: OldMember): void {
@@ -134,8 +140,11 @@ export async function repeatNextSteps(
     `${directory ? 'the cluster was not' : 'nothing was'} changed: there is no member ${name}, ` +
       `probably because it was already replaced by the learner ${hexId} (not started yet)`,
   )
-  ctx.hint("the cluster does not know the learner's client URLs, so check them in the next command")
-  const clientUrls = replacementClientUrls(learner, peerUrls)
+  if (!owner?.clientUrls.length) {
+    const problem = "the cluster does not know the learner's client URLs"
+    ctx.hint(`${problem}, so check them in the next command`)
+  }
+  const clientUrls = replacementClientUrls(withStoredUrls(learner, directory), peerUrls)
   printNextSteps(
     ctx,
     { id, name: owner?.name || name, peerUrls, clientUrls },
@@ -164,7 +173,7 @@ function printNextSteps(
   const promoteArgs = ['member', 'promote', BigInt(newMember.id).toString(16)]
   const promoteCommand = formatSuggestedCommand(promoteArgs, ctx, cluster)
   const startStep = directory
-    ? 'start etcd with the settings above, or run this command (add TLS flags if needed)'
+    ? 'start etcd with the --initial-cluster flags of this command, or run it with your TLS flags'
     : 'start the new member with an empty data directory (add TLS flags if needed)'
   ctx.hint(`${startStep}:\n  ${startCommand}`)
   ctx.hint(`promote it once it has caught up:\n  ${promoteCommand}`)

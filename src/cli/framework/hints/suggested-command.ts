@@ -117,7 +117,8 @@ function clusterArgs(
   })
   if (target === undefined && context !== undefined)
     return ['--context', context.name, ...connectionArgs]
-  const guardArgs = guardContext?.guard ? ['--context', guardContext.name] : []
+  const isNeeded = guardContext?.guard || guardContext?.backupLocation
+  const guardArgs = guardContext && isNeeded ? ['--context', guardContext.name] : []
   // The variable names the context of another cluster, whose guards must not apply to this one.
   if (guardContext === undefined && env.TSCTL_CONTEXT) guardArgs.push('--context=')
   const endpoints = (target ?? options).endpoints.map(absoluteEndpoint).join(',')

@@ -18,7 +18,7 @@ import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
 import { unpackSnapshot } from '../file/compressed.js'
 import { openSnapshot } from '../keys/key-bucket.js'
 import type { Progress } from '../progress.js'
-import { findStoppedDatabase } from '../wal/member-records.js'
+import { findDatabaseOfDamaged } from '../wal/member-records.js'
 import { decodeRequest } from '../wal/operations.js'
 import { membersAtSnapshot, readSnapFile, type WalMember } from '../wal/wal-members.js'
 import { type SnapshotReport, verifySnapshot } from './verify.js'
@@ -88,7 +88,7 @@ export async function inspectSnapshot(
 ): Promise<SnapshotInspection> {
   const { files, walDir = `${path}/member/wal` } = options
   const isDirectory = (await files.stat(path))?.isDirectory === true
-  const file = isDirectory ? await findStoppedDatabase(path, files, walDir) : path
+  const file = isDirectory ? await findDatabaseOfDamaged(path, files, walDir) : path
   await using unpacked = await unpackSnapshot(file, options)
   const isMissing = isDirectory && !(await files.exists(file))
   const report = isMissing

@@ -174,9 +174,13 @@ interface RestorePaths {
   readonly hadDataDir: boolean
 }
 
+/** Members that start at different revisions get different cluster IDs, so they cannot mix. */
+export const clusterTokenOf = ({ initialClusterToken, startRevision }: RestoreOptions): string =>
+  startRevision === undefined ? initialClusterToken : `${initialClusterToken}@${startRevision}`
+
 export function parseInitialMembers(options: RestoreOptions): MemberRecord[] {
   try {
-    return initialMembers(options)
+    return initialMembers({ ...options, initialClusterToken: clusterTokenOf(options) })
   } catch (error) {
     if (!(error instanceof InitialClusterError)) throw error
     throw new SnapshotError(error.message, { cause: error })

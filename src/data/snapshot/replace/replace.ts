@@ -5,7 +5,7 @@ import type { Files } from '../../../platform/files.js'
 import { hasErrorCode } from '../../../platform/operating-error.js'
 import { formatFileError, originalError } from '../../../platform/system-error.js'
 import { SnapshotError } from '../errors.js'
-import { parseInitialMembers, type RestoreOptions } from '../member/restore.js'
+import { clusterTokenOf, parseInitialMembers, type RestoreOptions } from '../member/restore.js'
 import { findStartRevisionProblem } from '../member/start-revision.js'
 import {
   checkNotUsedByEtcd,
@@ -53,7 +53,11 @@ export async function replaceMember(
     await files.makeDir(workDir)
     await deps.restore(isInSnapDir ? path.join(oldDirs.snapDir, name) : source, {
       ...options,
-      ...(hasStartRevision && { startRevision: undefined, markCompacted: false }),
+      ...(hasStartRevision && {
+        startRevision: undefined,
+        markCompacted: false,
+        initialClusterToken: clusterTokenOf(options),
+      }),
       dataDir,
       walDir: undefined,
     })

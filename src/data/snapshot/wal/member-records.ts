@@ -65,6 +65,24 @@ export async function findStoppedDatabase(
   return file
 }
 
+/** Like `findStoppedDatabase`, but also for a member that has lost its whole `member` folder. */
+export async function findDatabaseOfDamaged(
+  dataDir: string,
+  files: Files,
+  walDir = `${dataDir}/member/wal`,
+): Promise<string> {
+  if (!(await isEmptyDataDir(dataDir, files))) return findStoppedDatabase(dataDir, files, walDir)
+  const file = `${dataDir}/member/snap/db`
+  await checkStopped({ dataDir, file, walDir }, files)
+  return file
+}
+
+/** A member that was set aside or replaced keeps its old files as `member.DATE`. */
+export async function isEmptyDataDir(dir: string, files: Files): Promise<boolean> {
+  if (!(await files.stat(dir))?.isDirectory) return false
+  return (await files.list(dir)).every((name) => /^(lost\+found$|member\.)/.test(name))
+}
+
 /**
  * Returns the path of the newest database. A member that stopped while installing a snapshot from
  * its leader has two: its own `db`, and the received `INDEX.snap.db`.

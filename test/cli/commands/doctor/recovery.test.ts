@@ -2,8 +2,10 @@
 // test/simulation/recovery/ follows such plans on a real etcd.
 import { mkdir, rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { createMember, type Member, puts } from '../../../data/salvage/member.js'
+import { createMember, grant, type Member, put, puts } from '../../../data/salvage/member.js'
+import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { lastLine, run } from '../../framework/run.js'
 
 const voter = (position: number, revision: number, options = {}) =>
@@ -20,7 +22,7 @@ async function runDoctor({ dir }: Member, ...flags: string[]) {
     connection: 'real',
   })
   const rows: { remedy?: string }[] = JSON.parse(`${result.stdout}` || '[]')
-  return { ...result, steps: rows.flatMap(({ remedy }) => remedy ?? []).join('\n') }
+  return { ...result, steps: rows.find(({ remedy }) => remedy)?.remedy ?? '' }
 }
 
 const copy = (name: string, { dir }: { dir: string }) => `--member-dir=${name}=${dir}`
@@ -67,12 +69,74 @@ test('the newest WAL continues the database of another member', async () => {
   )
 })
 
+test('a change without a revision counts', async () => {
+  const newer = await createMember([...puts(9), grant(7)], { voters: 3, position: 1 })
+  const { steps } = await runDoctor(await damaged(9), copy('m2', newer), '--lost=m3')
+  expect(steps).toContain('restore the cluster from the files of m2')
+  expect(steps).toContain('m1: revision 9, 8 keys; it may lack later changes of users and leases')
+})
+
+test('a member that has lost all its files is planned from the others', async () => {
+  const member = await voter(0, 9)
+  await rm(`${member.dir}/member`, { recursive: true })
+  expect((await runDoctor(member)).steps).toContain('these files do not name their cluster')
+  const { steps } = await runDoctor(member, copy('m2', await voter(1, 9)), '--lost=m3')
+  expect(restoredNames(steps)).toEqual(['m1', 'm2'])
+})
+
+test('a context gives its backup even if the endpoints are given too', async () => {
+  using contexts = await withContexts()
+  const endpoints = '--endpoints=127.0.0.1:2'
+  await contexts.run(['context', 'set', 'prod', endpoints, `--backup=${contexts.folder}/none`])
+  const args = ['doctor', '--from', (await damaged(9)).dir, '--context=prod', endpoints]
+  const plan = async (...flags: string[]) =>
+    `${(await contexts.run([...args, ...flags], { connection: 'real' })).stdout}`
+  expect(await plan()).toMatch(/--context prod .*doctor --from/)
+  expect(await plan('--lost=m2', '--lost=m3')).toMatch(/the backup .*none: it /)
+})
+
+const lastPut = { mod_revision: '9', value: Buffer.from('<9>'.padEnd(1000, '.')) }
+
+test.for([
+  ['its last put', [[lastPut]], 'so no write is lost'],
+  ['another write at that revision', [[]], 'but may lack writes that this member has'],
+  ['that put after a compaction', ['compacted', [lastPut]], 'so no write is lost'],
+  [
+    'an older value after a compaction',
+    ['compacted', [{ mod_revision: '4' }]],
+    'but may lack writes',
+  ],
+  ['no such key after a compaction', ['compacted', []], 'the cluster runs on m2 and m3\n'],
+] as const)('the running members have %s', async ([, responses, expected]) => {
+  const { dir } = await damaged(9)
+  const { stdout } = await run(['doctor', '--from', dir], {
+    connection: ({ endpoints }) => {
+      const memberId = `${0xa0 + Number(endpoints[0]?.at(-1))}`
+      const header = { cluster_id: '1', member_id: memberId, revision: '500' }
+      const pending = [...responses]
+      const range = async () => {
+        const kvs = pending.shift()
+        if (kvs === 'compacted') throw new EtcdError('compacted')
+        return { kvs }
+      }
+      return {
+        kv: { range },
+        cluster: { memberList: async () => ({ header: undefined, members: [] }) },
+        maintenance: { status: async () => StatusResponse.fromPartial({ header, leader: '162' }) },
+      }
+    },
+  })
+  expect(`${stdout}`).toContain(expected)
+})
+
 test('a wrong copy or name is refused', async () => {
   const member = await damaged(9)
+  const rewritten = Array.from({ length: 30 }, (_, i) => put(`other${i}`, ''))
   const refusals = [
     [copy('m2', await voter(2, 9)), 'is the data directory of m3, not of m2'],
     [copy('m2', await voter(1, 9, { clusterId: 2n })), 'belongs to another cluster'],
     [copy('m2', { dir: `${member.parent}/absent` }), 'is not a directory'],
+    [copy('m2', await createMember(rewritten, { voters: 3, position: 1 })), 'different writes'],
     ['--lost=m4', 'the cluster has no member m4; it has m1, m2, m3'],
   ] as const
   for (const [flag, message] of refusals) {
@@ -86,6 +150,6 @@ test('the URLs in the files get no password, even if they ask for a login', asyn
   const { dialled, stdout } = await run(['doctor', '--from', dir, '--user=root:secret'], {
     connection: () => Promise.reject(new EtcdError('userEmpty')),
   })
-  expect(`${stdout}`).toContain('the cluster runs on m2 and m3')
+  expect(`${stdout}`).toContain('m2 and m3 respond, but refuse this client')
   expect(dialled.flatMap(({ user }) => user ?? [])).toEqual([])
 })

@@ -127,7 +127,9 @@ test('--data-dir empties only the stopped directory of the named member', async 
   const kept = await readdir(third.dataDir)
   expect(await readdir(`${third.dataDir}/${kept.at(-1)}/snap`)).toContain('db')
   expect(existsSync(`${third.dataDir}/member/snap/db`)).toBe(false)
-  expect((await replace(id)).code).toBe(0)
+  const repeated = await replace(id)
+  expect([repeated.code, repeated.stderr]).toEqual([0, expect.stringContaining('--name m3 ')])
+  expect(repeated.stderr).toContain(`--advertise-client-urls ${third.clientUrl} `)
   expect(await readdir(third.dataDir)).toEqual(kept)
 })
 

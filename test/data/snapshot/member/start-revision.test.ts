@@ -1,5 +1,9 @@
 // Tests the choice of the revision at which a restored cluster starts.
 import { expect, test } from 'vitest'
+import {
+  parseInitialMembers,
+  restoreDefaults,
+} from '../../../../src/data/snapshot/member/restore.js'
 import { startRevisionAt } from '../../../../src/data/snapshot/member/start-revision.js'
 
 const nowMs = Date.parse('2026-12-23T14:00:00Z')
@@ -12,4 +16,10 @@ test.each([
   ['a clock in the year 2300', Date.UTC(2300, 0), 117, 1e9 + 117],
 ])('the start revision with %s', (_, timeMs, highest, expected) => {
   expect(startRevisionAt(timeMs, highest)).toBe(expected)
+})
+
+test('members that start at different revisions are not of one cluster', () => {
+  const idAt = (startRevision?: number) =>
+    parseInitialMembers({ ...restoreDefaults, startRevision })[0]?.id
+  expect(new Set([idAt(), idAt(1000), idAt(1000), idAt(1001)]).size).toBe(3)
 })
