@@ -338,3 +338,15 @@ describe('streams', () => {
     expect(JSON.parse(body).error).toMatchObject({ code: 3 })
   })
 })
+
+test.each([
+  [63 * 1024, 200],
+  [65 * 1024, 431],
+])('a request with %i bytes of headers gets the status %i', async (length, status) => {
+  const response = await fetch(`http://${ours.endpoint}/v3/kv/range`, {
+    method: 'POST',
+    headers: { cookie: 'a'.repeat(length) },
+    body: JSON.stringify({ key: b64('a') }),
+  })
+  expect(response.status).toBe(status)
+})

@@ -14,6 +14,9 @@ import { Listener, type ListenerOptions, type ListenTarget } from './listener.js
 // code.
 const { setImmediate } = globalThis
 
+/** The limit on the headers of a request. It equals that of HTTP/2; Node's default is 16 KiB. */
+const maxHeaderBytes = 64 * 1024
+
 interface Http1Options extends ServerOptions<typeof IncomingMessage> {
   /** Handles a request with an Upgrade header, and returns whether it took over the connection. */
   readonly onUpgrade?: UpgradeHandler | undefined
@@ -27,13 +30,16 @@ export class Http1Server {
   #isDraining = false
 
   constructor({ onUpgrade, onClientError, ...options }: Http1Options, onRequest: RequestListener) {
-    this.#server = createServer(options, (request, response) => {
-      // A keep-alive connection becomes idle after its response, and must not delay shutdown.
-      response.once('close', () => {
-        if (this.#isDraining) setImmediate(() => this.#server.closeIdleConnections())
-      })
-      onRequest(request, response)
-    })
+    this.#server = createServer(
+      { maxHeaderSize: maxHeaderBytes, ...options },
+      (request, response) => {
+        // A keep-alive connection becomes idle after its response, and must not delay shutdown.
+        response.once('close', () => {
+          if (this.#isDraining) setImmediate(() => this.#server.closeIdleConnections())
+        })
+        onRequest(request, response)
+      },
+    )
     if (onUpgrade !== undefined) {
       this.#server.on(
         'upgrade',
