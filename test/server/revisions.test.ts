@@ -7,7 +7,8 @@ import { parseJson } from '../../src/protocol/etcd/exact-json.js'
 import { methods } from '../../src/protocol/etcd/gen/schema.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { toRpcPath } from '../../src/server/http/gateway-paths.js'
-import { decodeToJson, encodeFromJson } from '../../src/server/http/json.js'
+import { encodeFromJson } from '../../src/server/http/json.js'
+import { decodeToJson } from '../../src/server/http/json-response.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'
 import { type ReplayedLog, replayedLog } from './replayed-log.js'
@@ -100,7 +101,7 @@ class Client {
     const { request = '', response = '' } = methods[method] ?? {}
     const metadata = this.token === undefined ? {} : { token: this.token }
     const message = encodeFromJson(request, parseJson(body) ?? null)
-    return decodeToJson(response, await channel.unary(method, message, { metadata }))
+    return decodeToJson(response, await channel.unary(method, message, { metadata })).toString()
   }
 }
 
@@ -294,7 +295,7 @@ async function* streamResponses(
   if (types?.kind === 'server_stream') stream.end()
   try {
     for await (const message of stream) {
-      yield JSON.parse(decodeToJson(types?.response ?? '', message))
+      yield JSON.parse(decodeToJson(types?.response ?? '', message).toString())
     }
   } finally {
     stream.cancel()

@@ -38,8 +38,8 @@ export async function serveGateway(
     isStream = isStreaming(method)
     const call = createHttpCall(method.path, request, response)
     const respond = isStream
-      ? (text: string) => sendLine(response, text, call.signal)
-      : (text: string) => sendJson(response, { status: 200, text })
+      ? (json: Buffer) => sendLine(response, json, call.signal)
+      : (json: Buffer) => sendJson(response, 200, json)
     const callResult = runGatewayCall({
       method,
       call,
@@ -57,7 +57,7 @@ export async function serveGateway(
     if (stopping.aborted) response.once('finish', () => request.destroy())
     const failure = toGatewayFailure(thrown, { isStream })
     if (isStream) endStream(response, failure)
-    else sendJson(response, failure)
+    else sendJson(response, failure.status, failure.text)
   }
 }
 
@@ -125,10 +125,13 @@ function startStream(response: ServerResponse, status: number): void {
   response.writeHead(status)
 }
 
-async function sendLine(response: ServerResponse, text: string, signal: AbortSignal) {
+export const lineBreak: Buffer = Buffer.from('\n')
+
+async function sendLine(response: ServerResponse, json: Buffer, signal: AbortSignal) {
   if (response.writableEnded) throw new RpcError(Status.canceled, 'context canceled')
   startStream(response, 200)
-  if (!response.write(`${text}\n`)) await once(response, 'drain', { signal })
+  // Some clients parse each HTTP chunk, so a line is one write.
+  if (!response.write(Buffer.concat([json, lineBreak]))) await once(response, 'drain', { signal })
 }
 
 function endStream(response: ServerResponse, failure?: GatewayFailure): void {
@@ -136,8 +139,8 @@ function endStream(response: ServerResponse, failure?: GatewayFailure): void {
   response.end(failure === undefined ? undefined : `${failure.text}\n`)
 }
 
-function sendJson(response: ServerResponse, { status, text }: GatewayFailure): void {
+function sendJson(response: ServerResponse, status: number, json: Buffer | string): void {
   response.setHeader('Content-Type', jsonContentType)
   response.statusCode = status
-  response.end(text)
+  response.end(json)
 }

@@ -17,7 +17,7 @@ import {
   runGatewayCall,
   toGatewayFailure,
 } from './gateway.js'
-import { createGatewayCall, type GatewayDeps } from './gateway-http.js'
+import { createGatewayCall, type GatewayDeps, lineBreak } from './gateway-http.js'
 import {
   acceptHandshake,
   handshakeRejection,
@@ -77,7 +77,7 @@ async function serveCall(
       call: { ...createGatewayCall(path, metadata, address), signal: connection.signal },
       body: withLineBreaks(connection.messages),
       bodyBytesMax,
-      respond: (text) => connection.send(text),
+      respond: (json) => connection.send(json),
     })
     await Promise.race([callResult, rejectOnStop(stopping, connection.signal)])
   } catch (thrown) {
@@ -104,8 +104,6 @@ async function* withLineBreaks(
     yield Buffer.concat([value, lineBreak])
   }
 }
-
-const lineBreak = Buffer.from('\n')
 
 /**
  * Returns the token from the cookie or the subprotocol in the form of an Authorization header, or

@@ -15,7 +15,8 @@ import {
 } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status, type StatusCode } from '../../protocol/grpc/status.js'
 import { toRpcPath } from './gateway-paths.js'
-import { decodeToJson, encodeFromJson } from './json.js'
+import { encodeFromJson } from './json.js'
+import { decodeToJson } from './json-response.js'
 
 /**
  * The gRPC method that a gateway path maps to. `path` is its gRPC path, and `schema` names its kind
@@ -79,8 +80,8 @@ interface GatewayCallParams {
   /** The client's JSON text, in chunks that may be split anywhere. */
   body: AsyncIterable<Buffer>
   bodyBytesMax: number
-  /** Sends one JSON object of the response. */
-  respond(text: string): Promise<void> | void
+  /** Sends one JSON object of the response, in UTF-8. */
+  respond(json: Buffer): Promise<void> | void
 }
 
 /**
@@ -147,7 +148,7 @@ async function runStream(context: CallContext): Promise<void> {
     async write(...messages) {
       for (const message of messages) {
         if (call.signal.aborted) throw new RpcError(Status.canceled, 'context canceled')
-        await respond(`{"result":${decodeToJson(schema.response, message)}}`)
+        await respond(decodeToJson(schema.response, message, { prefix: '{"result":', suffix: '}' }))
       }
     },
   }

@@ -1,9 +1,7 @@
-// This module converts between protobuf messages and JSON in the same way as etcd's gateway.
+// This module converts a JSON request to a protobuf message in the same way as etcd's gateway.
 //
 // Requests may spell field names as in the .proto files or in lowerCamelCase, 64-bit integers as
-// strings or numbers, and enums as names or numbers. Unknown fields are ignored. Responses use the
-// .proto field names, strings for 64-bit integers, base64 for bytes and names for enums, and omit
-// zero values.
+// strings or numbers, and enums as names or numbers. Unknown fields are ignored.
 import { encodeJsonString, integerLengthMax, type Json } from '../../protocol/etcd/exact-json.js'
 import * as auth from '../../protocol/etcd/gen/auth.js'
 import * as election from '../../protocol/etcd/gen/election.js'
@@ -35,10 +33,6 @@ export function encodeFromJson(type: string, value: Json): Uint8Array {
   const codec = findCodec(type)
   return codec.encode(codec.fromPartial(parseMessage(type, value))).finish()
 }
-
-/** Decodes a protobuf message of `type` and formats it as JSON. */
-export const decodeToJson = (type: string, data: Uint8Array): string =>
-  formatMessage(type, findCodec(type).decode(Buffer.from(data)))
 
 function parseMessage(type: string, value: Json): object {
   if (!(value instanceof Map)) throw invalidValueError(type, value)
@@ -121,43 +115,3 @@ function invalidValueError(name: string, value: Json): RpcError {
 /** Converts a name such as range_end to rangeEnd. */
 const lowerCamel = (name: string): string =>
   name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase())
-
-function formatMessage(type: string, message: unknown): string {
-  const parts: string[] = []
-  if (typeof message !== 'object' || message === null) return 'null'
-  const values = new Map(Object.entries(message))
-  for (const [name, fieldType] of Object.entries(messages[type] ?? {})) {
-    const text = formatField(fieldType, values.get(name))
-    if (text !== undefined) parts.push(`"${name}":${text}`)
-  }
-  return `{${parts.join(',')}}`
-}
-
-/**
- * Formats a field's value as JSON, or returns undefined if the field has the default value of its
- * type and must be omitted.
- */
-function formatField(type: string, value: unknown): string | undefined {
-  const [, elementType] = /^repeated (.*)$/.exec(type) ?? []
-  if (elementType === undefined) return isZero(type, value) ? undefined : formatValue(type, value)
-  if (!Array.isArray(value) || value.length === 0) return undefined
-  return `[${value.map((item) => formatValue(elementType, item)).join(',')}]`
-}
-
-function isZero(type: string, value: unknown): boolean {
-  // A 64-bit integer is a decimal string, but "0" is not the default of a string field.
-  if (value === '0') return type !== 'string'
-  if (value === undefined || value === false || value === 0) return true
-  return value === '' || (Buffer.isBuffer(value) && value.length === 0)
-}
-
-function formatValue(type: string, value: unknown): string {
-  if (messages[type] !== undefined) return formatMessage(type, value)
-  if (Buffer.isBuffer(value)) return `"${value.toString('base64')}"`
-  const enumValues = enums[type]
-  if (enumValues !== undefined) {
-    const name = Object.keys(enumValues).find((key) => enumValues[key] === value)
-    return name === undefined ? String(value) : `"${name}"`
-  }
-  return typeof value === 'string' ? encodeJsonString(value) : String(value)
-}

@@ -148,12 +148,12 @@ export class WebSocketConnection {
   }
 
   /**
-   * Sends a message and resolves when it has been written. It does nothing after the connection has
-   * closed.
+   * Sends a text message and resolves when it has been written. It does nothing after the
+   * connection has closed.
    */
-  send(text: string): Promise<void> {
+  send(text: Buffer | string): Promise<void> {
     // A write error means that the connection has ended, which `signal` reports.
-    return new Promise((resolve) => this.#webSocket.send(text, () => resolve()))
+    return new Promise((resolve) => this.#webSocket.send(text, { binary: false }, () => resolve()))
   }
 
   /**
