@@ -2,11 +2,14 @@
 // behind the AWS CLI. With the order of the AWS SDK for JavaScript, `aws s3 ls` and tsctl
 // could act as different identities. Nothing here does I/O.
 import querystring from 'node:querystring'
+import { stripComment } from './ini-sections.js'
 import type { CliProfiles, Env, Profile } from './profile.js'
 
 export interface Credentials {
   readonly accessKeyId: string
   readonly secretAccessKey: string
+  /** The secret with the text that was taken for a comment, if its line in a file has such text. */
+  readonly wholeSecret?: string
   readonly sessionToken?: string
   readonly expiration?: Date
 }
@@ -43,7 +46,7 @@ export function planVariables(env: Env): Outcome | undefined {
     aws_security_token: env.AWS_SECURITY_TOKEN?.trim(),
     aws_session_token: env.AWS_SESSION_TOKEN?.trim(),
   }
-  return planKeys(fields, 'AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not')
+  return planLiteralKeys(fields, 'AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not')
 }
 
 /** Returns the problem if a profile is selected that the AWS CLI does not find. */
@@ -108,7 +111,19 @@ export function hasOtherSource(plan: CredentialPlan, fields: Env, profiles: CliP
   return Object.entries(fieldOfSource).some(([type, field]) => type !== plan.type && fields[field])
 }
 
+/** Returns the keys in the fields of a file. */
 export function planKeys(fields: Env | undefined, incomplete: string): Outcome | undefined {
+  const plan = planLiteralKeys(fields, incomplete)
+  if (plan?.type !== 'keys') return plan
+  const { secretAccessKey: wholeSecret, sessionToken = '' } = plan.credentials
+  if (`${wholeSecret}${sessionToken}`.includes('\n'))
+    return invalid('an indented line continues the secret access key or the session token')
+  const secretAccessKey = stripComment(wholeSecret)
+  if (secretAccessKey === wholeSecret) return plan
+  return { ...plan, credentials: { ...plan.credentials, secretAccessKey, wholeSecret } }
+}
+
+function planLiteralKeys(fields: Env | undefined, incomplete: string): Outcome | undefined {
   const { aws_access_key_id: accessKeyId, aws_secret_access_key: secretAccessKey } = fields ?? {}
   if (!accessKeyId) return undefined
   if (!secretAccessKey) return invalid(incomplete)

@@ -13,7 +13,7 @@ import { OperatingError } from '../../platform/operating-error.js'
 import { type CredentialPlan, type Credentials, isMetadataDisabled } from './credential-plan.js'
 import { runCredentialProcess } from './credential-process.js'
 import { isRetryable, noResponseStatus } from './errors.js'
-import type { Env, Profile, ProfileDeps } from './profile.js'
+import { type Env, type Profile, type ProfileDeps, readFileOfField } from './profile.js'
 import { type RequestHandler, stallCode } from './stall-timeout.js'
 
 export interface ServiceDeps extends ProfileDeps {
@@ -136,7 +136,7 @@ async function assumeRole(fields: Env, source: Credentials, deps: ServiceDeps) {
 }
 
 async function assumeRoleWithWebIdentity(fields: Env, deps: ServiceDeps) {
-  const token = await deps.files.readFile(fields.web_identity_token_file ?? '')
+  const token = await readFileOfField(fields.web_identity_token_file ?? '', deps.files)
   const sts = await loadSts()
   const command = new sts.AssumeRoleWithWebIdentityCommand({
     RoleArn: fields.role_arn,

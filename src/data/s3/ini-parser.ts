@@ -11,6 +11,9 @@ export interface IniSection {
   readonly ownFields: Readonly<Record<string, string>>
 }
 
+/** A name may contain brackets, and text with brackets may follow the heading. */
+const headingPattern = /^\[((?:\[[^\]]*\]|[^\]])*)\]/
+
 export function parseIni(text: string): IniSection[] {
   const sections: { heading: string; lines: string[]; values: Map<string, string[]> }[] = []
   let field: { indent: number; lines: string[] } | undefined
@@ -19,7 +22,7 @@ export function parseIni(text: string): IniSection[] {
     const indent = line.search(/\S/)
     const section = sections.at(-1)
     const isContinuation = field !== undefined && (content === '' || indent > field.indent)
-    const [, heading] = (!isContinuation && /^\[([^\]]*)\]/.exec(content)) || []
+    const [, heading] = (!isContinuation && headingPattern.exec(content)) || []
     if (heading !== undefined) {
       sections.push({ heading, lines: [], values: new Map() })
       field = undefined
@@ -43,11 +46,14 @@ export function parseIni(text: string): IniSection[] {
   }))
 }
 
-/** botocore reads a value that begins on the next line as nested fields. */
+/**
+ * botocore reads a value that begins on the next line as nested fields. The SDK also does
+ * so after a comment.
+ */
 function toFields(name: string, lines: readonly string[]): [string, string][] {
   const value = lines.join('\n').trimEnd()
-  if (!value.startsWith('\n')) return [[name, value]]
-  return lines.flatMap((line): [string, string][] => {
+  if (!/^([#;].*)?\n/.test(value)) return [[name, value]]
+  return lines.slice(1).flatMap((line): [string, string][] => {
     const [, nestedName, nestedValue = ''] = /^(.+?)\s*=\s*(.*)$/.exec(line) ?? []
     return nestedName === undefined ? [] : [[`${name}.${nestedName}`, nestedValue]]
   })

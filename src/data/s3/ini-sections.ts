@@ -23,12 +23,20 @@ const configHeadingPattern = /^(default|(profile|sso-session|services)\s+(\S+|".
 
 const sharedHeading = 'DEFAULT'
 
-/**
- * Matches the fields whose values are invalid with a space. The AWS CLI fails if a comment follows
- * such a value, but the SDK accepts it, and installations rely on that.
- */
+/** Matches the fields whose values are invalid with a space. */
 const singleWordFieldPattern =
   /^(s3\.)?(region|endpoint_url|addressing_style|role_arn|aws_access_key_id)$/
+
+/** In these fields, ` #` and ` ;` may be part of the value, so the code that uses one decides. */
+const freeTextFields = [
+  'credential_process',
+  'aws_secret_access_key',
+  'ca_bundle',
+  'web_identity_token_file',
+]
+
+/** The AWS CLI has no comments after a value, but the SDK has, and installations rely on that. */
+export const stripComment = (value: string): string => value.replace(/[ \t]+[#;].*/, '')
 
 export function splitSections(
   text: string,
@@ -70,12 +78,16 @@ function mergeFields(layers: readonly Fields[]): Fields {
   }
   return Object.fromEntries(
     entries
-      .filter(([, value]) => value !== '')
-      .map(([name, value]) => {
-        if (name === 'source_profile') return [name, escapeName(value)]
-        return [name, singleWordFieldPattern.test(name) ? value.replace(/\s.*/s, '') : value]
-      }),
+      .map(([name, value]) => [name, normalizeValue(name, value)])
+      .filter(([, value]) => value !== ''),
   )
+}
+
+function normalizeValue(name: string, written: string): string {
+  if (freeTextFields.includes(name)) return written
+  const value = stripComment(` ${written}`).trim()
+  if (name === 'source_profile' || name === 'services') return escapeName(value)
+  return singleWordFieldPattern.test(name) ? value.replace(/\s.*/s, '') : value
 }
 
 /**
@@ -101,7 +113,7 @@ export function formatSections(
 const respell = (body: string): string =>
   body
     .replaceAll(/^([ \t]*\w+)[ \t]*[=:]/gm, (_, field: string) => `${field.toLowerCase()} =`)
-    .replaceAll(/(?<=^source_profile = *)\S+( [^\s#;]+)*/gm, escapeName)
+    .replaceAll(/(?<=^(?:source_profile|services) = *)\S+( [^\s#;]+)*/gm, escapeName)
 
 /** Percent-encodes the characters that the SDK does not accept in the name of a profile. */
 export const escapeName = (name: string): string =>

@@ -1,11 +1,18 @@
 // This module reads the profiles in ~/.aws/config and ~/.aws/credentials as the AWS CLI does, and
 // also by the more lenient rules of the AWS SDK.
+import querystring from 'node:querystring'
 import { externalDataInterceptor, parseKnownFiles } from '@smithy/core/config'
 import type { Files } from '../../platform/files.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { BucketError } from './errors.js'
 import { expandPath } from './expand-path.js'
-import { escapeName, formatSections, type Section, splitSections } from './ini-sections.js'
+import {
+  escapeName,
+  formatSections,
+  type Section,
+  splitSections,
+  stripComment,
+} from './ini-sections.js'
 
 export type Env = Readonly<Record<string, string | undefined>>
 
@@ -72,7 +79,8 @@ export async function readProfile(deps: ProfileDeps): Promise<Profile> {
   }
   const services = sdkFields?.services ? sections[`services.${sdkFields.services}`] : undefined
   if (fields?.services && services === undefined) {
-    const problem = `${configFilepath} has no section [services ${fields.services}]`
+    const section = quoteName(querystring.unescape(fields.services))
+    const problem = `${configFilepath} has no section [services ${section}]`
     throw new BucketError(`${problem}, which the profile "${name}" refers to`, { code: 'EINVAL' })
   }
   const warningsFor = (file: string, ignored: readonly Section[], heading: string): string[] =>
@@ -80,7 +88,7 @@ export async function readProfile(deps: ProfileDeps): Promise<Profile> {
       .filter((section) => section.type === 'profile' && section.name === name)
       .map((section) => `the AWS CLI ignores [${section.heading}] in ${file}`)
       .map((problem) => `${problem}: move its fields into one section [${heading}]`)
-  const configHeading = `profile ${name.includes(' ') ? `"${name}"` : name}`
+  const configHeading = `profile ${quoteName(name)}`
   const warnings = [
     ...warningsFor(configFilepath, config.ignored, configHeading),
     ...warningsFor(filepath, credentials.ignored, name),
@@ -112,12 +120,22 @@ async function loadFile(file: string, kind: { isConfigFile: boolean }, { files }
   return { text, cliFile, accepted, ignored }
 }
 
+const quoteName = (name: string): string => (name.includes(' ') ? `"${name}"` : name)
+
 const profilesOf = (sections: readonly Section[]): Record<string, Env> =>
   Object.fromEntries(
     sections
       .filter(({ type }) => type === 'profile')
       .map(({ name, fields }) => [escapeName(name), fields]),
   )
+
+/** Reads the file that a field names. If it does not exist, the field may end with a comment. */
+export const readFileOfField = (value: string, files: ProfileDeps['files']): Promise<Buffer> =>
+  files.readFile(value).catch((error: unknown) => {
+    const file = stripComment(value)
+    if (file === value) throw error
+    return files.readFile(file)
+  })
 
 export async function readOptionalFile(file: string, files: ProfileDeps['files']): Promise<string> {
   try {

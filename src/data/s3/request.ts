@@ -41,7 +41,8 @@ export class S3Requester {
   async send<T>(permission: string, request: (client: S3Client) => Promise<T>): Promise<T> {
     const { endpoint, region, credentials, random, stopSignal } = this.#settings
     for (let attempt = 1; ; attempt++) {
-      const { accessKeyId, sessionToken } = await credentials.get()
+      const used = await credentials.get()
+      const { accessKeyId, sessionToken } = used
       try {
         return await request(this.#client)
       } catch (cause) {
@@ -58,9 +59,11 @@ export class S3Requester {
         const error = toBucketError(failure)
         const shouldRenew = isExpiredSession(failure) && credentials.isRenewable
         if (shouldRenew) credentials.invalidate()
+        const hasOtherSecret =
+          failure.code === 'SignatureDoesNotMatch' && credentials.switchSecret(used)
         // If the source has no new session yet, it may take long to get one. Only `backup follow`
         // waits for that.
-        const shouldRetry = shouldRenew ? attempt === 1 : error.code === 'EAGAIN'
+        const shouldRetry = shouldRenew || hasOtherSecret ? attempt === 1 : error.code === 'EAGAIN'
         // A command that is stopping still retries its last uploads, but not for minutes.
         const isLast =
           attempt === attemptsMax || (stopSignal?.aborted && failure.code === stallCode)

@@ -9,7 +9,13 @@ import { CredentialCache } from './credential-cache.js'
 import { serviceTimeoutMs } from './credential-services.js'
 import { chooseCredentialSource } from './credential-sources.js'
 import { BucketError, redactUrl } from './errors.js'
-import { type Env, type Profile, type ProfileDeps, readProfile } from './profile.js'
+import {
+  type Env,
+  type Profile,
+  type ProfileDeps,
+  readFileOfField,
+  readProfile,
+} from './profile.js'
 import type { RequestHandler } from './stall-timeout.js'
 import { createRequestHandler } from './transport.js'
 
@@ -117,7 +123,7 @@ function validateEndpoint(endpoint: string): void {
 async function readCaBundle(file: string, { files }: SettingsDeps): Promise<Buffer> {
   const invalid = (problem: string): BucketError =>
     new BucketError(`invalid CA bundle for S3 (AWS_CA_BUNDLE): ${problem}`, { code: 'EINVAL' })
-  const pem = await files.readFile(file).catch((error: unknown) => {
+  const pem = await readFileOfField(file, files).catch((error: unknown) => {
     throw invalid(formatSystemError('open', file, error))
   })
   if (!pem.includes('CERTIFICATE-----')) throw invalid(`${file} contains no PEM certificate`)

@@ -44,21 +44,40 @@ test('AWS_DEFAULT_PROFILE selects a profile, whose services name the endpoint', 
   await expect(withoutServices).rejects.toThrow('has no section [services own]')
 })
 
-test('# and ; are part of a value, unless the value cannot contain a space', async () => {
+test('a comment may follow a value', async () => {
   const config = `[DEFAULT]
 region = eu-west-1 # Ireland
-s3 =
+s3 = # ours
   endpoint_url = http://shared
 [default]
 aws_access_key_id = id ; the old one
-aws_secret_access_key = a #b ;c`
+aws_secret_access_key = a #b ;c
+aws_session_token = token ; until May`
   const files = { '/etc/passwd': 'backup:x:34:34::/srv:/bin/sh', '/srv/aws': config }
   const { region, endpoint, credentials } = await settingsOf(
     { AWS_CONFIG_FILE: '~backup/aws' },
     files,
   )
   expect([region, endpoint]).toEqual(['eu-west-1', 'http://shared'])
-  expect(await credentials.get()).toEqual({ accessKeyId: 'id', secretAccessKey: 'a #b ;c' })
+  expect(await credentials.get()).toMatchObject({
+    accessKeyId: 'id',
+    secretAccessKey: 'a',
+    sessionToken: 'token',
+  })
+})
+
+test.each(['/ca', '/ca #2'])('ca_bundle = /ca #2 finds the file %s', async (file) => {
+  const files = { '/home/me/.aws/config': '[default]\nca_bundle = /ca #2', [file]: 'text' }
+  await expect(settingsOf({}, files)).rejects.toThrow('contains no PEM certificate')
+})
+
+test.each([
+  ['p', "[profile p]\nservices = my s\n[services 'my s']\ns3 =\n  endpoint_url = http://own"],
+  ['a[1]', '[profile a[1]]\nendpoint_url = http://own'],
+  ['p', '[profile p] # see [q]\nendpoint_url = http://own'],
+])('the profile %s is found in %j', async (name, config) => {
+  const settings = await settingsOf({ AWS_PROFILE: name }, { '/home/me/.aws/config': config })
+  expect(settings.endpoint).toBe('http://own')
 })
 
 test('an unusable CA bundle is reported', async () => {
@@ -106,6 +125,7 @@ describe('credentials', () => {
     'in the standard format': `${otherProfile}[backup]\n${profileKeys}`,
     'with Windows line ends and a byte order mark': `\uFEFF[backup]\r\n${profileKeys.replaceAll('\n', '\r\n')}`,
     'with blanks and comments': `# [x]\n ; y\n[ backup ] # mine\n\n${profileKeys.replaceAll('=', ' = ').replace('et = ', 'et=')}`,
+    'with an indented line below the secret': `[backup]\n${profileKeys}  region = eu-west-1`,
     'with indented lines': `[backup]\n${profileKeys.replaceAll(/^(?=.)/gm, '  ')}${otherProfile}`,
     'with uppercase names and a trailing comment': `[backup]\n${profileKeys.replace('aws_access', 'AWS_ACCESS').replace('\n', '  # since May\n')}`,
   }
