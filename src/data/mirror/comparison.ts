@@ -194,6 +194,15 @@ export async function isUnchanged(
   const count = await countKeysAt(mirror, side, from)
   if (count === undefined) return undefined
   if (count !== (await countKeysAt(mirror, side, to))) return false
+  return !(await hasPuts(mirror, side, { from, to }))
+}
+
+/** Returns whether a key at revision `to` was put after `from`, which may have been compacted. */
+export async function hasPuts(
+  mirror: Pick<Mirror, 'call'>,
+  side: Side,
+  { from, to }: { from: number; to: number },
+): Promise<boolean> {
   const filter = (await side.connection.abilities.has('rangeFilters', mirror.call))
     ? { min_mod_revision: String(from + 1), limit: String(maxModifiedKeys) }
     : {}
@@ -202,7 +211,7 @@ export async function isUnchanged(
     const { kvs, more } = await side.connection.kv.range(request, scanOptions(mirror.call))
     const modified = kvs.filter((kv) => Number(kv.mod_revision) > from)
     const hasPut = modified.some((kv) => side.includes(kv.key) || Number(kv.create_revision) > from)
-    if (more || hasPut) return false
+    if (more || hasPut) return true
   }
-  return true
+  return false
 }

@@ -42,8 +42,8 @@ export interface MirrorFacts {
   }
   /** The other mirrors that write, or once wrote, to keys of this copy. */
   readonly overlapping?: readonly Position[]
-  /** Whether the copy is unchanged since the last write of the mirror. */
-  readonly isIntact?: boolean | undefined
+  /** What has happened to the copy since the last write of the mirror. */
+  readonly copy?: 'intact' | 'changed' | 'compacted' | undefined
   /** The number of keys in the copy. */
   readonly keyCount?: number | undefined
   /** Set if the source has no keys to mirror, but the copy has keys. */
@@ -100,7 +100,7 @@ export function assessMirror(action: MirrorAction, facts: MirrorFacts): Assessme
   const otherSource = findOtherSource(position, facts)
   if (otherSource !== undefined) return otherSource
   if (finding !== undefined) return assessStop(position, finding)
-  if (facts.isIntact === false) {
+  if (facts.copy === 'changed') {
     const reason = `another client has changed the copy since the last write of ${nameOf(position)}`
     return assessStop(position, { reason, cause: 'foreignWrite' })
   }
@@ -353,7 +353,7 @@ const describeGap = (gap: RevisionGap): Pick<Assessment, 'problem' | 'next'> => 
 function findWarning(
   action: MirrorAction,
   position: Position,
-  { clusters, lagLimit, keyCount }: MirrorFacts,
+  { clusters, lagLimit, keyCount, copy }: MirrorFacts,
 ): string | undefined {
   // A position cannot distinguish a clone of the source from a source with new endpoints.
   if (action === 'promote' && clusters !== undefined && clusters.source.name !== position.source) {
@@ -361,6 +361,10 @@ function findWarning(
       `${describeSource(position)}, but the copy is compared with ${clusters.source.name}; ` +
       'if that is another cluster with the same ID, the copy may lack changes'
     )
+  }
+  if (copy === 'compacted') {
+    const cause = 'the destination was compacted after its last write'
+    return `${nameOf(position)} could not be checked for deletions by other clients: ${cause}`
   }
   if (lagLimit === undefined || keyCount !== 0 || position.partial) return undefined
   const advice = `check its source prefix "${position.sourcePrefix}"`

@@ -1,7 +1,7 @@
 // `mirror status [prefix]` prints the positions of the mirrors in a destination. It exits with 1 if
 // a mirror has stopped or is not current within --max-lag, for use in monitoring.
 
-import { countCurrentKeys, isUnchanged } from '../../../data/mirror/comparison.js'
+import { countCurrentKeys, hasPuts, isUnchanged } from '../../../data/mirror/comparison.js'
 import {
   ignoreDenial,
   type ListedPosition,
@@ -12,7 +12,7 @@ import {
 import { openCopy, positionDirectory } from '../../../data/mirror/mirror.js'
 import type { Position } from '../../../data/mirror/position.js'
 import { lastWriteRevision } from '../../../data/mirror/position-store.js'
-import { assessMirror, formatLag } from '../../../data/mirror/state.js'
+import { assessMirror, formatLag, type MirrorFacts } from '../../../data/mirror/state.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
@@ -69,8 +69,8 @@ export const mirrorStatusCommand = defineCommand({
       const keyCount = rows[index]?.keyCount
       const isActive = position.state === 'following' || position.state === 'copying'
       const checksCopy = lagLimit !== undefined && isActive && keyCount !== undefined
-      const isIntact = checksCopy ? await isCopyIntact(destination, listed) : undefined
-      const assessment = assessMirror('status', { position, lagLimit, keyCount, isIntact })
+      const copy = checksCopy ? await checkCopy(destination, listed) : undefined
+      const assessment = assessMirror('status', { position, lagLimit, keyCount, copy })
       if (assessment.warning !== undefined) ctx.warning(assessment.warning)
       if (assessment.problem === undefined) continue
       const target = { destination, positionKey, settings: position }
@@ -81,10 +81,15 @@ export const mirrorStatusCommand = defineCommand({
 })
 
 /** The position shows no write of another client unless an agent was there to record it. */
-function isCopyIntact(destination: Destination, listed: ListedPosition) {
+async function checkCopy(
+  destination: Destination,
+  listed: ListedPosition,
+): Promise<MirrorFacts['copy']> {
   const copy = openCopy(destination.connection, listed.position, listed.key)
   const span = { from: lastWriteRevision(listed), to: listed.readRevision }
-  return isUnchanged(destination, copy, span)
+  const isIntact = await isUnchanged(destination, copy, span)
+  if (isIntact !== undefined) return isIntact ? 'intact' : 'changed'
+  return (await hasPuts(destination, copy, span)) ? 'changed' : 'compacted'
 }
 
 async function readOne(

@@ -58,6 +58,16 @@ test.each(['changed', 'emptied'])(
   },
 )
 
+test('after a compaction, --max-lag finds puts and says that it cannot find deletions', async () => {
+  const { destination, mirror } = await startMirror()
+  await mirror('reset /app')
+  const { header } = await destination.put('/other')
+  await destination.connection.kv.compact({ revision: header?.revision ?? '' })
+  expect(await mirror('status --max-lag 1h')).toMatch(/^0 .*could not be checked for deletions/s)
+  await destination.put('/app/orders/1')
+  expect(await mirror('status --max-lag 1h')).toMatch(/^1 .*another client has changed/s)
+})
+
 test('--max-lag warns of a mirror without keys', async () => {
   const { mirror } = await startMirror()
   await mirror('reset /ap')
