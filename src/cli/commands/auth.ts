@@ -103,7 +103,7 @@ export const authCommand = defineGroup({
           .option(...forceFlag)
           .option('--reset-passwords', 'also set the passwords of existing users', false)
           .option('--dry-run', 'print the changes without applying them', false)
-          .option('--exit-code', 'with --dry-run: exit with code 7 if there are changes', false)
+          .option('--exit-code', 'with --dry-run: exit with code 7 if anything differs', false)
           .option('--yes', 'do not ask for confirmation', false),
       options(flags, args) {
         const [file, ...rest] = args

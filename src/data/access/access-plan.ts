@@ -47,6 +47,8 @@ export interface AccessRules {
    * authentication is off, that cannot be checked, so these are all such users.
    */
   readonly unwantedPasswords?: { readonly users: readonly string[]; readonly areRemoved: boolean }
+  /** The existing users whom the file gives a password, but who are known to have none. */
+  readonly missingPasswords?: readonly string[]
   /** The user who applies the plan, or undefined if that is not known. */
   readonly caller: string | undefined
   /** The common name in the connection's client certificate, if it has one. */
@@ -58,6 +60,11 @@ export interface AccessPlan {
   readonly changes: readonly AccessChange[]
   /** Sentences about the differences that remain after the plan is applied. */
   readonly notices: readonly string[]
+}
+
+export interface CheckedAccessPlan extends AccessPlan {
+  /** Whether the cluster is known to differ from the file, even if no change can correct that. */
+  readonly hasDrift: boolean
 }
 
 interface PlanInput {
@@ -75,7 +82,11 @@ interface Phases {
  * Returns the plan. The users and roles of the file get exactly what it declares for them.
  * @throws InputError if the file cannot be applied to this cluster, or would lock the caller out
  */
-export function planAccess(current: AccessState, file: AccessFile, rules: AccessRules): AccessPlan {
+export function planAccess(
+  current: AccessState,
+  file: AccessFile,
+  rules: AccessRules,
+): CheckedAccessPlan {
   const input = { current, file, rules }
   if (rules.prune) checkPrunable(file)
   const roles = planRoles(input)
@@ -103,7 +114,19 @@ export function planAccess(current: AccessState, file: AccessFile, rules: Access
     ...recreations,
     ...(isEnabling ? [{ kind: 'enable' } as const] : []),
   ]
-  return { changes, notices: [...unlisted.notices, ...passwordRemovals.notices] }
+  const { missingPasswords = [], unwantedPasswords } = rules
+  const notices = [
+    ...unlisted.notices,
+    ...passwordRemovals.notices,
+    ...missingPasswords.map(
+      (user) =>
+        `despite passwordFrom, user ${user} has no password, and etcd cannot add one; ` +
+        'delete the user and import the file again',
+    ),
+  ]
+  const hasUnwantedPassword = current.isEnabled && Boolean(unwantedPasswords?.users.length)
+  const hasDrift = changes.length > 0 || missingPasswords.length > 0 || hasUnwantedPassword
+  return { changes, notices, hasDrift }
 }
 
 export const lineError = (file: AccessFile, line: number, problem: string): InputError =>

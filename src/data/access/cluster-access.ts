@@ -33,7 +33,7 @@ export async function findUsersWithPasswords(
   users: readonly string[],
   call: CallOptions,
 ): Promise<string[]> {
-  const results = await readEach(users, async (name) => {
+  const hasPassword = async (name: string): Promise<boolean> => {
     try {
       await auth.authenticate({ name, password: 'not-the-password' }, call)
       return true
@@ -41,8 +41,11 @@ export async function findUsersWithPasswords(
       if (!isPasswordRejected(error)) throw error
       return unnamedErrorCode(error) !== 'noPasswordUser'
     }
-  })
-  return users.filter((user) => results.get(user))
+  }
+  const holders: string[] = []
+  // The server hashes each attempt, so concurrent ones could exceed their deadline.
+  for (const user of users) if (await hasPassword(user)) holders.push(user)
+  return holders
 }
 
 async function readEach<T>(

@@ -58,19 +58,26 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
     current.isEnabled && certificateUsers.length > 0
       ? await findUsersWithPasswords((await connectForLogins(ctx)).auth, certificateUsers, call)
       : certificateUsers
+  // Each test is a failed login that costs the server a hash, so only a check for drift does it.
+  const passwordUsers = [...current.users.keys()].filter(
+    (user) => typeof file.users?.get(user)?.login === 'object',
+  )
+  const missingPasswords =
+    current.isEnabled && options.exitCode ? await findUsersWithoutPasswords(ctx, passwordUsers) : []
   // An unknown caller is safe: the plan then protects every user who has the role root.
   const certificateUser = await readCertificateUser(ctx)
-  const { changes, notices } = planAccess(current, file, {
+  const { changes, notices, hasDrift } = planAccess(current, file, {
     prune: options.prune,
     passwordResets,
     unwantedPasswords: { users: passwordHolders, areRemoved: options.resetPasswords },
+    missingPasswords,
     caller: findCaller(ctx, certificateUser),
     certificateUser,
   })
   if (options.dryRun) {
     await printChanges(ctx, changes)
     printNotices(ctx, notices)
-    if (options.exitCode && changes.length > 0) throw new CommandExit(ExitCode.conditionNotMet)
+    if (options.exitCode && hasDrift) throw new CommandExit(ExitCode.conditionNotMet)
     return
   }
   printNotices(ctx, notices)
@@ -97,6 +104,17 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
 
 const connectForLogins = (ctx: CommandContext): Promise<Connection> =>
   ctx.connect({ user: undefined, token: undefined })
+
+async function findUsersWithoutPasswords(
+  ctx: CommandContext,
+  users: readonly string[],
+): Promise<string[]> {
+  if (users.length === 0) return []
+  const { auth } = await connectForLogins(ctx)
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
+  const holders = new Set(await findUsersWithPasswords(auth, users, call))
+  return users.filter((user) => !holders.has(user))
+}
 
 /** Returns the users who cannot log in with their passwords. */
 async function findRejectedPasswords(

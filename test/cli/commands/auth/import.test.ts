@@ -201,9 +201,13 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
     const asShop = { env: { ETCDCTL_USER: `shop:${secrets.SHOP}` } }
     expect(await importText(text)).toMatch(/^0.*user shop can still log in.*--reset-passwords/s)
     expect(await auth(['can-i', 'write', '/shop/a'], asShop)).toMatch(/^0/)
+    const checkDrift = (file: string) => importText(file, '--dry-run', '--exit-code')
+    expect(await checkDrift(text)).toMatch(/^7.*user shop can still log in/s)
     expect(await importText(text, '--reset-passwords')).toBe(
       '0\n~ user shop: recreated without a password\n',
     )
+    expect(await checkDrift(text)).toMatch(/^0/)
+    expect(await checkDrift(firstFile)).toMatch(/^7.*user shop has no password/s)
     expect(await auth(['can-i', 'write', '/shop/a'], asShop)).toMatch(/^[12].*no password user/s)
     expect(await importText(text, '--reset-passwords')).toBe('0\nnothing to change\n')
     const forRoot = text.replace('passwordFrom: { env: ROOT }', 'certificateOnly: true')
@@ -216,6 +220,7 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
     await admin.auth.userAdd({ name: 'shop', password: 'x' })
     const text = 'users: { shop: { certificateOnly: true } }'
     expect(await importText(text)).toMatch(/^0.*user shop may still have a password/s)
+    expect(await importText(text, '--dry-run', '--exit-code')).toMatch(/^0/)
     expect(await importText(text, '--reset-passwords')).toBe(
       '0\n~ user shop: recreated without a password\n',
     )
