@@ -71,7 +71,12 @@ export function describeYamlError(
   const { scalar, flow } = nodesAt(document, offset)
   const scalarStart = scalar?.range?.[0] ?? offset
   const scalarText = text.slice(scalarStart, scalar?.range?.[1] ?? offset)
-  if (lacksClosingQuote(scalarText)) return problemAt(scalarStart, missingQuoteMessage)
+  if (lacksClosingQuote(scalarText)) {
+    // The library ends quoted text before a line that is not indented.
+    const mayEndLater = text.includes(scalarText.charAt(0), scalarStart + scalarText.length)
+    const otherCause = mayEndLater ? ', or a later line of the text is not indented enough' : ''
+    return problemAt(scalarStart, missingQuoteMessage + otherCause)
+  }
   const message = messagesByCode[error.code]
   if (message !== undefined) return problemAt(offset, message)
   if (flow?.range) {

@@ -3,7 +3,8 @@
 // that cannot be represented as keys and values, such as an application-specific tag, is rejected.
 //
 // A likely mistake is reported only for text that YAML libraries do not write. They wrap unquoted
-// text at any space, so the start of a wrapped line is no evidence of a mistake.
+// text at any space, so the start of a wrapped line is no evidence of a mistake. The exception is
+// text that the two versions of YAML read differently.
 import * as yaml from 'yaml'
 import {
   checkWellFormed,
@@ -58,11 +59,33 @@ const parseOptions = {
  */
 export function parseYaml(text: string, onMistake?: MistakeListener): DocumentNode {
   try {
-    return parseOneDocument(text, onMistake)
+    return parseOneDocument(indentClosingQuotes(text), onMistake)
   } catch (error) {
     // The library is recursive, and catches a stack overflow in only some of its stages.
     throw error instanceof RangeError ? new WrittenProblem(1, tooDeepMessage) : error
   }
+}
+
+/**
+ * Older versions of libyaml do not indent the closing quote of text that ends with a line break,
+ * which the specification requires. The added spaces are not part of the value.
+ */
+function indentClosingQuotes(text: string): string {
+  const loneQuotePattern = /(?<=\n\r?\n)'(?=\r?\n|$)/g
+  const quoteCount = text.match(loneQuotePattern)?.length
+  if (quoteCount === undefined) return text
+  const widths = (text.match(/^[ ?:-]+/gm) ?? []).map(({ length }) => length)
+  const closing = `${' '.repeat(widths.reduce((a, b) => Math.max(a, b), 0) + 1)}'`
+  const indented = text.replaceAll(loneQuotePattern, closing)
+  let closedCount = 0
+  for (const document of yaml.parseAllDocuments(indented, parseOptions)) {
+    yaml.visit(document, {
+      Scalar(_key, { type, range }) {
+        if (type === 'QUOTE_SINGLE' && indented.endsWith(`\n${closing}`, range?.[1])) closedCount++
+      },
+    })
+  }
+  return closedCount === quoteCount ? indented : text
 }
 
 function parseOneDocument(text: string, onMistake: MistakeListener | undefined): DocumentNode {
@@ -92,7 +115,18 @@ function parseOneDocument(text: string, onMistake: MistakeListener | undefined):
 }
 
 const coreTag = (name: string): string => `tag:yaml.org,2002:${name}`
-const textTags = ['str', 'int', 'float', 'bool', 'null', 'timestamp'].map(coreTag)
+const literalTags = ['int', 'float', 'bool', 'null'].map(coreTag)
+const textTags = [...literalTags, coreTag('str'), coreTag('timestamp')]
+
+/**
+ * In YAML 1.1, these characters end a line, so PyYAML indents the text after them. In YAML 1.2,
+ * they and that indentation are part of the value.
+ */
+const oldLineBreakPatterns: Partial<Record<yaml.Scalar.Type, RegExp>> = {
+  QUOTE_SINGLE: /[\u0085\u2028\u2029]( {2}|\r?\n)/,
+  BLOCK_LITERAL: /[\u0085\u2028\u2029] {2}/,
+  BLOCK_FOLDED: /[\u0085\u2028\u2029] {2}/,
+}
 
 /**
  * Matches a comment that looks like a value, such as `#fff`. An intended comment has a space after
@@ -170,7 +204,7 @@ class YamlConverter {
   }
 
   #convertList(node: yaml.Node, line: number): DocumentNode {
-    this.#checkTag(node, line, [coreTag('seq')])
+    this.#checkTag(node, [coreTag('seq')])
     const { items, flow } = node as yaml.YAMLSeq<yaml.Node>
     const convertItem = (item: yaml.Node) =>
       this.#convertValue(item, { nameLine: line, isFlow: flow === true })
@@ -178,7 +212,7 @@ class YamlConverter {
   }
 
   #convertMapping(map: yaml.YAMLMap, line: number): MappingNode {
-    this.#checkTag(map, line, [coreTag('map')])
+    this.#checkTag(map, [coreTag('map')])
     const fields = new Map<string, Field>()
     const merges: YamlPair[] = []
     const isFlow = map.flow === true
@@ -277,8 +311,16 @@ class YamlConverter {
       if (bytes === undefined) throw new WrittenProblem(line, 'the value is not base64')
       return { kind: 'text', line, text: bytes.toString('base64'), bytes }
     }
-    this.#checkTag(node, line, textTags)
+    this.#checkTag(node, textTags)
     if (node.type === 'QUOTE_DOUBLE') checkWellFormed(text, line)
+    if (node.type && oldLineBreakPatterns[node.type]?.test(written))
+      this.#reportMistake(
+        line,
+        'the spaces after U+0085, U+2028 or U+2029 are indentation in YAML 1.1, but text in 1.2; ' +
+          'write the character as \\N, \\L or \\P in double quotes',
+      )
+    if (node.type !== 'PLAIN' && literalTags.includes(tag ?? ''))
+      return { kind: 'text', line, text, literal: toJsonLiteral(text) }
     if (node.type === 'PLAIN' && text === '') this.#checkEmptyScalar(node, line)
     if (text === '' && node.type?.startsWith('BLOCK'))
       return { kind: 'text', line, text, isEmptyBlock: true }
@@ -316,10 +358,13 @@ class YamlConverter {
       this.#reportMistake(line, onlyCommentMistake)
   }
 
-  #checkTag(node: yaml.Node, line: number, allowedTags: readonly string[]): void {
+  #checkTag(node: yaml.Node, allowedTags: readonly string[]): void {
     const { tag } = node as { tag?: string }
     if (tag === undefined || tag === '!' || allowedTags.includes(tag)) return
-    throw new WrittenProblem(line, tagMessage)
+    // A node begins after its tag, which may be on an earlier line.
+    const lines = this.#source.slice(0, node.range?.[0]).split('\n')
+    const index = lines.findLastIndex((text) => text.includes('!') && !/^\s*#/.test(text))
+    throw new WrittenProblem(index + 1, tagMessage)
   }
 }
 
@@ -335,7 +380,7 @@ function checkMergeable(value: DocumentNode, line: number): void {
 }
 
 /**
- * Returns the JSON literal (null, boolean or number) for a plain scalar, or undefined for a string.
+ * Returns the JSON literal (null, boolean or number) for a scalar, or undefined for a string.
  * It is used inside lists, which are stored as JSON.
  */
 function toJsonLiteral(text: string): string | undefined {

@@ -59,6 +59,8 @@ export const libraryFiles: fc.Arbitrary<{ text: string; values: Record<string, s
         : dump(mapping, { ...layout, flowLevel: isFlow ? 0 : -1 }),
   }))
   .filter(({ mapping, library, text }) => {
+    // The two versions of YAML read such text differently, so it is reported.
+    if (/[\u0085\u2028\u2029]( {2}|\r?\n)/.test(text)) return false
     // For a few strings, a library writes a file that it cannot read back itself.
     try {
       return isDeepStrictEqual(library === 'yaml' ? parse(text) : load(text), mapping)

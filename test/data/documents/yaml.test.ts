@@ -107,6 +107,21 @@ test.each([
   expect(read(text)).toEqual([expect.stringMatching(/^a(:b)?=/)])
 })
 
+test('a tag gives quoted text in a list its type', () => {
+  const items = '!!int "1", !!bool "true", !!null "", !!float \'1.5\', !!str "1", "1"'
+  expect(read(`a: [${items}]\nb: !!null "null"`)).toEqual(['a=[1,true,null,1.5,"1","1"]', 'b=null'])
+})
+
+test.each(["a: 'p\u2028  q'", "a: 'p\u0085  q'", "a: 'p\u2029\n  q'", 'a: |-\n  p\u2028  q'])(
+  'the line break of YAML 1.1 in %j is a likely mistake',
+  (text) => expect(read(text)[0]).toMatch(/^1: .*indentation in YAML 1.1/),
+)
+
+test('the closing quote after a final line break needs no indentation', () => {
+  expect(read("a: 'x\n\n'\nb:\n  - c: 'y\n\n'\n")).toEqual(['a=x\n', 'b=[{"c":"y\\n"}]'])
+  expect(read("a: |\n x\n\n'\n")).toEqual([expect.stringMatching(/^4: /)])
+})
+
 test('a colon without a name is a likely mistake', () => {
   expect(read('l:\n- a: [b]: c')[0]).toContain('2: a colon has no name before it')
 })
@@ -127,6 +142,8 @@ test.each([
   ['a: "s3cret\nb: 1\nc: 2', '1: missing closing quote'],
   ["a: 's3cret''\nb: 1", '1: missing closing quote'],
   ['a: "s3cret\\"\nb: 1', '1: missing closing quote'],
+  ['a: "s3cret\ntwo"', '1: missing closing quote, or a later line of the text is not indented'],
+  ['a: 1\nb: !!set\n  # no!\n  s3cret: null', '2: this YAML tag is not supported'],
   ['? a\n  : s3cret', '2: the indentation does not match'],
   ['a: [s3cret\nb: 1', '1: missing closing ]'],
   ['a: ["s3cret" "x"]', '1: a comma is missing'],
