@@ -16,7 +16,7 @@ import { CommandError } from '../../framework/command.js'
 import { readEncryptionKeys } from '../../framework/sources/encryption-config.js'
 import { printNotices } from '../../framework/sources/sources.js'
 import { explainAbsence } from './manifest/advice/absence.js'
-import { warnOfEarlierDeletions } from './manifest/advice/earlier-deletions.js'
+import { warnOfMissingObjects } from './manifest/advice/missing-objects.js'
 import { describeNextSteps } from './manifest/advice/next-steps.js'
 import { countObjects, describeSelection, describeVolumes } from './manifest/advice/notes.js'
 import { suggestExports } from './manifest/advice/suggested-exports.js'
@@ -78,7 +78,7 @@ async function exportObjects(
       namespace === undefined ? candidates.map((object) => object.namespace) : [namespace]
     await warnIfTerminating(ctx, deps, [...new Set(namespaces)].filter(Boolean))
   }
-  await warnOfEarlierDeletions(ctx, deps, options)
+  await warnOfMissingObjects(ctx, deps, { options, candidates })
   if (candidates.length + unreadable.length === 0) {
     throw new CommandError(await explainAbsence(ctx, deps, options))
   }

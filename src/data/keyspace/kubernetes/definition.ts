@@ -6,7 +6,11 @@ import { prefixRange } from '../../../connection/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { isEncrypted } from '../../kubernetes/envelope.js'
 import { type JsonObject, stringAt } from '../../kubernetes/json.js'
-import { collectDependents, type OwnedObject } from '../../kubernetes/manifest/dependents.js'
+import {
+  collectDependents,
+  type OwnedObject,
+  serviceKeyOf,
+} from '../../kubernetes/manifest/dependents.js'
 import { ownersOf } from '../../kubernetes/manifest/owners.js'
 import { tryParseObject } from '../../kubernetes/stored-object.js'
 import type { KeyDirectory, PastState } from '../sources/source.js'
@@ -136,7 +140,8 @@ async function readEntries(
       const ownerUids = ownersOf(object).map(({ uid }) => `${uid}`)
       const isReadable = object !== undefined || !isEncrypted(kv.value)
       const isRoot = query.isRoot(kv.key, object)
-      if (isReadable && ownerUids.length === 0 && !isRoot) return []
+      const mayBeOwned = ownerUids.length > 0 || serviceKeyOf(kv.key) !== undefined
+      if (isReadable && !mayBeOwned && !isRoot) return []
       const uid = stringAt(object, 'metadata', 'uid') ?? ''
       const key = Buffer.from(kv.key)
       return { key, uid, ownerUids, isReadable, isRoot, created: kv.createRevision }

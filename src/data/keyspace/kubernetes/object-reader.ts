@@ -9,7 +9,6 @@ import { matchKeys } from '../import/key-set.js'
 import { directoryRanges, type KeyDirectory } from '../key-directory.js'
 import type { PastState } from '../sources/source.js'
 import { SourceError } from '../sources/source.js'
-import type { DeletedDependents } from './deleted-objects.js'
 
 export interface ObjectReader {
   /** Yields every key-value that may belong to the export, in key order. */
@@ -61,18 +60,26 @@ export function createStateReader(
   return { scan, read }
 }
 
+/** The objects that an export of deleted keys includes besides those keys. */
+export interface ExtraObjects {
+  /** The deleted keys of the whole cluster. */
+  readonly deleted: DeletedKeys
+  /** Those of them that the export needs. */
+  readonly keys: readonly Buffer[]
+  /** The objects that it needs, and whose deletion has not finished. */
+  readonly remaining: readonly KeyValueView[]
+}
+
 /** Keys with a lease are skipped: they are Events and the like, which expire by design. */
-export function createDeletedReader(
-  deleted: DeletedKeys,
-  dependents?: DeletedDependents,
-): ObjectReader {
+export function createDeletedReader(deleted: DeletedKeys, dependents?: ExtraObjects): ObjectReader {
   async function* scan(): AsyncGenerator<KeyValueView> {
     // The dependents are few, and held in memory so that they can be merged in key order.
-    const pending: KeyValueView[] = []
+    const pending = [...(dependents?.remaining ?? [])]
     const isDependent = matchKeys(dependents?.keys ?? [])
-    for await (const batch of dependents?.deleted.read() ?? []) {
+    for await (const batch of dependents?.keys.length ? dependents.deleted.read() : []) {
       for (const { kv } of batch) if (isDependent(kv.key)) pending.push(kv)
     }
+    pending.sort((a, b) => a.key.compare(b.key))
     for await (const batch of deleted.read()) {
       for (const { kv } of batch) {
         const firstLater = pending.findIndex(({ key }) => key.compare(kv.key) > 0)

@@ -4,6 +4,7 @@ import { ownValue } from '../../../platform/own-value.js'
 import { type JsonObject, objectAt, objectsAt, stringAt } from '../json.js'
 import { definitionKind, groupKindOf } from '../kinds.js'
 import { isCustomKind } from './built-in-kinds.js'
+import { findScaledSet } from './dependents.js'
 import { findAppliers, lastAppliedOf } from './field-ownership.js'
 import { isAccountToken, losesCustomStatus } from './manifest.js'
 import { ownersOf } from './owners.js'
@@ -63,12 +64,16 @@ export function summarizeObject(object: JsonObject): ObjectSummary {
     name: stringAt(reference, 'name') ?? '',
     uid: stringAt(reference, 'uid') ?? '',
   }
+  const name = stringAt(object, 'metadata', 'name') ?? ''
   // The claim of an ephemeral volume ends with its Pod. A new Pod rejects one that it does not own.
-  const isEphemeral = groupKind === 'PersistentVolumeClaim' && controller?.groupKind === 'Pod'
+  const isEphemeral =
+    groupKind === 'PersistentVolumeClaim' &&
+    controller?.groupKind === 'Pod' &&
+    findScaledSet(name, owners) === undefined
   return {
     kind: String(object.kind),
     groupKind,
-    name: stringAt(object, 'metadata', 'name') ?? '',
+    name,
     namespace: stringAt(object, 'metadata', 'namespace') ?? '',
     uid: stringAt(object, 'metadata', 'uid') ?? '',
     owners,

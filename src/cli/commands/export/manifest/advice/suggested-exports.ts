@@ -19,6 +19,10 @@ export interface SuggestedExports {
   atRevision(revision: number): string
   /** Returns the export of the same state of one object. */
   single(key: Buffer): string
+  /** Returns the export of a deleted object, with what it owned. */
+  deletedObject(key: Buffer): string
+  /** Returns the export of a deleted namespace with its contents. */
+  deletedNamespace(name: string, key: Buffer): string
   /** Returns the export of a deleted definition with its objects. */
   deletedDefinition(name: string, key: Buffer): string
 }
@@ -59,14 +63,18 @@ export async function suggestExports(
     ...flag('--since', input.sinceRevision?.toString()),
     ...all,
   ]
+  const isDeleted = (key: Buffer): boolean | undefined =>
+    input.areLastStates && !input.dependents?.remaining.some((kv) => kv.key.equals(key))
   return {
     whole: (...flags) => format([...selection, ...flags], namespaceRevision),
     atRevision: (revision) => format([...subject, ...all], revision),
     single: (key) =>
-      format(
-        [bytesToArg(key), ...(input.areLastStates ? ['--deleted'] : [])],
-        input.earlier?.revision,
-      ),
+      format([bytesToArg(key), ...(isDeleted(key) ? ['--deleted'] : [])], input.earlier?.revision),
+    deletedObject: (key) => format([bytesToArg(key), '--deleted']),
+    deletedNamespace(name, key) {
+      const root = bytesToArg(key).replace(/\/namespaces\/[^/]*$/, '')
+      return format([...(root === '/registry' ? [] : [root]), '-n', name, '--deleted'])
+    },
     deletedDefinition(name, key) {
       const root = bytesToArg(key).replace(/\/apiextensions\.k8s\.io\/.*/, '')
       return format([...(root === '/registry' ? [] : [root]), '--crd', name, '--deleted'])

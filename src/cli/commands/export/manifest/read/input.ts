@@ -6,7 +6,10 @@ import {
   definitionContainer,
   findDefinitionKeys,
 } from '../../../../../data/keyspace/kubernetes/definition.js'
-import { findDeletedDependents } from '../../../../../data/keyspace/kubernetes/deleted-objects.js'
+import {
+  type DeletedDependents,
+  findDeletedDependents,
+} from '../../../../../data/keyspace/kubernetes/deleted-objects.js'
 import {
   type Container,
   chooseLastCompleteMoment,
@@ -38,6 +41,8 @@ export interface ExportInput {
   readonly areLastStates?: boolean
   /** With --since: the first revision whose deletions are exported. */
   readonly sinceRevision?: number | undefined
+  /** With `areLastStates`: what the deleted objects owned. */
+  readonly dependents?: DeletedDependents
   readonly earlierVolumes?: VolumeLookup
   /** Returns whether the user has requested the object of a key, so that it is never left out. */
   isRequested?(key: Buffer): boolean
@@ -77,7 +82,7 @@ export async function withInput(
     const dependents = await findDeletedDependents(ctx, scope, deletedKeys)
     return action({
       reader: createDeletedReader(deletedKeys, dependents),
-      ...(dependents && { isRequested: (key) => key.equals(directory.prefix) }),
+      ...(dependents && { dependents, isRequested: (key) => key.equals(directory.prefix) }),
       areLastStates: true,
       sinceRevision: deleted.since && deletedKeys.afterRevision + 1,
       earlierVolumes: deletedVolumeLookup(ctx, source),

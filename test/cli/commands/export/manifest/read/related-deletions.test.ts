@@ -112,12 +112,64 @@ test.each(['background', 'foreground'])(
   },
 )
 
-test('a dependent that was deleted before its owner is not exported', async () => {
+test('a dependent that was deleted before its owner is only named', async () => {
   await put('example.com/caches/d/main', 'example.com/v1 Cache')
   await put('secrets/d/old', 'v1 Secret', ownedBy('main', 'example.com/v1 Cache'))
   await removeInOrder('secrets/d/old', 'example.com/caches/d/main')
-  const { names } = await exportManifest('/registry/example.com/caches/d/main', '--deleted')
+  const { names, stderr } = await exportManifest('/registry/example.com/caches/d/main', '--deleted')
   expect(names).toEqual(['Cache main'])
+  expect((await runSuggestion(stderr)).names).toEqual(['Secret old'])
+})
+
+test('the exports of a namespace and of its key name each other', async () => {
+  await put('namespaces/g', 'v1 Namespace')
+  await put('secrets/g/password', 'v1 Secret')
+  await put(
+    'clusterroles/reader',
+    'rbac.authorization.k8s.io/v1 ClusterRole',
+    ownedBy('g', 'v1 Namespace'),
+  )
+  await put('namespaces/g', 'v1 Namespace', terminating)
+  await removeInOrder('secrets/g/password', 'namespaces/g', 'clusterroles/reader')
+  const { stderr } = await exportManifest('-n', 'g', '--deleted')
+  expect(stderr).toContain('1 object that the namespace owned (ClusterRole reader)')
+  const byKey = await runSuggestion(stderr)
+  expect(byKey.names).toEqual(['Namespace g', 'ClusterRole reader'])
+  expect((await runSuggestion(byKey.stderr)).names).toEqual(['Namespace g', 'Secret password'])
+})
+
+test('a claim that is Terminating is exported, and one lost by scaling down is named', async () => {
+  const claimType = 'v1 PersistentVolumeClaim'
+  const { metadata } = ownedBy('db', 'apps/v1 StatefulSet')
+  await put('statefulsets/h/db', 'apps/v1 StatefulSet')
+  await put('persistentvolumeclaims/h/data-db-0', claimType, {
+    metadata: { ...metadata, ...terminating.metadata },
+  })
+  await put('persistentvolumeclaims/h/data-db-1', claimType, ownedBy('db-1', 'v1 Pod'))
+  await put('persistentvolumeclaims/h/db-1-scratch', claimType, ownedBy('db-1', 'v1 Pod'))
+  await put('persistentvolumeclaims/h/unrelated', claimType, terminating)
+  await removeInOrder(
+    'persistentvolumeclaims/h/data-db-1',
+    'persistentvolumeclaims/h/db-1-scratch',
+    'statefulsets/h/db',
+  )
+  const { names, stderr } = await exportManifest('/registry/statefulsets/h/db', '--deleted')
+  expect(names).toEqual(['PersistentVolumeClaim data-db-0', 'StatefulSet db'])
+  expect(stderr).not.toContain('scratch')
+  expect((await runSuggestion(stderr)).names).toEqual(['PersistentVolumeClaim data-db-1'])
+})
+
+test('a Service has the Endpoints that were written for it', async () => {
+  await put('services/specs/i/legacy', 'v1 Service')
+  await put('services/endpoints/i/legacy', 'v1 Endpoints')
+  await put('services/endpoints/i/other', 'v1 Endpoints')
+  await removeInOrder(
+    'services/specs/i/legacy',
+    'services/endpoints/i/legacy',
+    'services/endpoints/i/other',
+  )
+  const { names } = await exportManifest('/registry/services/specs/i/legacy', '--deleted')
+  expect(names.toSorted()).toEqual(['Endpoints legacy', 'Service legacy'])
 })
 
 test('an encrypted object whose owner is not known causes a warning', async () => {
