@@ -52,6 +52,8 @@ export interface Files {
   makeDir(dir: string): Promise<void>
   /** Renames a file or directory. On Windows, this fails if `to` is open. */
   rename(from: string, to: string): Promise<void>
+  /** Creates a hard link, and fails if `to` exists. It is absent if the implementation has none. */
+  link?(from: string, to: string): Promise<void>
   /** Removes a file or a directory tree. A missing path is not an error. */
   remove(file: string): Promise<void>
   /**
@@ -119,6 +121,7 @@ export const systemFiles: Files = {
       throw new Error(`${to} is a device, and cannot be replaced`)
     await renameWithRetry(from, to)
   },
+  link: (from, to) => fs.link(from, to),
   remove: (file) => fs.rm(file, { recursive: true, force: true }),
   async syncDir(dir) {
     if (process.platform === 'win32') return

@@ -3,6 +3,7 @@
 //
 //     DATA/                       the data directory, mode 0700
 //     DATA/member/tsctl.lock      exists while a tsctl server is running
+//     DATA/member/tsctl.spare     the previous lock file, which is reused if the disk is full
 //     DATA/member/snap/db         the bbolt database; required once the WAL cannot rebuild it
 //     DATA/member/snap/*.snap     cluster membership
 //     DATA/member/wal/*.wal       the WAL, unless --wal-dir names another location
@@ -14,6 +15,7 @@
 import path from 'node:path'
 import type { Files } from '../platform/files.js'
 import type { Log } from '../platform/log.js'
+import { isDiskFullError } from '../platform/system-error.js'
 import { acquireLock, currentProcessOwner, type LockOwner } from './dir-lock.js'
 import { DataDirError, toDataDirError } from './errors.js'
 import { describeHolder, findFileLockedByEtcd } from './etcd-lock.js'
@@ -70,7 +72,8 @@ export async function openDataDir(dir: string, options: DataDirOptions): Promise
   await checkDirEntries(paths, options)
   await ensureWritableDirs(paths, options)
   const owner = options.owner ?? (await currentProcessOwner(files))
-  const unlock = await acquireLock(`${memberDir}/tsctl.lock`, owner, files)
+  const spareFile = `${memberDir}/tsctl.spare`
+  const unlock = await acquireLock(`${memberDir}/tsctl.lock`, owner, files, { spareFile })
   try {
     await checkNotBeingReplaced({ dataDir: dir, walDir }, files)
     await checkNotUsedByEtcd(paths, options)
@@ -176,7 +179,8 @@ async function checkWritable(dir: string, files: Files): Promise<void> {
     await (await files.open(file, 'create')).close()
     await files.remove(file)
   } catch (error) {
-    throw toDataDirError('write to', dir, error)
+    // A member can start on a full disk, where even an empty file may not fit.
+    if (!isDiskFullError(error)) throw toDataDirError('write to', dir, error)
   }
 }
 

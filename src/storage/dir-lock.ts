@@ -11,14 +11,35 @@ import {
   readTrimmedFile,
   waitForExit,
 } from '../platform/process-state.js'
-import { DirInUseError, toDataDirError } from './errors.js'
+import { isDiskFullError } from '../platform/system-error.js'
+import { DataDirError, DirInUseError, toDataDirError } from './errors.js'
+
+interface LockOptions {
+  /**
+   * Where the lock file is kept while the lock is free. Its disk block then stays allocated, so the
+   * lock can be acquired again on a full disk.
+   */
+  spareFile?: string
+}
+
+interface Lock extends LockOptions {
+  file: string
+  owner: LockOwner
+  files: Files
+}
 
 /** Acquires the lock and returns a function that releases it. */
-export async function acquireLock(file: string, owner: LockOwner, files: Files): Promise<Release> {
-  let release = await createLock(file, owner, files)
+export async function acquireLock(
+  file: string,
+  owner: LockOwner,
+  files: Files,
+  options: LockOptions = {},
+): Promise<Release> {
+  const lock = { file, owner, files, ...options }
+  let release = await tryLock(lock)
   if (release === undefined) {
-    await removeStaleLock(file, owner, files)
-    release = await createLock(file, owner, files)
+    await removeStaleLock(lock)
+    release = await tryLock(lock)
   }
   const isOurs = async () => (await readTrimmedFile(file, files)) === owner.identity
   // Check that the lock is still ours: another server that is starting may have read the file while
@@ -29,7 +50,7 @@ export async function acquireLock(file: string, owner: LockOwner, files: Files):
   }
   return async () => {
     try {
-      if (await isOurs()) await files.remove(file)
+      if (await isOurs()) await keepAsSpareOrRemove(file, lock)
     } finally {
       await release()
     }
@@ -38,12 +59,58 @@ export async function acquireLock(file: string, owner: LockOwner, files: Files):
 
 type Release = () => Promise<void>
 
+/** Takes the lock with a new file or the spare one. Returns undefined if the lock file exists. */
+async function tryLock(lock: Lock): Promise<Release | undefined> {
+  const { spareFile } = lock
+  try {
+    return await createLock(lock)
+  } catch (error) {
+    const cause = error instanceof DataDirError ? error.cause : error
+    if (spareFile === undefined || !isDiskFullError(cause)) throw error
+    // If the spare file cannot be reused, its removal may have freed enough space. Otherwise,
+    // `createLock` reports the cause.
+    return linkSpareFile(spareFile, lock).catch(() => createLock(lock))
+  }
+}
+
+/**
+ * Makes the spare file the lock file, which needs no free block. A link, unlike a rename, cannot
+ * replace the lock of another process. The spare file is removed if that fails.
+ */
+async function linkSpareFile(spareFile: string, lock: Lock): Promise<Release> {
+  const { file, owner, files } = lock
+  // Only one process can succeed in this rename, so no other writes to the file.
+  const asidePath = asidePathOf(lock)
+  await files.rename(spareFile, asidePath)
+  let release: Release = async () => {}
+  try {
+    if (files.link === undefined) throw new Error('hard links are not supported')
+    await using handle = await files.open(asidePath, 'write')
+    release = (await owner.hold?.(asidePath)) ?? release
+    const content = lockContent(owner)
+    await handle.write([content], 0)
+    await handle.truncate(content.length)
+    await files.link(asidePath, file)
+    return release
+  } catch (error) {
+    await release()
+    throw error
+  } finally {
+    await files.remove(asidePath)
+  }
+}
+
+async function keepAsSpareOrRemove(oldFile: string, { files, spareFile }: Lock): Promise<void> {
+  const remove = () => files.remove(oldFile)
+  await (spareFile === undefined ? remove() : files.rename(oldFile, spareFile).catch(remove))
+}
+
+const asidePathOf = ({ file, owner }: Lock): string => `${file}.${pidFromIdentity(owner.identity)}`
+
+const lockContent = ({ identity }: LockOwner): Buffer => Buffer.from(`${identity}\n`)
+
 /** Creates the lock file and holds it. Returns undefined if it already exists. */
-async function createLock(
-  file: string,
-  owner: LockOwner,
-  files: Files,
-): Promise<Release | undefined> {
+async function createLock({ file, owner, files }: Lock): Promise<Release | undefined> {
   await using handle = await files.open(file, 'create').catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'EEXIST') throw error
     return undefined
@@ -53,7 +120,7 @@ async function createLock(
   try {
     // Hold the file before it names its owner, or another process could find it stale.
     release = (await owner.hold?.(file)) ?? release
-    await handle.write([Buffer.from(`${owner.identity}\n`)], 0)
+    await handle.write([lockContent(owner)], 0)
     return release
   } catch (error) {
     await release()
@@ -63,7 +130,8 @@ async function createLock(
 }
 
 /** Removes the lock file of a dead process. Throws if its owner is still running. */
-async function removeStaleLock(file: string, owner: LockOwner, files: Files): Promise<void> {
+async function removeStaleLock(lock: Lock): Promise<void> {
+  const { file, owner, files } = lock
   const holderIdentity = await readTrimmedFile(file, files)
   if (holderIdentity === undefined) return
   if (holderIdentity !== '' && (await owner.isAlive(holderIdentity, file))) {
@@ -74,13 +142,15 @@ async function removeStaleLock(file: string, owner: LockOwner, files: Files): Pr
   // Another server that is starting may have found the same stale lock and already replaced it.
   // Move the file aside, check that it is the one that was inspected, and move it back if it is
   // not.
-  const asidePath = `${file}.${pidFromIdentity(owner.identity)}`
+  const asidePath = asidePathOf(lock)
   await files.rename(file, asidePath)
   if ((await readTrimmedFile(asidePath, files)) !== holderIdentity) {
     await files.rename(asidePath, file)
     throw inUseError(file)
   }
-  await files.remove(asidePath)
+  // An empty file has no block, and the process that created it may still write to it.
+  if (holderIdentity === '') await files.remove(asidePath)
+  else await keepAsSpareOrRemove(asidePath, lock)
 }
 
 function inUseError(file: string, pid?: number, advice = ''): DirInUseError {

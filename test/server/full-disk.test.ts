@@ -78,7 +78,7 @@ test('a single member that restarts on a full disk accepts logins, and serves it
   await copyLiveDataDir(first.dataDir, dataDir)
 
   const disk = Object.assign(fillingFiles(systemFiles), { isFull: true })
-  // The lock file takes the block that the previous one has released.
+  // The copy has no lock file whose block could be reused.
   const open: Files['open'] = (file, mode) =>
     (file.endsWith('tsctl.lock') ? systemFiles : disk).open(file, mode)
   await using second = await startEmbedded({ dataDir, files: { ...disk, open } })

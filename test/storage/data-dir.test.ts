@@ -52,13 +52,13 @@ test('creates a new data directory with its subdirectories, which survive a cras
   expect(await files.stat('/data/member/snap')).toMatchObject({ isDirectory: true })
 })
 
-test('close() removes the lock file and leaves no other files behind', async () => {
+test('close() keeps the lock file as the spare file and leaves no other files behind', async () => {
   const files = await diskWith('/')
   const opened = await open(files)
   expect(await files.list('/data/member')).toEqual(['snap', 'tsctl.lock'])
   await opened.close()
   expect(await files.list('/data')).toEqual(['member'])
-  expect(await files.list('/data/member')).toEqual(['snap'])
+  expect(await files.list('/data/member')).toEqual(['snap', 'tsctl.spare'])
   expect(await files.list('/data/member/snap')).toEqual([])
 })
 
@@ -198,7 +198,7 @@ test('rejects a second process while the first is running, and admits it once th
   )
   const second = await open(files, { owner: owner('11 a') })
   await second.close()
-  expect(await files.list('/data/member')).toEqual(['snap'])
+  expect(await files.list('/data/member')).toEqual(['snap', 'tsctl.spare'])
 })
 
 test('does not remove a stale lock that another process has just taken over', async () => {

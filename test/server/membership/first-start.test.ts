@@ -142,7 +142,7 @@ describe('in a three-member cluster', () => {
     for (const initialClusterState of ['new', 'existing'] as const) {
       await expect(members.start(2, { initialClusterState })).rejects.toThrow(alreadyBootstrapped)
     }
-    expect(await readdir(`${members.dirOf(2)}/member`)).toEqual(['snap'])
+    expect(await readdir(`${members.dirOf(2)}/member`)).toEqual(['snap', 'tsctl.spare'])
   })
 
   test('a member that lost its disk cannot help elect a leader when all start together', async () => {
