@@ -128,9 +128,10 @@ class Subject implements AsyncDisposable {
     this.#running = undefined
   }
 
-  async restartCleanly(): Promise<void> {
+  async restartCleanly(whileStopped?: () => Promise<void>): Promise<void> {
     assert.equal(await this.server.stop('SIGTERM'), 0, this.server.log.join('\n'))
     await this.kill()
+    await whileStopped?.()
     await this.start()
   }
 
@@ -176,18 +177,21 @@ class Subject implements AsyncDisposable {
     return ((await response.json()) as { reason: string }).reason
   }
 
-  /** Checks that the command explains a refused write, and that it can still save a snapshot. */
+  /** Checks that commands report the exhausted resource, and can still save a snapshot. */
   async checkCommands(cause: RegExp): Promise<void> {
     const user = this.#case.hasAuth ? ['--user=root:secret'] : []
     const flags = [`--endpoints=${this.server.endpoint}`, '--command-timeout=60s', ...user]
     const env = { XDG_CONFIG_HOME: this.#dir, XDG_STATE_HOME: this.#dir }
     const tsctl = (...args: string[]) =>
       runTsctl([...flags, '--dial-timeout=60s', ...args], { env })
-    const [put, save] = await Promise.all([
+    const [put, health, save] = await Promise.all([
       tsctl('put', 'more', 'v'),
+      tsctl('endpoint', 'health'),
       tsctl('snapshot', 'save', path.join(this.#dir, 'snapshot.db')),
     ])
     assert.match(put.stderr, cause)
+    assert.match(health.stderr, /is unhealthy: .*(no space left on the disk|NOSPACE|no room left)/)
+    assert.equal(health.code, 1)
     assert.equal(save.code, 0, save.stderr)
   }
 
@@ -216,6 +220,8 @@ async function exhaustHeap(subject: Subject): Promise<void> {
 async function exhaustDisk(subject: Subject, dir: string): Promise<void> {
   const filler = path.join(dir, 'disk/filler')
   await writeFile(filler, Buffer.alloc(0.4 * diskBytes))
+  const fill = () =>
+    appendFile(filler, Buffer.alloc(diskBytes)).catch((error) => assert(isDiskFullError(error)))
   const isFull = async () => (await subject.healthReason()) === 'DISK FULL'
   // The last block of the WAL may still hold the records of an election, so the server is restarted
   // until it does not.
@@ -225,13 +231,11 @@ async function exhaustDisk(subject: Subject, dir: string): Promise<void> {
     await eventually('the disk is full', async () => (await isFull()) || undefined)
     await subject.kill()
     await writing
-    await appendFile(filler, Buffer.alloc(diskBytes)).catch((error) =>
-      assert(isDiskFullError(error)),
-    )
+    await fill()
     await subject.start()
     await subject.checkItems()
   }
-  await subject.restartCleanly()
+  await subject.restartCleanly(fill)
   await subject.checkItems()
   const refusal = await subject.addUntilRefused(1)
   assert.equal(refusal, 'etcdserver: no space left on the disk of this member')

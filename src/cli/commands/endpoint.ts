@@ -2,6 +2,7 @@
 // together.
 
 import type { Connection } from '../../connection/connect.js'
+import { shortageOf } from '../../connection/diagnosis/member-status.js'
 import { ConnectionError, UnsupportedError } from '../../connection/errors.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/exit-codes.js'
@@ -11,7 +12,7 @@ import type {
   ResponseHeader,
   StatusResponse,
 } from '../../protocol/etcd/gen/rpc.js'
-import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseBool, parseInt64 } from '../framework/arguments/flag-values.js'
 import {
   elapsedNs,
@@ -86,7 +87,9 @@ async function checkHealth(
   const tookNs = elapsedNs(ctx, startMs)
   if (failure !== undefined) onFailure(failure)
   const error =
-    failure === undefined ? await describeAlarms(connection, budget) : errorMessage(failure)
+    failure === undefined
+      ? (await describeAlarms(connection, budget)) || (await describeShortage(connection, budget))
+      : errorMessage(failure)
   return { endpoint, health: error === '', tookNs, error }
 }
 
@@ -123,6 +126,16 @@ async function describeAlarms({ maintenance }: Connection, budget: Budget): Prom
   } catch (error) {
     return error instanceof UnsupportedError ? '' : 'Unable to fetch the alarm list'
   }
+}
+
+/**
+ * Returns the error with which the bundled server refuses writes while its disk or memory is full,
+ * which no alarm need show. Returns an empty string if it reports none.
+ */
+async function describeShortage({ maintenance }: Connection, budget: Budget): Promise<string> {
+  // etcdctl does not request the status, so a server that refuses that request is still healthy.
+  const shortage = shortageOf(await maintenance.status(budget()).catch(() => undefined))
+  return shortage === undefined ? '' : new EtcdError(shortage).message
 }
 
 interface EndpointQuery<T> {

@@ -89,9 +89,10 @@ $ tsctl member promote m3
 Queries each endpoint in --endpoints individually or, with --cluster, every member of the cluster.
 
 # endpoint health
-Reads a key through each endpoint. An endpoint is healthy if it responds and its cluster has a
-leader. With --local, it checks only that the member itself is alive, which needs neither
-credentials nor a leader. Use --local for liveness probes that restart members.
+Reads a key through each endpoint. An endpoint is healthy if it responds, its cluster has a leader
+and no alarm, and it does not report a full disk or full memory. With --local, it checks only that
+the member itself is alive, which needs neither credentials nor a leader. Use --local for liveness
+probes that restart members.
 - check every member
 $ tsctl endpoint health --cluster -w table
 - run a liveness probe for one member
