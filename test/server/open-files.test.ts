@@ -37,6 +37,18 @@ test('peers can connect when the client limit is reached, and closed connections
   expect(clients.every((socket) => limiter.tryAdmit(socket))).toBe(true)
   expect(limiter.tryAdmit(new net.Socket())).toBe(false)
   expect(limiter.tryAdmit(new net.Socket(), { isMember: true })).toBe(true)
-  for (const socket of clients.slice(0, 2)) socket.emit('close')
+  clients[0]?.emit('close')
   expect(limiter.tryAdmit(new net.Socket())).toBe(true)
+})
+
+test.each([
+  { openFiles: 100, members: 20, clients: 20 },
+  { openFiles: 200, members: 85, clients: 40 },
+  { openFiles: 1024, members: 512, clients: 437 },
+])('peers leave $clients of $openFiles descriptors to clients', ({ openFiles, ...expected }) => {
+  const limiter = new ConnectionLimiter(() => openFiles)
+  const countAdmitted = (isMember: boolean) =>
+    Array.from({ length: openFiles }).filter(() => limiter.tryAdmit(new net.Socket(), { isMember }))
+      .length
+  expect({ members: countAdmitted(true), clients: countAdmitted(false) }).toEqual(expected)
 })

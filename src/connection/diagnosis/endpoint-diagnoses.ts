@@ -142,7 +142,8 @@ export const endpointDiagnoses = {
     ),
     hungUp: transient(
       '{where} closes the connection without a response',
-      "check the port (etcd's default is 2379) and the server's log",
+      "check the port (etcd's default is 2379) and the server's log; a server that is out of " +
+        'file descriptors (ulimit -n) or memory closes new connections',
     ),
     otherService: permanent(
       '{where} speaks {protocol}: it is not etcd',

@@ -20,10 +20,23 @@ const reservedFromMembers = 75
 /** The largest fraction of the open file limit that is reserved. */
 const maxReservedFraction = 0.6
 
+type Limits = Record<'total' | 'clients' | 'members', number>
+
+/** Neither kind of connection may use the whole total, so neither can lock the other out. */
+function limitsFor(maxOpenFiles: number): Limits {
+  const reservedMax = Math.floor(maxReservedFraction * maxOpenFiles)
+  const fromClients = Math.min(reservedFromClients, reservedMax)
+  const fromMembers = Math.min(reservedFromMembers, reservedMax)
+  const clients = maxOpenFiles - fromClients
+  // Members have the descriptors that clients cannot use, and share half of the others.
+  const members = fromClients - fromMembers + Math.ceil(clients / 2)
+  return { total: maxOpenFiles - fromMembers, clients, members }
+}
+
 export class ConnectionLimiter {
   readonly #getMaxOpenFiles: () => number
-  #maxOpenFiles: number | undefined
-  #openCount = 0
+  readonly #counts = { clients: 0, members: 0 }
+  #limits: Limits | undefined
 
   /**
    * `getMaxOpenFiles` returns the process's limit on open files. It is called once, for the first
@@ -35,7 +48,7 @@ export class ConnectionLimiter {
 
   /** The number of admitted connections that are still open. */
   get openCount(): number {
-    return this.#openCount
+    return this.#counts.clients + this.#counts.members
   }
 
   /**
@@ -43,14 +56,13 @@ export class ConnectionLimiter {
    * limit has been reached.
    */
   tryAdmit(socket: Socket, { isMember = false } = {}): boolean {
-    this.#maxOpenFiles ??= this.#getMaxOpenFiles()
-    const reserved = isMember ? reservedFromMembers : reservedFromClients
-    const maxConnections =
-      this.#maxOpenFiles - Math.min(reserved, Math.floor(maxReservedFraction * this.#maxOpenFiles))
-    if (this.#openCount >= maxConnections) return false
-    this.#openCount++
+    this.#limits ??= limitsFor(this.#getMaxOpenFiles())
+    const kind = isMember ? 'members' : 'clients'
+    if (this.openCount >= this.#limits.total || this.#counts[kind] >= this.#limits[kind])
+      return false
+    this.#counts[kind]++
     socket.once('close', () => {
-      this.#openCount--
+      this.#counts[kind]--
     })
     return true
   }
