@@ -214,14 +214,28 @@ describe('endpoint', () => {
     (...list: rpc.DeepPartial<rpc.AlarmMember>[]) =>
     async () =>
       rpc.AlarmResponse.fromPartial({ alarms: list })
+  const reporting = (...errors: string[]): ConnectionStub => ({
+    kv: { range: emptyRange },
+    maintenance: {
+      alarm: alarms(),
+      status: async () => rpc.StatusResponse.fromPartial({ errors }),
+    },
+  })
 
   test.each<[string, ConnectionStub, RegExp | undefined]>([
-    ['a good endpoint', { kv: { range: emptyRange }, maintenance: { alarm: alarms() } }, undefined],
+    ['a good endpoint', reporting(), undefined],
+    ['a full disk', reporting(new EtcdError('diskFull').message), /no space left on the disk/],
+    ['full memory', reporting(new EtcdError('memoryFull').message), /no room left in the memory/],
+    [
+      'any other error in the status as etcdctl does',
+      reporting('etcdserver: no leader'),
+      undefined,
+    ],
     [
       'a denied read as healthy, because it needed a quorum',
       {
         kv: { range: failing(new EtcdError('permissionDenied')) },
-        maintenance: { alarm: alarms() },
+        maintenance: { alarm: alarms(), status: failing(new EtcdError('permissionDenied')) },
       },
       undefined,
     ],
