@@ -141,7 +141,7 @@ describe('the client port', () => {
   })
 
   test('cuts off unfinished headers with 431', async () => {
-    const headers = `X-More: ${'x'.repeat(1_000)}\r\n`.repeat(20)
+    const headers = `X-More: ${'x'.repeat(1_000)}\r\n`.repeat(70)
     const text = await sendUntilClosed(server.port, [`GET /health HTTP/1.1\r\n${headers}`])
     expect(text).toMatch(/^HTTP\/1\.1 431/)
   })
