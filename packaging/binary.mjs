@@ -26,7 +26,8 @@ const v8Replacement = `export const getHeapStatistics = () => {
   const allowedBytes = process.constrainedMemory() || Infinity
   const limitBytes = Math.min(require('node:os').totalmem(), allowedBytes)
   return { heap_size_limit: limitBytes, used_heap_size: 0 }
-}`
+}
+export const getHeapSpaceStatistics = () => []`
 
 /** The rolldown plugins that substitute bun-specific versions of some modules. */
 const bunVariants = [
