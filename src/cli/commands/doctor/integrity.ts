@@ -69,7 +69,7 @@ async function describeRemedy(ctx: CommandContext, paths: CheckedPaths, inspecti
   ].join('\n')
 }
 
-/** The findings are printed even if no plan can be made, unless the plan is what was asked for. */
+/** The findings are printed even if no plan can be made, unless a plan was requested. */
 async function describeRecovery(ctx: CommandContext, paths: CheckedPaths): Promise<string> {
   try {
     return (await planMemberRecovery(ctx, paths)).steps

@@ -139,7 +139,7 @@ const stateTexts = {
   serving: 'responds',
   leaderless: 'has no leader',
   separate: 'runs in another cluster',
-  unknown: 'was not asked, because its URL is not known (add --endpoints)',
+  unknown: 'was not queried, because its URL is not known (add --endpoints)',
 } as const
 
 const describeState = ({ record, state }: RecoverySituation['members'][number]): string =>
