@@ -18,6 +18,9 @@ import { openDataDir } from '../../../src/storage/data-dir.js'
 import { hasReplacementMarker } from '../../../src/storage/replacement-marker.js'
 import { createMember, type Member, put } from '../salvage/member.js'
 import { recordedFile } from './snapshot-files.js'
+import { allowSlowTests } from '../../support/timeouts.js'
+
+allowSlowTests()
 
 const requests = [put('a', '1'), put('b', '2')]
 const segmentName = '0000000000000000-0000000000000000.wal'

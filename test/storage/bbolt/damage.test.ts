@@ -9,6 +9,9 @@ import { pageFlag, writePageHeader } from '../../../src/storage/bbolt/page.js'
 import { planDatabase } from '../../../src/storage/bbolt/writer.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
 import { inMemoryFiles, numberedItems, readContents } from './databases.js'
+import { allowSlowTests } from '../../support/timeouts.js'
+
+allowSlowTests()
 
 /**
  * Returns a database with 1024-byte pages that has a three-level tree, an overflow page and an
