@@ -16,9 +16,9 @@ import { type Files, systemFiles } from '../../../src/platform/files.js'
 import { silentLog } from '../../../src/platform/log.js'
 import { openDataDir } from '../../../src/storage/data-dir.js'
 import { hasReplacementMarker } from '../../../src/storage/replacement-marker.js'
+import { allowSlowTests } from '../../support/timeouts.js'
 import { createMember, type Member, put } from '../salvage/member.js'
 import { recordedFile } from './snapshot-files.js'
-import { allowSlowTests } from '../../support/timeouts.js'
 
 allowSlowTests()
 

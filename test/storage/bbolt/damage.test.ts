@@ -8,8 +8,8 @@ import { writeMeta } from '../../../src/storage/bbolt/meta.js'
 import { pageFlag, writePageHeader } from '../../../src/storage/bbolt/page.js'
 import { planDatabase } from '../../../src/storage/bbolt/writer.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
-import { inMemoryFiles, numberedItems, readContents } from './databases.js'
 import { allowSlowTests } from '../../support/timeouts.js'
+import { inMemoryFiles, numberedItems, readContents } from './databases.js'
 
 allowSlowTests()
 
