@@ -1,16 +1,6 @@
 // `planRecovery` decides how a cluster recovers from the failure of a member, without I/O.
 //
 //     the other members have a leader      replaceMember    this member joins again, empty
-//     they do not, or it lacks writes      collectMembers   until every member's data is compared
-//                                          restoreCluster   all members, from the best source
-//
-// A restore always covers every member that remains, with one file, one token and one revision. A
-// member that is restored alone would be a second cluster, and two plans that are mixed give
-// different cluster IDs, so at most one of them reaches a quorum.
-
-// `planRecovery` decides how a cluster recovers from the failure of a member, without I/O.
-//
-//     the other members have a leader      replaceMember    this member joins again, empty
 //     they respond, but refuse the client  queryAgain       with the settings that they need
 //     they have none, or lack its writes   collectMembers   until every member's data is compared
 //                                          restoreCluster   all members, from the best source
@@ -114,10 +104,7 @@ export function planRecovery(situation: RecoverySituation): RecoveryPlan {
       ...members.map(({ revision = 0 }) => revision),
     )
     const cluster = planCluster({ ...situation, highestRevision })
-    // The backup may have followed the other history too.
-    const comparable = sources.map((it) =>
-      isBehind && it.kind === 'backup' ? { ...it, isOfCluster: false } : it,
-    )
+    const comparable = isBehind ? doubtNewestBackup(sources) : sources
     return { kind: 'restoreCluster', sources: rankSources(comparable), cluster, isBehind }
   }
   const remaining = others.filter(({ data }) => data !== 'lost')
@@ -150,6 +137,12 @@ export function planCluster({
     token: `restored-${startRevision}`,
     startRevision,
   }
+}
+
+/** The backup may have followed the cluster that lacks writes, unless it has that history too. */
+function doubtNewestBackup(sources: readonly RecoverySource[]): readonly RecoverySource[] {
+  if (sources.some((it) => it.kind === 'backup' && it.relation === 'otherHistory')) return sources
+  return sources.map((it) => (it.kind === 'backup' ? { ...it, relation: 'unknown' } : it))
 }
 
 /** A member that was added has peer URLs, and gets its name when it starts. */

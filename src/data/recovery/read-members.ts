@@ -7,7 +7,13 @@ import { assessSalvage, type SalvageAssessment, type SalvageDeps } from '../salv
 import { haveOtherHistories, type SampledPut } from '../salvage/sample.js'
 import { SnapshotError } from '../snapshot/errors.js'
 import { isEmptyDataDir } from '../snapshot/wal/member-records.js'
-import { isComplete, type MemberSource, type RecoverySource, rankSources } from './sources.js'
+import {
+  isComparable,
+  isComplete,
+  type MemberSource,
+  type RecoverySource,
+  rankSources,
+} from './sources.js'
 
 /** The directories are not those of one cluster, or not those of the named members. */
 export class WrongDirectoryError extends OperatingError {
@@ -30,6 +36,8 @@ export interface ReadMembers {
   readonly sources: readonly MemberSource[]
   /** The newest put of the first directory that is known to be committed. */
   readonly lastPut: SampledPut | undefined
+  /** Some committed puts of all directories. */
+  readonly sample: readonly SampledPut[]
   /** The directory with the newest log. It is undefined if none has a log. */
   readonly newestLog: MemberDirectory | undefined
 }
@@ -90,6 +98,7 @@ export async function readMembers(
     clusterId,
     sources: toSources(usable),
     lastPut,
+    sample: usable.flatMap(({ assessment }) => assessment.sample),
     newestLog,
   }
 }
@@ -111,7 +120,7 @@ export async function combineSources(
     const database =
       source.kind === 'member'
         ? source
-        : { name: 'the backup', path: source.isOfCluster ? source.snapshotPath : undefined }
+        : { name: 'the backup', path: isComparable(source) ? source.snapshotPath : undefined }
     if (database.path === undefined || database.path === log.path) continue
     const { name, path } = database
     try {

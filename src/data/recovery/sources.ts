@@ -40,8 +40,14 @@ export interface BackupSource {
   readonly snapshotPath: string | undefined
   /** The highest revision that the backup has seen in any history. */
   readonly highestRevision: number
-  /** Whether it is known to be of this cluster. If not, its revisions cannot be compared. */
-  readonly isOfCluster: boolean
+  /**
+   * How it relates to the members. Its revisions can be compared with theirs only in the first case.
+   *
+   *     sameHistory    it has their cluster ID, and none of the sampled writes contradicts that
+   *     otherHistory   it has their cluster ID, but other writes at the same revisions
+   *     unknown        it may be of another cluster
+   */
+  readonly relation: 'sameHistory' | 'otherHistory' | 'unknown'
 }
 
 export type RecoverySource = MemberSource | BackupSource
@@ -50,7 +56,7 @@ export interface RankedSource {
   readonly source: RecoverySource
   /**
    * The revisions that the source lacks or cannot verify, up to the highest one of any source.
-   * It is undefined for a backup that may be of another cluster.
+   * It is undefined for a backup that may not have the history of the members.
    */
   readonly lostRevisions: readonly RevisionRange[] | undefined
   /** Whether it is a member's, and another one reflects later log entries. */
@@ -87,8 +93,8 @@ export const isComplete = ({ source, lostRevisions, lacksEntries }: RankedSource
 const indexOf = (source: RecoverySource): number =>
   source.kind === 'member' ? source.appliedIndex : 0
 
-const isComparable = (source: RecoverySource): boolean =>
-  source.kind === 'member' || source.isOfCluster
+export const isComparable = (source: RecoverySource): boolean =>
+  source.kind === 'member' || source.relation === 'sameHistory'
 
 const countLost = ({ lostRevisions }: RankedSource): number =>
   lostRevisions?.reduce((sum, { from, to }) => sum + to - from + 1, 0) ?? Number.MAX_SAFE_INTEGER

@@ -31,7 +31,13 @@ const files = (name: string, revision: number, lost: [number, number][] = [], re
 
 const backup = (revision: number, rest = {}) =>
   ({
-    ...{ kind: 'backup', path: 'backup', revision, highestRevision: revision, isOfCluster: true },
+    ...{
+      kind: 'backup',
+      path: 'backup',
+      revision,
+      highestRevision: revision,
+      relation: 'sameHistory',
+    },
     ...rest,
   }) as RecoverySource
 
@@ -75,6 +81,14 @@ describe('the plan', () => {
     const others = [2, 3].map((n) => member(n, 'serving', { revision: 500, hasLastPut: false }))
     expect(plan(others, [backup(500), files('m1', 100)])).toMatchObject({
       sources: [{ source: { name: 'm1' } }, { lostRevisions: undefined }],
+    })
+  })
+
+  test('prefers an earlier history of a backup whose newest one is that of an empty cluster', () => {
+    const others = [2, 3].map((n) => member(n, 'serving', { revision: 500, hasLastPut: false }))
+    const sources = [backup(500, { relation: 'otherHistory' }), backup(120), files('m1', 100)]
+    expect(plan(others, sources)).toMatchObject({
+      sources: [120, 100, 500].map((revision) => ({ source: { revision } })),
     })
   })
 
@@ -131,7 +145,7 @@ test.for<[string, RecoverySource[], string[]]>([
   ['few missing writes first', [files('m1', 100, [[2, 80]]), files('m2', 90)], ['m2', 'm1']],
   [
     "another cluster's backup last",
-    [backup(900, { isOfCluster: false }), files('m1', 9)],
+    [backup(900, { relation: 'unknown' }), files('m1', 9)],
     ['m1', 'backup'],
   ],
   [

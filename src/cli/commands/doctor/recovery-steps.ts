@@ -4,7 +4,7 @@
 import path from 'node:path'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { RecoveryPlan, RecoverySituation } from '../../../data/recovery/plan.js'
-import type { RankedSource, RecoverySource } from '../../../data/recovery/sources.js'
+import type { BackupSource, RankedSource, RecoverySource } from '../../../data/recovery/sources.js'
 import { isExact } from '../../../data/salvage/report.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { MemberRecord } from '../../../storage/schema.js'
@@ -215,6 +215,12 @@ function describeSource({ source, lostRevisions, lacksEntries }: RankedSource): 
   const detail =
     source.kind === 'backup' ? formatLocalTime(source.timeMs) : formatCount(source.keyCount, 'key')
   const state = `${nameOf(source)}: revision ${source.revision}, ${detail}`
+  if (source.kind === 'backup' && source.relation === 'otherHistory') {
+    return (
+      `${state}; it has other writes at the same revisions, so the cluster has started again ` +
+      `without its data; if these writes are the right ones, save ${momentOf(source)} in step 2`
+    )
+  }
   if (lostRevisions === undefined) return `${state}; it is not known to be of this cluster`
   const losses = source.kind === 'member' ? source.losses : undefined
   const verb = losses?.revisions.length ? 'lacks or cannot verify' : 'lacks'
@@ -229,10 +235,12 @@ function describeSource({ source, lostRevisions, lacksEntries }: RankedSource): 
   return `${state}; it ${parts.join(', ') || 'has every write that was found'}`
 }
 
+const momentOf = ({ path: location, moment }: BackupSource): string => `${location}@${moment}`
+
 function formatSave(source: RecoverySource, target: string, ctx: ClusterSettings): string[] {
   const save = ['snapshot', 'save', target, '--from']
   if (source.kind === 'backup') {
-    const args = [...save, `${source.path}@${source.moment}`]
+    const args = [...save, momentOf(source)]
     const settings = /^s3:/i.test(source.path) ? ctx : undefined
     return ['save that state to a file:', `  ${formatSuggestedCommand(args, settings)}`]
   }

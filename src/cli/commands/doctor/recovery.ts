@@ -3,7 +3,7 @@
 import path from 'node:path'
 import { type MemberSituation, planRecovery } from '../../../data/recovery/plan.js'
 import { queryCluster } from '../../../data/recovery/query-members.js'
-import { readBackupSource } from '../../../data/recovery/read-backup.js'
+import { readBackupSources } from '../../../data/recovery/read-backup.js'
 import {
   combineSources,
   type ReadMembers,
@@ -32,7 +32,7 @@ export async function planMemberRecovery(
   const { stored, backup, sources } = await withSpinner(ctx, 'Planning a recovery', async () => {
     const stored = await readMembers(paths, copies, ctx)
     const backup = await readContextBackup(ctx, stored)
-    const single = [...stored.sources, ...(backup.source ? [backup.source] : [])]
+    const single = [...stored.sources, ...backup.sources]
     const combined = await combineSources(single, stored.newestLog, ctx)
     return { stored, backup, sources: [...single, ...combined] }
   })
@@ -91,14 +91,16 @@ const hasNamedCluster = ({ settings }: CommandContext): boolean =>
 async function readContextBackup(
   ctx: CommandContext,
   stored: ReadMembers,
-): Promise<{ source?: BackupSource; problem?: string }> {
+): Promise<{ sources: BackupSource[]; problem?: string }> {
   const location = (ctx.settings.context ?? ctx.settings.guardContext)?.backupLocation
-  if (location === undefined) return {}
+  if (location === undefined) return { sources: [] }
   try {
-    const source = await readBackupSource(location, stored, ctx)
-    return source ? { source } : { problem: `the backup ${location}: it has nothing to restore` }
+    const sources = await readBackupSources(location, stored, ctx)
+    if (sources.length > 0) return { sources }
+    return { sources, problem: `the backup ${location}: it has nothing to restore` }
   } catch (error) {
-    return { problem: `the backup ${location}: it cannot be read (${errorMessage(error)})` }
+    const problem = `the backup ${location}: it cannot be read (${errorMessage(error)})`
+    return { sources: [], problem }
   }
 }
 

@@ -1,0 +1,74 @@
+// Tests how the histories of a continuous backup are compared with the writes of the members.
+import { expect, test } from 'vitest'
+import { createFolderStore } from '../../../src/data/backup/store/store.js'
+import { systemFiles as files } from '../../../src/platform/files.js'
+import { withContexts } from '../../cli/framework/contexts/with-contexts.js'
+import { connected } from '../../connection/connecting.js'
+import { startEmbedded } from '../../support/embedded.js'
+import { startTestAgent } from '../backup/test-agent.js'
+import { createMember, type put, puts } from '../salvage/member.js'
+
+type Request = ReturnType<typeof put>
+
+interface BackupOptions {
+  /** The number of requests before the agent starts. */
+  earlier?: number
+  compacts?: boolean
+}
+
+/** Backs up a new cluster after `requests`, and returns its ID, which every such cluster has. */
+async function backUp(folder: string, requests: Request[], options: BackupOptions = {}) {
+  const { earlier = 0, compacts = false } = options
+  await using server = await startEmbedded()
+  await using connection = await connected(server.endpoint)
+  for (const { put } of requests.slice(0, earlier)) await connection.kv.put(put)
+  if (compacts) await connection.kv.compact({ revision: `${earlier + 1}`, physical: true })
+  await files.makeDir(folder)
+  const agent = startTestAgent(createFolderStore(folder, files), connection)
+  await agent.waitForLog('took a snapshot')
+  for (const { put } of requests.slice(earlier)) await connection.kv.put(put)
+  await agent.waitForRevision(requests.length + 1)
+  await agent.stop()
+  const { header } = await connection.kv.range({ key: Buffer.from('k') })
+  return BigInt(header?.cluster_id ?? 0)
+}
+
+/** Plans the recovery of a member that stopped at revision 20, with a backup of these clusters. */
+async function planWith(...histories: [Request[], BackupOptions?][]): Promise<string> {
+  using contexts = await withContexts()
+  const folder = `${contexts.folder}/backup`
+  let clusterId = 0n
+  for (const history of histories) clusterId = await backUp(folder, ...history)
+  const { dir } = await createMember(puts(20), { voters: 3, clusterId })
+  await contexts.run(['context', 'set', 'prod', '--endpoints=127.0.0.1:2', `--backup=${folder}`])
+  const args = ['doctor', '--from', dir, '--context=prod', '--lost=m2', '--lost=m3']
+  const { stdout } = await contexts.run(args, { connection: 'real' })
+  return `${stdout}`.replaceAll(folder, 'BACKUP').replace(/\s+/g, ' ')
+}
+
+const otherKeys = puts(140, 102)
+const otherValues = puts(40).map(({ put }) => ({ put: { ...put, value: Buffer.from('new') } }))
+
+test.for<[string, BackupOptions]>([
+  ['its changes', {}],
+  ['its snapshot', { earlier: 30 }],
+  ['a compacted snapshot', { earlier: 30, compacts: true }],
+])('a backup that continues the member in %s is chosen', async ([, options]) => {
+  expect(await planWith([puts(40), options])).toContain('--from BACKUP@h1:40')
+})
+
+test.for<[string, Request[], BackupOptions]>([
+  ['other keys in its changes', otherKeys, {}],
+  ['other keys in its snapshot', otherKeys, { earlier: 30 }],
+  ['other values in a compacted snapshot', otherValues, { earlier: 30, compacts: true }],
+])('a backup with %s is not said to continue the member', async ([, requests, options]) => {
+  const steps = await planWith([requests, options])
+  expect(steps).toContain('restore the cluster from the files of m1')
+  expect(steps).toContain('if these writes are the right ones, save BACKUP@h1:40 in step 2')
+})
+
+test('the history before the cluster started again without its data is chosen', async () => {
+  const steps = await planWith([puts(30)], [otherKeys, { earlier: 5 }])
+  expect(steps).toContain('--from BACKUP@h1:30')
+  expect(steps).toContain('save BACKUP@h2:40 in step 2')
+})
