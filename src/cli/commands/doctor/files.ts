@@ -50,7 +50,7 @@ async function checkDataDir(ctx: CommandContext, paths: CheckedPaths): Promise<F
     ...checkStartConditions(paths, member),
     ...checkAlarms(member),
     ...(await checkRemoval(ctx, paths, member)),
-    ...(await checkQuorum(ctx, paths, integrity)),
+    ...(await checkOtherMembers(ctx, paths, integrity)),
     ...checkMemberUpgrade(member),
   ]
   if (member.database === undefined) return findings
@@ -60,21 +60,36 @@ async function checkDataDir(ctx: CommandContext, paths: CheckedPaths): Promise<F
   return [...findings, ...(await checkObjects(ctx, objectsPath, integrity))]
 }
 
-/** Plans the recovery that the operator asks for, unless the remedy for a damage has done that. */
-async function checkQuorum(
+/**
+ * Plans the recovery that the operator asks for, or compares the member with the cluster that the
+ * command line names, unless the remedy for a damage has done that.
+ */
+async function checkOtherMembers(
   ctx: CommandContext,
   paths: CheckedPaths,
   integrity: readonly FileFinding[],
 ): Promise<FileFinding[]> {
-  if (!asksForRecovery(paths) || integrity.some(({ remedy }) => remedy !== undefined)) return []
-  const { hasQuorum, steps } = await planMemberRecovery(ctx, paths)
-  if (hasQuorum) {
-    const seen = 'the other members have a quorum, so nothing needs a recovery; start this member'
-    return [okFileFinding('members', seen)]
+  const isRequested = asksForRecovery(paths)
+  const isPlanned = integrity.some(({ remedy }) => remedy !== undefined)
+  if (isPlanned || !(isRequested || hasClusterFlag(ctx))) return []
+  const { hasQuorum, isBehind, steps } = await planMemberRecovery(ctx, paths)
+  const failure = { step: 'members', result: 'failure', remedy: steps } as const
+  if (isBehind) {
+    const seen = 'the running members lack writes of this member; do not start it with these files'
+    return [{ ...failure, problem: 'otherHistory', seen }]
   }
-  const seen = 'the cluster needs a recovery'
-  return [{ step: 'members', result: 'failure', problem: 'noQuorum', seen, remedy: steps }]
+  if (!isRequested) return []
+  if (!hasQuorum) return [{ ...failure, problem: 'noQuorum', seen: 'the cluster needs a recovery' }]
+  const seen = 'the other members have a quorum, so nothing needs a recovery; start this member'
+  return [okFileFinding('members', seen)]
 }
+
+/** The environment and the current context do not count, so that a check of files stays offline. */
+const hasClusterFlag = ({ settings }: CommandContext): boolean =>
+  settings.context?.isExplicit === true ||
+  settings.all.some(
+    ({ flag, origin }) => origin === 'flag' && ['endpoints', 'discoverySrv'].includes(flag.key),
+  )
 
 async function checkSnapshot(ctx: CommandContext, paths: CheckedPaths): Promise<FileFinding[]> {
   const { path } = paths

@@ -20,6 +20,8 @@ import { formatPlan } from './recovery-steps.js'
 export interface PlannedRecovery {
   /** Whether the other members serve, so that the cluster needs no recovery. */
   readonly hasQuorum: boolean
+  /** Whether the other members serve, but lack writes that this member has. */
+  readonly isBehind: boolean
   /** The steps, as lines of text. Each command is on an indented line of its own. */
   readonly steps: string
 }
@@ -65,7 +67,11 @@ export async function planMemberRecovery(
     outputDir: await chooseOutputDir(ctx, paths),
     backupProblem: backup.problem,
   })
-  return { hasQuorum: plan.kind === 'replaceMember', steps }
+  return {
+    hasQuorum: plan.kind === 'replaceMember',
+    isBehind: 'isBehind' in plan && plan.isBehind,
+    steps,
+  }
 }
 
 /** Returns the working directory, unless a salvage would refuse it as a part of its source. */

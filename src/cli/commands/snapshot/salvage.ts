@@ -50,7 +50,7 @@ function describeRestore(
   if (members.length > 1) {
     return [
       `The cluster has ${members.length} members, and a restore must give every member the same ` +
-        'file. Follow the steps that `doctor --from` prints for the damaged one.',
+        'file. The steps that `doctor --from` prints do that.',
     ]
   }
   const cluster = planCluster({

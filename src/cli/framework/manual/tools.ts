@@ -88,12 +88,13 @@ even if the database is full.
 With --from, it checks without a server whether etcd will start on the data directory of a stopped
 member, and with the right data. It checks the structure of the database and the WAL, compares the
 values with the WAL, and checks the free space, the owners of the files, and whether the member was
-removed. It says which values are too old to verify. It also reports which etcd versions can open
-the files, and what would break an upgrade: members that reappear or lose their vote, data and
-requests of the v2 API, and Kubernetes objects that are malformed or stored in a removed API
-version. For a snapshot or backup, it verifies the checksums, and runs the checks that need no WAL.
+removed. With --endpoints or --context, it checks that the running members have this one's writes.
+It says which values are too old to verify. It also reports which etcd versions can open the files,
+and what would break an upgrade: members that reappear or lose their vote, data and requests of the
+v2 API, and Kubernetes objects that are malformed or stored in a removed API version. For a snapshot
+or backup, it verifies the checksums, and runs the checks that need no WAL.
 
-For a damaged data directory, it plans the recovery. It asks the other members whether they have a
+For a damaged data directory, it plans the recovery. It checks whether the other members have a
 quorum. If they do not, it compares the copies of their directories (--member-dir) and the context's
 backup, says what each would lose, and prints the commands that restore every member from the best.
 - diagnose the cluster

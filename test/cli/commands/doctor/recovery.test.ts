@@ -97,6 +97,25 @@ test('a context gives its backup even if the endpoints are given too', async () 
 
 const lastPut = { mod_revision: '9', value: Buffer.from('<9>'.padEnd(1000, '.')) }
 
+/** Returns connections to members with a leader, whose range requests get these responses. */
+const serving =
+  (responses: readonly ('compacted' | readonly object[])[]) =>
+  ({ endpoints }: { endpoints: readonly string[] }) => {
+    const memberId = `${0xa0 + Number(endpoints[0]?.at(-1))}`
+    const header = { cluster_id: '1', member_id: memberId, revision: '500' }
+    const pending = [...responses]
+    const range = async () => {
+      const kvs = pending.shift()
+      if (kvs === 'compacted') throw new EtcdError('compacted')
+      return { kvs }
+    }
+    return {
+      kv: { range },
+      cluster: { memberList: async () => ({ header: undefined, members: [] }) },
+      maintenance: { status: async () => StatusResponse.fromPartial({ header, leader: '162' }) },
+    }
+  }
+
 test.for([
   ['its last put', [[lastPut]], 'so no write is lost'],
   ['another write at that revision', [[]], 'but may lack writes that this member has'],
@@ -109,24 +128,21 @@ test.for([
   ['no such key after a compaction', ['compacted', []], 'the cluster runs on m2 and m3\n'],
 ] as const)('the running members have %s', async ([, responses, expected]) => {
   const { dir } = await damaged(9)
-  const { stdout } = await run(['doctor', '--from', dir], {
-    connection: ({ endpoints }) => {
-      const memberId = `${0xa0 + Number(endpoints[0]?.at(-1))}`
-      const header = { cluster_id: '1', member_id: memberId, revision: '500' }
-      const pending = [...responses]
-      const range = async () => {
-        const kvs = pending.shift()
-        if (kvs === 'compacted') throw new EtcdError('compacted')
-        return { kvs }
-      }
-      return {
-        kv: { range },
-        cluster: { memberList: async () => ({ header: undefined, members: [] }) },
-        maintenance: { status: async () => StatusResponse.fromPartial({ header, leader: '162' }) },
-      }
-    },
-  })
+  const { stdout } = await run(['doctor', '--from', dir], { connection: serving(responses) })
   expect(`${stdout}`).toContain(expected)
+})
+
+test.for([
+  ['has its last put', [lastPut], 0],
+  ['has started again without its data', [], 1],
+] as const)('an intact member, if the named cluster %s', async ([, kvs, expectedCode]) => {
+  const args = ['doctor', '--from', (await voter(0, 9)).dir]
+  const options = { connection: serving([kvs]) }
+  const { code, stdout } = await run([...args, '--endpoints=127.0.0.1:2'], options)
+  expect(code).toBe(expectedCode)
+  expect(`${stdout}`.includes('restore the cluster from the files of m1')).toBe(code === 1)
+  const env = { ETCDCTL_ENDPOINTS: '127.0.0.1:2' }
+  expect(await run(args, { ...options, env })).toMatchObject({ code: 0, dialled: [] })
 })
 
 test('a wrong copy or name is refused', async () => {
