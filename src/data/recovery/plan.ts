@@ -1,7 +1,7 @@
 // `planRecovery` decides how a cluster recovers from the failure of a member, without I/O.
 //
 //     the other members have a leader      replaceMember    this member joins again, empty
-//     they respond, but refuse the client  queryAgain       with the settings that they need
+//     they respond, but cannot be read     queryAgain       with the settings that they need
 //     they have none, or lack its writes   collectMembers   until every member's data is compared
 //                                          restoreCluster   all members, from the best source
 //
@@ -11,6 +11,7 @@
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import { startRevisionAt } from '../snapshot/member/start-revision.js'
+import type { FoundPuts } from './find-puts.js'
 import { type RankedSource, type RecoverySource, rankSources } from './sources.js'
 
 /** What is known about one member of the failed cluster. */
@@ -28,8 +29,8 @@ export interface MemberSituation {
   readonly state: 'stopped' | 'running' | 'leaderless' | 'serving' | 'separate' | 'unknown'
   /** The revision that it has reported. */
   readonly revision?: number | undefined
-  /** Whether it has the newest put of the checked member, if that could be determined. */
-  readonly hasLastPut?: boolean | undefined
+  /** Which puts of the checked member it has. It is undefined if there are none to look for. */
+  readonly foundPuts?: FoundPuts | undefined
   /** Whether its files were read, or the operator has given up its machine. */
   readonly data: 'read' | 'lost' | 'notRead'
 }
@@ -47,11 +48,19 @@ export interface RecoverySituation {
 export interface NewCluster {
   /** It is undefined if the files do not have the names and URLs of the members. */
   readonly members: readonly MemberRecord[] | undefined
-  /** The learners, and the members that are lost or have never started. */
+  /** The members that are lost or have never started, and the learners if a voter remains. */
   readonly leftOut: readonly MemberRecord[]
   readonly token: string
   readonly startRevision: number
 }
+
+/**
+ * Why the data of a running quorum may be the wrong one.
+ *
+ *     lacksWrites   it lacks writes that a source has
+ *     unverified    no write of the checked member was found in it
+ */
+export type Doubt = 'lacksWrites' | 'unverified'
 
 export type RecoveryPlan =
   | {
@@ -68,15 +77,14 @@ export type RecoveryPlan =
       readonly missing: readonly MemberRecord[]
       /** The members whose start would give the others a quorum. It is empty if none would. */
       readonly toStart: readonly MemberRecord[]
-      /** Whether the others have a leader, but lack writes that a source has. */
-      readonly isBehind: boolean
+      readonly doubt: Doubt | undefined
     }
   | {
       readonly kind: 'restoreCluster'
       /** The best source comes first. The list is empty if none has any data. */
       readonly sources: readonly RankedSource[]
       readonly cluster: NewCluster
-      readonly isBehind: boolean
+      readonly doubt: Doubt | undefined
     }
 
 export function planRecovery(situation: RecoverySituation): RecoveryPlan {
@@ -84,18 +92,22 @@ export function planRecovery(situation: RecoverySituation): RecoveryPlan {
   const voters = members.filter(({ record }) => !record.isLearner)
   const others = voters.filter(({ record }) => record.id !== local?.id)
   const needed = quorumSize(voters.length)
-  const running = others.filter(({ state }) => state === 'serving' || state === 'running')
+  const running = others.filter(isRunning)
   const hasQuorum = running.length >= needed
-  if (hasQuorum && running.every(({ state }) => state === 'running')) return { kind: 'queryAgain' }
-  const isBehind = hasQuorum && lacksWrites(running, sources)
-  if (hasQuorum && !isBehind) {
-    const isVerified = running.some(({ hasLastPut }) => hasLastPut)
-    return { kind: 'replaceMember', member: local ?? findOnlyStopped(members), isVerified }
-  }
+  const verdict = hasQuorum ? compareWithRunning(running, sources) : undefined
+  if (verdict === 'unreadable') return { kind: 'queryAgain' }
+  if (verdict === 'verified' || verdict === 'plausible')
+    return { kind: 'replaceMember', member: local, isVerified: verdict === 'verified' }
+  const doubt = verdict
 
-  // The members that are behind have another history, so their data cannot be compared.
-  const missing = others.filter(
-    (it) => it.data === 'notRead' && hasStarted(it.record) && !(isBehind && running.includes(it)),
+  // A learner may have more data than any voter that remains. The members of a quorum that is in
+  // doubt may have another history, so their data cannot be compared.
+  const missing = members.filter(
+    (it) =>
+      it.record.id !== local?.id &&
+      it.data === 'notRead' &&
+      hasStarted(it.record) &&
+      !(hasQuorum && isRunning(it)),
   )
   if (missing.length === 0) {
     const highestRevision = Math.max(
@@ -104,8 +116,8 @@ export function planRecovery(situation: RecoverySituation): RecoveryPlan {
       ...members.map(({ revision = 0 }) => revision),
     )
     const cluster = planCluster({ ...situation, highestRevision })
-    const comparable = isBehind ? doubtNewestBackup(sources) : sources
-    return { kind: 'restoreCluster', sources: rankSources(comparable), cluster, isBehind }
+    const comparable = hasQuorum ? doubtNewestBackup(sources) : sources
+    return { kind: 'restoreCluster', sources: rankSources(comparable), cluster, doubt }
   }
   const remaining = others.filter(({ data }) => data !== 'lost')
   const canHaveQuorum = !hasQuorum && remaining.length >= needed
@@ -115,25 +127,37 @@ export function planRecovery(situation: RecoverySituation): RecoveryPlan {
     others,
     missing: missing.map(({ record }) => record),
     toStart: canHaveQuorum ? absent.map(({ record }) => record) : [],
-    isBehind,
+    doubt,
   }
 }
 
 /** Chooses the members, the token and the first revision of the restored cluster. */
 export function planCluster({
   members,
+  local,
   highestRevision,
   nowMs,
-}: Pick<RecoverySituation, 'members' | 'nowMs'> & { highestRevision: number }): NewCluster {
+}: Pick<RecoverySituation, 'members' | 'local' | 'nowMs'> & {
+  highestRevision: number
+}): NewCluster {
   const startRevision = startRevisionAt(nowMs, highestRevision)
-  const remains = ({ record, data }: MemberSituation): boolean =>
-    !record.isLearner && data !== 'lost' && hasStarted(record)
-  const remaining = members.filter(remains).map(({ record }) => record)
+  const survivors = members
+    .filter(({ record, data }) => data !== 'lost' && hasStarted(record))
+    .map(({ record }) => record)
+  // If no voter survives, the learners become voters, or else the removed member that is checked.
+  const candidates = [
+    survivors.filter(({ isLearner }) => !isLearner),
+    survivors,
+    local === undefined || members.length === 0 ? [] : [local],
+  ]
+  const remaining = candidates.find((list) => list.length > 0) ?? []
   const isKnown =
     remaining.length > 0 && remaining.every(({ name, peerUrls }) => name && peerUrls.length > 0)
   return {
     members: isKnown ? remaining : undefined,
-    leftOut: isKnown ? members.filter((it) => !remains(it)).map(({ record }) => record) : [],
+    leftOut: isKnown
+      ? members.map(({ record }) => record).filter((it) => !remaining.includes(it))
+      : [],
     token: `restored-${startRevision}`,
     startRevision,
   }
@@ -153,12 +177,23 @@ const hasStarted = ({ name, peerUrls }: MemberRecord): boolean =>
  * A quorum has every committed write, unless its members have lost their data and started again as
  * a new cluster. That cluster has the old ID if it has the old token.
  */
-function lacksWrites(running: readonly MemberSituation[], sources: readonly RecoverySource[]) {
-  const answers = running.map(({ hasLastPut }) => hasLastPut)
-  if (answers.includes(false) && !answers.includes(true)) return true
+function compareWithRunning(
+  running: readonly MemberSituation[],
+  sources: readonly RecoverySource[],
+): 'verified' | 'plausible' | 'unreadable' | Doubt {
+  if (running.every(({ state }) => state === 'running')) return 'unreadable'
   const revision = Math.max(...running.flatMap(({ revision }) => revision ?? []))
-  return sources.some((source) => verifiedRevisionOf(source) > revision)
+  if (sources.some((source) => verifiedRevisionOf(source) > revision)) return 'lacksWrites'
+  const found = new Set(running.map(({ foundPuts }) => foundPuts))
+  if (found.has('last')) return 'verified'
+  if (found.has('missing')) return 'lacksWrites'
+  if (found.has('earlier')) return 'plausible'
+  if (found.has('unreadable')) return 'unreadable'
+  return found.has('none') ? 'unverified' : 'plausible'
 }
+
+export const isRunning = ({ state }: Pick<MemberSituation, 'state'>): boolean =>
+  state === 'serving' || state === 'running'
 
 /** Returns a revision that the member's cluster has certainly committed. */
 function verifiedRevisionOf(source: RecoverySource): number {
@@ -166,10 +201,4 @@ function verifiedRevisionOf(source: RecoverySource): number {
   const { revision, uncommittedCount, losses } = source
   const unknownEnd = losses.revisions.find(({ to }) => to >= revision)
   return Math.min(revision - uncommittedCount, (unknownEnd?.from ?? Number.POSITIVE_INFINITY) - 1)
-}
-
-/** A directory without a WAL does not name its member, but a member that runs is another one. */
-function findOnlyStopped(members: readonly MemberSituation[]): MemberRecord | undefined {
-  const absent = members.filter(({ state }) => state === 'stopped' || state === 'unknown')
-  return absent.length === 1 ? absent[0]?.record : undefined
 }

@@ -11,17 +11,19 @@ import { diagnose } from '../../connection/diagnosis/diagnosis.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { MemberRecord } from '../../storage/schema.js'
-import { findPut } from './find-put.js'
-import type { MemberSituation } from './plan.js'
+import { findPuts } from './find-puts.js'
+import { isRunning, type MemberSituation } from './plan.js'
 import type { ReadMembers } from './read-members.js'
 
-type StoredCluster = Pick<ReadMembers, 'members' | 'local' | 'clusterId' | 'lastPut'>
+type StoredCluster = Pick<ReadMembers, 'members' | 'local' | 'clusterId' | 'ownSample'>
 
 export interface QueriedCluster {
   readonly members: readonly Omit<MemberSituation, 'data'>[]
   readonly local: MemberRecord | undefined
   /** Whether the operator's endpoints lead to this cluster. */
   readonly hasGivenEndpoint: boolean
+  /** Whether they also lead to a member that responds now. */
+  readonly hasLiveEndpoint: boolean
 }
 
 export async function queryCluster(
@@ -64,7 +66,7 @@ export async function queryCluster(
     const revision = Number(view.result?.status.header?.revision ?? 0)
     if (!hasLeader(view)) return { record, state: 'leaderless', revision }
     const { endpoint } = view
-    const hasLastPut = stored.lastPut && (await findPut(stored.lastPut, endpoint, depsOf(endpoint)))
+    const found = await findPuts(stored.ownSample, endpoint, depsOf(endpoint))
     // A restored cluster has only the writes of its snapshot, unless the put shows otherwise.
     const id = view.result?.status.header?.cluster_id
     const isRestored = stored.clusterId !== undefined && id !== `${stored.clusterId}`
@@ -72,17 +74,26 @@ export async function queryCluster(
       record,
       state: 'serving',
       revision,
-      hasLastPut: isRestored ? hasLastPut === true : hasLastPut,
+      foundPuts: isRestored && found !== 'last' ? 'missing' : found,
     }
   }
-  const hosts = members.flatMap(({ clientUrls }) => clientUrls.map(withoutScheme))
-  return {
-    members: await Promise.all(members.map(describe)),
-    local,
-    hasGivenEndpoint: givenViews.some(
-      (view) => isRelated(view) || hosts.includes(withoutScheme(view.endpoint)),
-    ),
+  const described = await Promise.all(members.map(describe))
+  const leadsTo = (targets: QueriedCluster['members']): boolean => {
+    const hosts = targets.flatMap(({ record }) => record.clientUrls.map(withoutScheme))
+    return givenViews.some((it) => isRelated(it) || hosts.includes(withoutScheme(it.endpoint)))
   }
+  return {
+    members: described,
+    local: local ?? findOnlyStopped(described),
+    hasGivenEndpoint: leadsTo(described),
+    hasLiveEndpoint: leadsTo(described.filter(isRunning)),
+  }
+}
+
+/** A directory without a WAL does not name its member, but a member that runs is another one. */
+function findOnlyStopped(members: QueriedCluster['members']): MemberRecord | undefined {
+  const absent = members.filter(({ state }) => state === 'stopped' || state === 'unknown')
+  return absent.length === 1 ? absent[0]?.record : undefined
 }
 
 /** A URL from a file gets no password and no token, because the operator has not named it. */

@@ -34,8 +34,8 @@ export interface ReadMembers {
   readonly local: MemberRecord | undefined
   readonly clusterId: bigint | undefined
   readonly sources: readonly MemberSource[]
-  /** The newest put of the first directory that is known to be committed. */
-  readonly lastPut: SampledPut | undefined
+  /** Some committed puts of the first directory, in order. */
+  readonly ownSample: readonly SampledPut[]
   /** Some committed puts of all directories. */
   readonly sample: readonly SampledPut[]
   /** The directory with the newest log. It is undefined if none has a log. */
@@ -91,13 +91,12 @@ export async function readMembers(
     withAttributes(member, lists.flat()),
   )
   const newestLog = newest.assessment.log.lastIndex > 0 ? newest : undefined
-  const lastPut = first.assessment.sample.at(-1)
   return {
     members,
     local: ownerOf(first),
     clusterId,
     sources: toSources(usable),
-    lastPut,
+    ownSample: first.assessment.sample,
     sample: usable.flatMap(({ assessment }) => assessment.sample),
     newestLog,
   }

@@ -41,7 +41,7 @@ export interface BackupSource {
   /** The highest revision that the backup has seen in any history. */
   readonly highestRevision: number
   /**
-   * How it relates to the members. Its revisions can be compared with theirs only in the first case.
+   * How it relates to the members. Only in the first case can their revisions be compared.
    *
    *     sameHistory    it has their cluster ID, and none of the sampled writes contradicts that
    *     otherHistory   it has their cluster ID, but other writes at the same revisions

@@ -56,7 +56,7 @@ describe('the plan', () => {
 
   test('does not replace a member that has committed writes which the others lack', () => {
     const others = [2, 3].map((number) => member(number, 'serving', { revision: 40 }))
-    expect(plan(others)).toMatchObject({ kind: 'restoreCluster', isBehind: true })
+    expect(plan(others)).toMatchObject({ kind: 'restoreCluster', doubt: 'lacksWrites' })
     expect(plan(others, [files('m1', 100, [], { uncommittedCount: 60 })]).kind).toBe(
       'replaceMember',
     )
@@ -64,28 +64,44 @@ describe('the plan', () => {
   })
 
   test.for([
-    [true, { kind: 'replaceMember', isVerified: true }],
-    [undefined, { kind: 'replaceMember', isVerified: false }],
-    [false, { kind: 'restoreCluster', isBehind: true }],
-  ] as const)(
-    'asks whether a higher revision includes the last put: %s',
-    ([hasLastPut, expected]) => {
-      const others = [2, 3].map((number) =>
-        member(number, 'serving', { revision: 500, hasLastPut }),
-      )
-      expect(plan(others)).toMatchObject(expected)
-    },
-  )
+    ['last', 'unreadable', { kind: 'replaceMember', isVerified: true }],
+    ['earlier', 'none', { kind: 'replaceMember', isVerified: false }],
+    [undefined, undefined, { kind: 'replaceMember', isVerified: false }],
+    ['missing', 'none', { kind: 'restoreCluster', doubt: 'lacksWrites' }],
+    ['none', 'none', { kind: 'restoreCluster', doubt: 'unverified' }],
+    ['unreadable', 'none', { kind: 'queryAgain' }],
+  ] as const)('depends on the puts that the others have: %s and %s', ([m2, m3, expected]) => {
+    const others = [m2, m3].map((foundPuts, index) =>
+      member(index + 2, 'serving', { revision: 500, foundPuts }),
+    )
+    expect(plan(others)).toMatchObject(expected)
+  })
+
+  test('compares the data of a learner', () => {
+    const lost = [2, 3].map((number) => member(number, 'stopped', { data: 'lost' }))
+    const learner = member(4, 'leaderless', {}, { isLearner: true })
+    expect(plan([...lost, learner])).toMatchObject({ missing: named('m4') })
+  })
+
+  test.for(['learner', 'removed member'])('restores a %s that survives alone', (role) => {
+    const lost = [2, 3].map((number) => member(number, 'stopped', { data: 'lost' }))
+    const own = member(1, 'stopped', {}, { isLearner: role === 'learner' })
+    const members = role === 'learner' ? [own, ...lost] : lost
+    const situation = { members, local: own.record, sources: [files('m1', 100)], nowMs }
+    expect(planRecovery(situation)).toMatchObject({
+      cluster: { members: named('m1'), leftOut: named('m2', 'm3') },
+    })
+  })
 
   test('does not prefer a backup that may have the history of an empty cluster', () => {
-    const others = [2, 3].map((n) => member(n, 'serving', { revision: 500, hasLastPut: false }))
+    const others = [2, 3].map((n) => member(n, 'serving', { revision: 500, foundPuts: 'missing' }))
     expect(plan(others, [backup(500), files('m1', 100)])).toMatchObject({
       sources: [{ source: { name: 'm1' } }, { lostRevisions: undefined }],
     })
   })
 
   test('prefers an earlier history of a backup whose newest one is that of an empty cluster', () => {
-    const others = [2, 3].map((n) => member(n, 'serving', { revision: 500, hasLastPut: false }))
+    const others = [2, 3].map((n) => member(n, 'serving', { revision: 500, foundPuts: 'missing' }))
     const sources = [backup(500, { relation: 'otherHistory' }), backup(120), files('m1', 100)]
     expect(plan(others, sources)).toMatchObject({
       sources: [120, 100, 500].map((revision) => ({ source: { revision } })),
@@ -120,7 +136,7 @@ describe('the plan', () => {
       member(2, 'stopped', { data: 'read' }),
       member(3, 'stopped', { data: 'lost' }),
       member(4, 'unknown', {}, { name: '' }),
-      member(5, 'stopped', {}, { isLearner: true }),
+      member(5, 'stopped', { data: 'read' }, { isLearner: true }),
     ]
     const result = plan(others, [files('m1', 100), backup(5, { highestRevision })])
     expect(result).toMatchObject({

@@ -45,12 +45,15 @@ async function checkDataDir(ctx: CommandContext, paths: CheckedPaths): Promise<F
     examineMember({ dataDir: path, walDir }, { files, random, progress }),
   )
   const integrity = await checkIntegrity(ctx, paths, member)
+  const others = await checkOtherMembers(ctx, paths, integrity)
+  // A recovery of the whole cluster also decides what becomes of a removed member.
+  const isRecovered = asksForRecovery(paths) && hasFailure(others)
+  const removal = isRecovered ? [] : await checkRemoval(ctx, paths, member)
   const findings = [
     ...integrity,
     ...checkStartConditions(paths, member),
     ...checkAlarms(member),
-    ...(await checkRemoval(ctx, paths, member)),
-    ...(await checkOtherMembers(ctx, paths, integrity)),
+    ...(removal.length > 0 ? removal : others),
     ...checkMemberUpgrade(member),
   ]
   if (member.database === undefined) return findings
@@ -72,16 +75,21 @@ async function checkOtherMembers(
   const isRequested = asksForRecovery(paths)
   const isPlanned = integrity.some(({ remedy }) => remedy !== undefined)
   if (isPlanned || !(isRequested || hasClusterFlag(ctx))) return []
-  const { hasQuorum, isBehind, steps } = await planMemberRecovery(ctx, paths)
+  const { plan, steps } = await planMemberRecovery(ctx, paths)
   const failure = { step: 'members', result: 'failure', remedy: steps } as const
-  if (isBehind) {
+  if (plan.kind === 'replaceMember') {
+    const seen = 'the other members have a quorum, so nothing needs a recovery; start this member'
+    return isRequested ? [okFileFinding('members', seen)] : []
+  }
+  const doubt = plan.kind === 'queryAgain' ? 'unverified' : plan.doubt
+  if (doubt === 'lacksWrites') {
     const seen = 'the running members lack writes of this member; do not start it with these files'
     return [{ ...failure, problem: 'otherHistory', seen }]
   }
-  if (!isRequested) return []
-  if (!hasQuorum) return [{ ...failure, problem: 'noQuorum', seen: 'the cluster needs a recovery' }]
-  const seen = 'the other members have a quorum, so nothing needs a recovery; start this member'
-  return [okFileFinding('members', seen)]
+  if (isRequested)
+    return [{ ...failure, problem: 'noQuorum', seen: 'the cluster needs a recovery' }]
+  const seen = 'whether the running members have the writes of this member could not be verified'
+  return doubt === undefined ? [] : [{ ...okFileFinding('members', seen), isIncomplete: true }]
 }
 
 /** The environment and the current context do not count, so that a check of files stays offline. */

@@ -18,7 +18,8 @@ import { formatRanges } from '../snapshot/revision-ranges.js'
 import { asksForRecovery, type CheckedPaths } from './checked-paths.js'
 import { type FileFinding, okFileFinding } from './finding.js'
 import { formatCommandOfOthers, readCluster } from './other-members.js'
-import { chooseOutputDir, planMemberRecovery } from './recovery.js'
+import { chooseOutputDir, hasNamedCluster, planMemberRecovery } from './recovery.js'
+import { doctorArgs } from './recovery-steps.js'
 
 type Inspection = SnapshotInspection & { readonly comparison?: LogComparison | undefined }
 
@@ -48,13 +49,21 @@ async function describeRemedy(ctx: CommandContext, paths: CheckedPaths, inspecti
     const salvage = formatSuggestedCommand(args)
     return `use another snapshot; if there is none, save what is readable: ${salvage}`
   }
+  const defaultWalDir = path.join(paths.path, 'member', 'wal')
+  const mayHaveWalDir = paths.walDir === undefined && !(await ctx.files.exists(defaultWalDir))
+  const withWalDir = 'if etcd runs with --wal-dir, run this command again with it\notherwise, '
+  // The commands of a plan need the same confirmation, and must not fail halfway through it.
+  if (mayHaveWalDir && (await ctx.files.exists(path.join(paths.path, 'member', 'snap')))) {
+    const args = doctorArgs({ ...paths, walDir: defaultWalDir })
+    const confirm = formatSuggestedCommand(args, hasNamedCluster(ctx) ? ctx : undefined)
+    return `${withWalDir}confirm that the WAL is lost, which prints the recovery:\n  ${confirm}`
+  }
   const recovery = await describeRecovery(ctx, paths)
   if (paths.walDir !== undefined && replaysOntoOlderDatabase(inspection)) {
     const restore = 'repeat that restore with --replace and --wal-dir'
     return `if the directory was restored, ${restore}\notherwise, ${recovery}`
   }
-  if (paths.walDir === undefined && !(await ctx.files.exists(`${paths.path}/member/wal`)))
-    return `if etcd runs with --wal-dir, run this command again with it\notherwise, ${recovery}`
+  if (mayHaveWalDir) return withWalDir + recovery
   if (comparison?.records?.divergence === undefined) return recovery
   const limit = 'a salvage keeps these records as they are, and does not bring back a lost write'
   const cluster = await readCluster(ctx, paths, database)
@@ -140,6 +149,12 @@ function checkLog(
 ): FileFinding {
   if ('problem' in wal) return failure('log', 'damagedLog', wal.problem)
   const { lastIndex, unusableSnapFile } = wal
+  if (lastIndex === 0 && !database?.consistentIndex) {
+    const seen =
+      'the WAL has no entries; unless this member has just been added, it has lost its files, ' +
+      'and etcd fails with "tocommit(N) is out of range"'
+    return failure('log', 'emptyLog', seen)
+  }
   if (database !== undefined && database.consistentIndex > lastIndex) {
     const seen =
       `the end of the WAL is missing: it stops at entry ${lastIndex}, ` +

@@ -3,7 +3,13 @@
 // neither overwrite nor use those of an earlier one.
 import path from 'node:path'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
-import type { RecoveryPlan, RecoverySituation } from '../../../data/recovery/plan.js'
+import {
+  type Doubt,
+  isRunning,
+  type RecoveryPlan,
+  type RecoverySituation,
+} from '../../../data/recovery/plan.js'
+import type { QueriedCluster } from '../../../data/recovery/query-members.js'
 import type { BackupSource, RankedSource, RecoverySource } from '../../../data/recovery/sources.js'
 import { isExact } from '../../../data/salvage/report.js'
 import { formatCount } from '../../../platform/plural.js'
@@ -13,16 +19,14 @@ import {
   formatSuggestedCommand,
   type SuggestedArg,
 } from '../../framework/hints/suggested-command.js'
-import { dirArgs, formatRestores } from '../snapshot/restore-steps.js'
+import { dirArgs, formatRestores, hasSeparateWal } from '../snapshot/restore-steps.js'
 import { formatRanges } from '../snapshot/revision-ranges.js'
 import type { CheckedPaths } from './checked-paths.js'
 
-interface PlanFacts {
+interface PlanFacts extends Pick<QueriedCluster, 'hasGivenEndpoint' | 'hasLiveEndpoint'> {
   readonly ctx: ClusterSettings
   readonly paths: CheckedPaths
   readonly situation: RecoverySituation
-  /** Whether the endpoints of `ctx` lead to this cluster. */
-  readonly hasGivenEndpoint: boolean
   /** Where the snapshot is saved. */
   readonly outputDir: string
   readonly backupProblem: string | undefined
@@ -44,9 +48,7 @@ export function formatPlan(plan: RecoveryPlan, facts: PlanFacts): string {
 }
 
 const runningOf = ({ situation }: PlanFacts): MemberRecord[] =>
-  situation.members
-    .filter(({ state }) => state === 'serving' || state === 'running')
-    .map(({ record }) => record)
+  situation.members.filter(isRunning).map(({ record }) => record)
 
 function formatReplacement(plan: PlanOf<'replaceMember'>, facts: PlanFacts): string[] {
   const { member, isVerified } = plan
@@ -55,7 +57,7 @@ function formatReplacement(plan: PlanOf<'replaceMember'>, facts: PlanFacts): str
     `the cluster runs on ${listMembers(running)}${isVerified ? ', so no write is lost' : ''}`,
     `replace this member${member ? '' : ', with NAME set to its name'}; ` +
       'the command keeps its old files, and prints how to start it:',
-    `  ${formatAt(running, replaceArgs(member, facts.paths), facts)}`,
+    `  ${formatAtRunning(replaceArgs(member, facts.paths), facts)}`,
   ]
 }
 
@@ -71,35 +73,50 @@ export const replaceArgs = (
 function formatQuery(facts: PlanFacts): string[] {
   const running = runningOf(facts)
   return [
-    `${listMembers(running)} respond, but refuse this client, so their data cannot be checked`,
-    'run this command with --cacert, --cert and --key, or with --user, as the cluster requires:',
-    `  ${formatAt(running, doctorArgs(facts.paths), facts)}`,
+    `${listMembers(running)} respond, but their keys could not be read, so the cluster may have ` +
+      'started again without its data',
+    'run this command again, with --user or with --cacert, --cert and --key if they are needed:',
+    `  ${formatAtRunning(doctorArgs(facts.paths), facts)}`,
   ]
 }
 
-const doctorArgs = ({ path: dataDir, walDir, copies = [], lost = [] }: CheckedPaths): string[] => [
+export const doctorArgs = ({
+  path: dataDir,
+  walDir,
+  copies = [],
+  lost = [],
+}: CheckedPaths): string[] => [
   ...['doctor', '--from', path.resolve(dataDir)],
   ...(walDir === undefined ? [] : ['--wal-dir', path.resolve(walDir)]),
   ...copies.flatMap((copy) => ['--member-dir', `${copy.name}=${copy.path}`]),
   ...lost.flatMap((name) => ['--lost', name]),
 ]
 
+const doubtTexts: Record<Doubt, string> = {
+  lacksWrites:
+    'may lack writes that this member has, because it was restored, or has started again ' +
+    'without its data',
+  unverified:
+    'no write of this member was found there; the cluster has either overwritten and compacted ' +
+    'them, or started again without its data',
+}
+
 /** Only the operator can know which of two histories is the right one. */
-function formatOtherHistory(facts: PlanFacts): string[] {
+function formatDoubt(doubt: Doubt | undefined, facts: PlanFacts): string[] {
+  if (doubt === undefined) return []
   const running = runningOf(facts)
   return [
-    `the cluster runs on ${listMembers(running)}, but may lack writes that this member has, ` +
-      'because it was restored, or has started again without its data',
-    'if its data is the right one, replace this member:',
-    `  ${formatAt(running, replaceArgs(facts.situation.local, facts.paths), facts)}`,
+    `the cluster runs on ${listMembers(running)}, but ${doubtTexts[doubt]}`,
+    'if the running cluster has the right keys, replace this member:',
+    `  ${formatAtRunning(replaceArgs(facts.situation.local, facts.paths), facts)}`,
     'otherwise, follow these steps, which discard what the cluster has written since',
   ]
 }
 
 function formatCollection(plan: PlanOf<'collectMembers'>, facts: PlanFacts): string[] {
-  const { others, missing, toStart, isBehind } = plan
+  const { others, missing, toStart, doubt } = plan
   const { paths, situation, ctx } = facts
-  const { walDir, copies = [] } = paths
+  const { copies = [] } = paths
   const added = missing.map((member) => {
     const name = labelOf(member)
     return { name, path: `${name.replace(/[^\w.-]/g, '_')}-${stampOf(situation)}.etcd` }
@@ -112,16 +129,17 @@ function formatCollection(plan: PlanOf<'collectMembers'>, facts: PlanFacts): str
     toStart.length > 0 && `start ${listMembers(toStart)} if you can, and run this command again`,
   ].filter((line) => typeof line === 'string')
   const noQuorum = `the other members have no quorum: ${others.map(describeState).join('; ')}`
-  const condition = alternatives.length > 0 && !isBehind ? 'otherwise, ' : ''
+  const condition = alternatives.length > 0 && doubt === undefined ? 'otherwise, ' : ''
   return [
-    ...(isBehind ? formatOtherHistory(facts) : [noQuorum, ...alternatives]),
+    ...(doubt ? formatDoubt(doubt, facts) : [noQuorum, ...alternatives]),
     `${condition}all members must be restored from the one that has the most data; ` +
       'do this on one machine only:',
     ...numbered([
       [`stop etcd on ${listMembers(missing)}`],
       [
         'copy their data directories to this machine, under the names in the next command',
-        ...(walDir === undefined ? [] : ['put the WAL of each into member/wal of its copy']),
+        ...(situation.local ? [] : ['leave out the --member-dir of the member on this machine']),
+        ...(hasSeparateWal(paths) ? ['put the WAL of each into member/wal of its copy'] : []),
         'for a member that has lost its files, create an empty directory',
         'for a machine that will not return, write --lost NAME instead of its --member-dir',
       ],
@@ -146,7 +164,7 @@ const describeState = ({ record, state }: RecoverySituation['members'][number]):
   `${labelOf(record)} ${stateTexts[state]}`
 
 function formatRestore(plan: PlanOf<'restoreCluster'>, facts: PlanFacts): string[] {
-  const { sources, cluster, isBehind } = plan
+  const { sources, cluster, doubt } = plan
   const { ctx, paths, situation, outputDir, backupProblem } = facts
   const [best] = sources
   const target = path.join(outputDir, `recovery-${stampOf(situation)}.db`)
@@ -158,7 +176,7 @@ function formatRestore(plan: PlanOf<'restoreCluster'>, facts: PlanFacts): string
   const stopped = situation.members.filter(({ data }) => data !== 'lost').map((it) => it.record)
   const canCheck = facts.hasGivenEndpoint || members?.some((it) => it.clientUrls.length > 0)
   return [
-    ...(isBehind ? formatOtherHistory(facts) : []),
+    ...formatDoubt(doubt, facts),
     ...(situation.members.length === 0 ? unknownClusterLines : []),
     describeChoice(sources),
     ...[...sources.map(describeSource), ...(backupProblem ? [backupProblem] : [])].map(
@@ -263,6 +281,10 @@ function formatAt(
   const endpoints = members.flatMap(({ clientUrls }) => clientUrls)
   return formatSuggestedCommand(args, ctx, hasGivenEndpoint ? undefined : { endpoints })
 }
+
+/** The operator's endpoints may name only the member that has failed. */
+const formatAtRunning = (args: readonly SuggestedArg[], facts: PlanFacts): string =>
+  formatAt(runningOf(facts), args, { ...facts, hasGivenEndpoint: facts.hasLiveEndpoint })
 
 /** Numbers the steps, and indents the lines after the first of each. */
 const numbered = (steps: readonly (readonly string[])[]): string[] =>

@@ -1,7 +1,11 @@
 // This module gathers for `doctor --from` what a recovery depends on: the data of the members, the
 // context's backup, and which members respond. `planRecovery` decides, and `formatPlan` words it.
 import path from 'node:path'
-import { type MemberSituation, planRecovery } from '../../../data/recovery/plan.js'
+import {
+  type MemberSituation,
+  planRecovery,
+  type RecoveryPlan,
+} from '../../../data/recovery/plan.js'
 import { queryCluster } from '../../../data/recovery/query-members.js'
 import { readBackupSources } from '../../../data/recovery/read-backup.js'
 import {
@@ -18,10 +22,7 @@ import type { CheckedPaths } from './checked-paths.js'
 import { formatPlan } from './recovery-steps.js'
 
 export interface PlannedRecovery {
-  /** Whether the other members serve, so that the cluster needs no recovery. */
-  readonly hasQuorum: boolean
-  /** Whether the other members serve, but lack writes that this member has. */
-  readonly isBehind: boolean
+  readonly plan: RecoveryPlan
   /** The steps, as lines of text. Each command is on an indented line of its own. */
   readonly steps: string
 }
@@ -40,7 +41,7 @@ export async function planMemberRecovery(
   })
   // The members are queried last, so that no source is newer than a cluster that works.
   const names = copies.map(({ name }) => name)
-  const { members, local, hasGivenEndpoint } = await queryCluster(
+  const { members, local, ...endpoints } = await queryCluster(
     { ...stored, local: stored.local ?? findOnlyUnnamed(stored.members, [...names, ...lost]) },
     hasNamedCluster(ctx) ? await ctx.endpoints() : [],
     { open: ctx.connect, clock: ctx.clock, timeoutMs },
@@ -55,7 +56,12 @@ export async function planMemberRecovery(
   const situation = {
     members: members.map((member) => ({ ...member, data: dataOf(member.record) })),
     local,
-    sources,
+    // Files without a WAL have their path as their name.
+    sources: sources.map((it) =>
+      it.kind === 'member' && it.name === paths.path && local?.name
+        ? { ...it, name: local.name }
+        : it,
+    ),
     nowMs,
   }
   const plan = planRecovery(situation)
@@ -63,15 +69,11 @@ export async function planMemberRecovery(
     ctx,
     paths,
     situation,
-    hasGivenEndpoint,
+    ...endpoints,
     outputDir: await chooseOutputDir(ctx, paths),
     backupProblem: backup.problem,
   })
-  return {
-    hasQuorum: plan.kind === 'replaceMember',
-    isBehind: 'isBehind' in plan && plan.isBehind,
-    steps,
-  }
+  return { plan, steps }
 }
 
 /** Returns the working directory, unless a salvage would refuse it as a part of its source. */
@@ -88,7 +90,7 @@ export async function chooseOutputDir(
 }
 
 /** The default endpoint is not named by the operator, and may be that of another cluster. */
-const hasNamedCluster = ({ settings }: CommandContext): boolean =>
+export const hasNamedCluster = ({ settings }: CommandContext): boolean =>
   settings.all.some(
     ({ flag, origin }) => ['endpoints', 'discoverySrv'].includes(flag.key) && origin !== 'default',
   )

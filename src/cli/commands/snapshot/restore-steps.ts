@@ -32,7 +32,7 @@ export function formatRestores({ file, cluster, local }: Restore, ctx: ClusterSe
     return `  ${formatSuggestedCommand(all, isInBucket ? ctx : undefined)}`
   }
   const copy = typeof file === 'string' && !isInBucket ? path.basename(file) : file
-  const hasWalDir = local?.walDir !== undefined
+  const hasWalDir = local !== undefined && hasSeparateWal(local)
   const otherDirs = dirArgs(
     { variable: 'DATA_DIR' },
     hasWalDir ? { variable: 'WAL_DIR' } : undefined,
@@ -59,6 +59,10 @@ export function formatRestores({ file, cluster, local }: Restore, ctx: ClusterSe
     return members.length === 1 ? [command] : [`on ${member.name}, this machine:`, command]
   })
 }
+
+/** A --wal-dir that names the default folder only confirms that the WAL is lost. */
+export const hasSeparateWal = ({ path: dataDir, walDir }: Omit<LocalMember, 'id'>): boolean =>
+  walDir !== undefined && path.resolve(walDir) !== path.resolve(dataDir, 'member', 'wal')
 
 export const dirArgs = (
   dataDir: SuggestedArg,

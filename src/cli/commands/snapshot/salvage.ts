@@ -55,6 +55,7 @@ function describeRestore(
   }
   const cluster = planCluster({
     members: members.map((record) => ({ record, state: 'stopped', data: 'read' })),
+    local,
     highestRevision: report.revision,
     nowMs: ctx.clock.wall(),
   })

@@ -95,17 +95,23 @@ test('a context gives its backup even if the endpoints are given too', async () 
   expect(await plan('--lost=m2', '--lost=m3')).toMatch(/the backup .*none: it /)
 })
 
-const lastPut = { mod_revision: '9', value: Buffer.from('<9>'.padEnd(1000, '.')) }
+const putAt = (revision: number) => ({
+  mod_revision: `${revision}`,
+  value: Buffer.from(`<${revision}>`.padEnd(1000, '.')),
+})
+
+const lastPut = putAt(9)
 
 /** Returns connections to members with a leader, whose range requests get these responses. */
 const serving =
-  (responses: readonly ('compacted' | readonly object[])[]) =>
+  (responses: readonly ('compacted' | 'lost' | readonly object[])[]) =>
   ({ endpoints }: { endpoints: readonly string[] }) => {
     const memberId = `${0xa0 + Number(endpoints[0]?.at(-1))}`
     const header = { cluster_id: '1', member_id: memberId, revision: '500' }
     const pending = [...responses]
     const range = async () => {
-      const kvs = pending.shift()
+      const kvs = pending.shift() ?? []
+      if (kvs === 'lost') throw new EtcdError('timeout')
       if (kvs === 'compacted') throw new EtcdError('compacted')
       return { kvs }
     }
@@ -125,7 +131,9 @@ test.for([
     ['compacted', [{ mod_revision: '4' }]],
     'but may lack writes',
   ],
-  ['no such key after a compaction', ['compacted', []], 'the cluster runs on m2 and m3\n'],
+  ['an earlier put after a compaction', ['compacted', [], [putAt(2)]], 'runs on m2 and m3\n'],
+  ['no such key after a compaction', ['compacted'], 'no write of this member was found there'],
+  ['lost their responses', ['lost'], 'their keys could not be read'],
 ] as const)('the running members have %s', async ([, responses, expected]) => {
   const { dir } = await damaged(9)
   const { stdout } = await run(['doctor', '--from', dir], { connection: serving(responses) })
@@ -143,6 +151,39 @@ test.for([
   expect(`${stdout}`.includes('restore the cluster from the files of m1')).toBe(code === 1)
   const env = { ETCDCTL_ENDPOINTS: '127.0.0.1:2' }
   expect(await run(args, { ...options, env })).toMatchObject({ code: 0, dialled: [] })
+})
+
+test('a command for the running members does not name only the failed one', async () => {
+  const args = ['doctor', '--from', (await damaged(9)).dir, '--endpoints=127.0.0.1:1']
+  const { stdout } = await run(args, {
+    connection: (options) =>
+      options.endpoints[0]?.endsWith(':1')
+        ? Promise.reject(new EtcdError('timeout'))
+        : serving([[lastPut]])(options),
+  })
+  expect(`${stdout}`).toMatch(/--endpoints \S+:2,\S+:3 member replace/)
+})
+
+test('a missing WAL is confirmed before the plan, whose commands then have that flag', async () => {
+  const member = await voter(0, 9)
+  const walDir = `${member.dir}/member/wal`
+  await rm(walDir, { recursive: true })
+  const flags = [copy('m2', await voter(1, 9)), '--lost=m3']
+  const { steps: first } = await runDoctor(member, ...flags)
+  expect(restoredNames(first)).toEqual([])
+  expect(first).toContain(`--wal-dir ${walDir} --member-dir`)
+  const { steps } = await runDoctor(member, ...flags, `--wal-dir=${walDir}`)
+  expect(steps).toContain(`--wal-dir ${walDir} --name m1`)
+  expect(steps).toContain('the files of m1: revision 9')
+  expect(steps).not.toContain('WAL_DIR')
+})
+
+test('a member that has started without its files and has received nothing fails', async () => {
+  const { code, stdout } = await runDoctor(await createMember([], { voters: 0 }))
+  expect([code, JSON.parse(`${stdout}`)]).toEqual([
+    1,
+    expect.arrayContaining([expect.objectContaining({ problem: 'emptyLog' })]),
+  ])
 })
 
 test('a wrong copy or name is refused', async () => {
@@ -166,6 +207,6 @@ test('the URLs in the files get no password, even if they ask for a login', asyn
   const { dialled, stdout } = await run(['doctor', '--from', dir, '--user=root:secret'], {
     connection: () => Promise.reject(new EtcdError('userEmpty')),
   })
-  expect(`${stdout}`).toContain('m2 and m3 respond, but refuse this client')
+  expect(`${stdout}`).toContain('m2 and m3 respond, but their keys could not be read')
   expect(dialled.flatMap(({ user }) => user ?? [])).toEqual([])
 })
