@@ -28,9 +28,11 @@ export interface MemberSource {
   readonly losses: Losses
 }
 
-/** The newest state of a continuous backup. */
+/** The last state of one history of a continuous backup. */
 export interface BackupSource {
   readonly kind: 'backup'
+  /** The path as it is shown, with the number of the history if several are. */
+  readonly name: string
   readonly path: string
   /** The moment that names this state, such as `h1:120`. */
   readonly moment: string
@@ -44,8 +46,8 @@ export interface BackupSource {
    * How it relates to the members. Only in the first case can their revisions be compared.
    *
    *     sameHistory    it has their cluster ID, and none of the sampled writes contradicts that
-   *     otherHistory   it has their cluster ID, but other writes at the same revisions
-   *     unknown        it may be of another cluster
+   *     otherHistory   it has other writes at the same revisions, or another history has theirs
+   *     unknown        it may be of another cluster, or of another history
    */
   readonly relation: 'sameHistory' | 'otherHistory' | 'unknown'
 }

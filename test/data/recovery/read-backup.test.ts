@@ -33,13 +33,17 @@ async function backUp(folder: string, requests: Request[], options: BackupOption
   return BigInt(header?.cluster_id ?? 0)
 }
 
+type BackedUp = [Request[], BackupOptions?]
+
 /** Plans the recovery of a member that stopped at revision 20, with a backup of these clusters. */
-async function planWith(...histories: [Request[], BackupOptions?][]): Promise<string> {
+const planWith = (...histories: BackedUp[]) => planFor(puts(20), histories)
+
+async function planFor(requests: Request[], histories: BackedUp[]): Promise<string> {
   using contexts = await withContexts()
   const folder = `${contexts.folder}/backup`
   let clusterId = 0n
   for (const history of histories) clusterId = await backUp(folder, ...history)
-  const { dir } = await createMember(puts(20), { voters: 3, clusterId })
+  const { dir } = await createMember(requests, { voters: 3, clusterId })
   await contexts.run(['context', 'set', 'prod', '--endpoints=127.0.0.1:2', `--backup=${folder}`])
   const args = ['doctor', '--from', dir, '--context=prod', '--lost=m2', '--lost=m3']
   const { stdout } = await contexts.run(args, { connection: 'real' })
@@ -64,11 +68,18 @@ test.for<[string, Request[], BackupOptions]>([
 ])('a backup with %s is not said to continue the member', async ([, requests, options]) => {
   const steps = await planWith([requests, options])
   expect(steps).toContain('restore the cluster from the files of m1')
-  expect(steps).toContain('if these writes are the right ones, save BACKUP@h1:40 in step 2')
+  expect(steps).toContain('if it is the right one, save BACKUP@h1:40 in step 2')
 })
 
 test('the history before the cluster started again without its data is chosen', async () => {
   const steps = await planWith([puts(30)], [otherKeys, { earlier: 5 }])
   expect(steps).toContain('--from BACKUP@h1:30')
   expect(steps).toContain('save BACKUP@h2:40 in step 2')
+})
+
+test.for([
+  ['the old keys', puts(20)],
+  ['no keys', []],
+] as const)('the history before an empty one is chosen for a member with %s', async ([, own]) => {
+  expect(await planFor([...own], [[puts(30)], [[]]])).toContain('--from BACKUP@h1:30')
 })

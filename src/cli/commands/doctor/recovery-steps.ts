@@ -223,7 +223,7 @@ function describeChoice(sources: readonly RankedSource[]): string {
 }
 
 function nameOf(source: RecoverySource): string {
-  if (source.kind === 'backup') return `the backup ${source.path}`
+  if (source.kind === 'backup') return `the backup ${source.name}`
   const { name } = source
   if (source.walOwner === undefined) return `the files of ${name}`
   return `the database of ${name} and the WAL of ${source.walOwner}`
@@ -235,8 +235,8 @@ function describeSource({ source, lostRevisions, lacksEntries }: RankedSource): 
   const state = `${nameOf(source)}: revision ${source.revision}, ${detail}`
   if (source.kind === 'backup' && source.relation === 'otherHistory') {
     return (
-      `${state}; it has other writes at the same revisions, so the cluster has started again ` +
-      `without its data; if these writes are the right ones, save ${momentOf(source)} in step 2`
+      `${state}; it is another history, because the cluster was restored or has started again ` +
+      `without its data; if it is the right one, save ${momentOf(source)} in step 2`
     )
   }
   if (lostRevisions === undefined) return `${state}; it is not known to be of this cluster`
