@@ -195,7 +195,7 @@ async function runCommandLine(
   } catch (thrown) {
     const error = originalError(thrown)
     if (!output.writer.isReaderGone() && interruptSignal === undefined) {
-      output.explanation = await tryExplainError(error, ctx)
+      output.explanation = await tryExplainError(error, ctx, argv)
     }
     throw error
   } finally {
@@ -208,8 +208,16 @@ async function runCommandLine(
  * Returns a human-readable explanation of an error, or '' if there is none. The code that builds it
  * is loaded lazily.
  */
-async function tryExplainError(error: unknown, context: CommandContext): Promise<string> {
+async function tryExplainError(
+  error: unknown,
+  context: CommandContext,
+  argv: readonly string[],
+): Promise<string> {
   if (!(error instanceof Error) || error instanceof UsageError) return ''
+  if (hasErrorCode(error, 'ambiguousSource')) {
+    const { formatSourceChoices } = await import('./framework/hints/source-choices.js')
+    return formatSourceChoices(error, argv, context)
+  }
   const { describeOutcome } = await import('./framework/hints/unknown-outcome.js')
   const { explainError } = await import('./framework/hints/explain-error.js')
   // A failure here must not hide the original error.

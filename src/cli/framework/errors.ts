@@ -46,6 +46,7 @@ export class CommandExit extends OperatingError {
 
 const exitCodesByErrorCode = new Map<string | number, number>([
   ...Object.entries(ExitCode),
+  ['ambiguousSource', ExitCode.conditionNotMet],
   ['keyExists', ExitCode.conditionNotMet],
   ['mirrorRefused', ExitCode.conditionNotMet],
   ['mirrorResetRequired', ExitCode.conditionNotMet],

@@ -40,6 +40,24 @@ export function formatSuggestedCommand(
   return ['tsctl', ...cluster, ...bucket, ...args].map(formatArg).join(' ')
 }
 
+/** Returns `argv` without its secrets and the other flags that `formatSuggestedCommand` adds. */
+export function withoutClusterFlags(
+  argv: readonly string[],
+  { settings }: ClusterSettings,
+): string[] {
+  const keys = ['endpoints', 'context', ...identityKeys, ...discoveryKeys, ...secretKeys]
+  const flags = settings.all
+    .map(({ flag }) => flag)
+    .filter(({ key, name }) => keys.includes(key) || name.startsWith('s3-'))
+  const findFlag = (arg = '') => flags.find(({ name }) => arg === `--${name}`)
+  const end = argv.includes('--') ? argv.indexOf('--') : argv.length
+  return argv.filter(
+    (arg, index) =>
+      index >= end ||
+      !(findFlag(arg.split('=')[0]) || findFlag(argv[index - 1])?.isBoolean === false),
+  )
+}
+
 function formatArg(arg: SuggestedArg): string {
   if (typeof arg === 'string') return quoteForLocalShell(arg)
   const { variable } = arg

@@ -10,6 +10,7 @@ import {
   isAfterDamage,
   isRestorable,
 } from '../../backup/chain/ranges.js'
+import { findWipedHistories } from '../../backup/chain/wiped-histories.js'
 import { findMissingChanges } from '../../backup/read/key-history.js'
 import { filesOf, type Moment, momentAt, openMomentRecords } from '../../backup/read/moment.js'
 import {
@@ -21,7 +22,14 @@ import {
 import { openStore, type StoreDeps } from '../../backup/store/open-store.js'
 import type { Store } from '../../backup/store/store.js'
 import type { Records } from '../../snapshot/keys/records.js'
-import { compactedRevisionMessage, futureRevisionMessage, SourceError } from '../sources/source.js'
+import {
+  AmbiguousSourceError,
+  compactedRevisionMessage,
+  futureRevisionMessage,
+  type Source,
+  type SourceChoice,
+  SourceError,
+} from '../sources/source.js'
 import type { MomentSuffix } from '../sources/source-spec.js'
 import { formatLocalTime, parseTime } from '../sources/time-spec.js'
 import {
@@ -58,8 +66,7 @@ export interface ResolvedMoment {
   readonly warnings: readonly string[]
   /** The warnings, and the revision and time of the moment if the user named neither. */
   readonly notices: readonly string[]
-  /** See `Source.writeRefusal`. */
-  readonly writeRefusal?: string | undefined
+  readonly writeRefusal?: Source['writeRefusal']
 }
 
 /** The parts of a `ResolvedMoment` that say which files it is read from. */
@@ -97,8 +104,9 @@ export async function withMoment<Result>(
   const ownerCheck = owner
     ? await checkBackupOwner({ store, ...selectBackup(unverified, spec) }, { path, owner })
     : { warnings: [] }
-  const writeRefusal = ownerCheck.refusal ?? refuseOtherHistory(ownerCheck, spec)
-  const outcome = writeRefusal === undefined ? '; reading from the backup anyway' : ''
+  const refusal = ownerCheck.refusal ?? refuseOtherHistory(ownerCheck, spec)
+  const ownerRefusal = refusal && { writeRefusal: new SourceError(`nothing written: ${refusal}`) }
+  const outcome = refusal === undefined ? '; reading from the backup anyway' : ''
   const doubts = ownerCheck.warnings.map((warning) => warning + outcome)
   for (let chain = unverified; ; ) {
     const { problems } = chain
@@ -108,7 +116,7 @@ export async function withMoment<Result>(
       .map((problem) => `${problem}; using other files of the backup instead`)
     const warnings = [...doubts, ...selected.warnings, ...damage]
     const backup = { store, chain: selected.chain, now, warnings }
-    const resolved = { ...(await resolveMoment(backup, spec)), writeRefusal }
+    const resolved = { ...(await resolveMoment(backup, spec)), ...ownerRefusal }
     await check?.(resolved)
     try {
       return await read(resolved)
@@ -163,14 +171,36 @@ async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<Resolved
   if (spec.revision !== undefined && spec.history === undefined) {
     warnings.push(...describeOtherHistories(chain, { path, history, revision }))
   }
-  const notices = [...warnings]
-  if (spec.revision === undefined && time !== undefined) {
-    const name = spec.history === undefined ? path : `${path}@h${history.number}`
-    notices.push(
-      `reading the backup ${name} up to its end: revision ${revision}, ${formatLocalTime(time)}`,
-    )
-  }
-  return { store, chain, history, moment, time, warnings, notices }
+  const resolved = { store, chain, history, moment, time, warnings, notices: warnings }
+  if (spec.revision !== undefined || time === undefined) return resolved
+  const name = spec.history === undefined ? path : `${path}@h${history.number}`
+  const state = `revision ${revision}, ${formatLocalTime(time)}`
+  const notice = `reading the backup ${name} up to its end: ${state}`
+  const wiped = (spec.history === undefined ? findWipedHistories(chain) : []).flatMap((one) =>
+    toChoice({ path, history: one }, 'the data from before the cluster started empty'),
+  )
+  if (wiped.length === 0) return { ...resolved, notices: [...warnings, notice] }
+  const problem = 'the cluster has lost its data and started empty'
+  const names = wiped.map((choice) => choice.name).join(' or ')
+  const allWarnings = [...warnings, `${notice}; ${problem}, and the earlier data is in ${names}`]
+  const choices = [...wiped, ...toChoice({ path, history }, 'only what was written since')]
+  const writeRefusal = new AmbiguousSourceError(`nothing written: ${problem}`, path, choices)
+  return { ...resolved, warnings: allWarnings, notices: allWarnings, writeRefusal }
+}
+
+/** Returns the name and the end of the last restorable state of a history, if it has one. */
+function findLastState({ path, history }: HistoryRef) {
+  const last = history.ranges.findLast(isRestorable)
+  if (last === undefined) return undefined
+  const revisionSuffix = last === history.ranges.at(-1) ? '' : `:${last.to}`
+  const name = `${path}@h${history.number}${revisionSuffix}`
+  return { name, revision: last.to, time: formatLocalTime(last.toTime) }
+}
+
+function toChoice(ref: HistoryRef, subject: string): SourceChoice[] {
+  const last = findLastState(ref)
+  if (last === undefined) return []
+  return [{ name: last.name, description: `${subject} (revision ${last.revision}, ${last.time})` }]
 }
 
 /** Returns the time of a moment on the agent's clock, or undefined if none was recorded. */
@@ -326,14 +356,11 @@ export function describeEarlierHistory(
   const earlier = histories.findLast(
     ({ number, ranges }) => number < history.number && ranges.some(isRestorable),
   )
-  const last = earlier?.ranges.findLast(isRestorable)
-  if (earlier === undefined || last === undefined) return []
-  const revisionSuffix = last === earlier.ranges.at(-1) ? '' : `:${last.to}`
-  const end = `until ${formatLocalTime(last.toTime)}`
-  const name = `${path}@h${earlier.number}${revisionSuffix}`
+  const last = earlier && findLastState({ path, history: earlier })
+  if (last === undefined) return []
   return [
-    `the backup also has older data, from ${describeBreak(history)} (${end}); ` +
-      `to read it, use ${name}`,
+    `the backup also has older data, from ${describeBreak(history)} (until ${last.time}); ` +
+      `to read it, use ${last.name}`,
   ]
 }
 

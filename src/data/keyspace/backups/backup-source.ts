@@ -67,7 +67,7 @@ export async function openBackupSource(
 class BackupSource extends RecordsSource {
   readonly hasChangeTimes = true
   readonly notices: readonly string[]
-  readonly writeRefusal: string | undefined
+  readonly writeRefusal: Source['writeRefusal']
   readonly #backup: OpenMoment
   readonly #clock: Clock
   /** Caches, for each running cluster, the keys that it has changed since the end of the backup. */

@@ -8,7 +8,7 @@ import { belongsToKubernetes } from '../../kubernetes/recognize.js'
 import { fetchTtls } from '../export/lease-ttls.js'
 import { directoryRanges, type KeyDirectory } from '../key-directory.js'
 import { KeySample } from '../key-sample.js'
-import { type Source, SourceError } from '../sources/source.js'
+import { requireIntendedSource, type Source, SourceError } from '../sources/source.js'
 import { findDeniedKey } from './apply.js'
 import {
   changesByKey,
@@ -175,11 +175,12 @@ export async function pinRevision(
  * for example) would delete every key in the target.
  */
 export async function requireNonEmptySource(
-  source: Pick<Source, 'name' | 'countKeys'>,
+  source: Pick<Source, 'name' | 'countKeys' | 'writeRefusal'>,
   directory: KeyDirectory,
 ): Promise<void> {
   const counts = await source.countKeys(directoryRanges(directory))
   if (counts.some((count) => count > 0)) return
+  requireIntendedSource(source)
   const location = directory.prefix.length === 0 ? '' : ` below ${quoteGoString(directory.prefix)}`
   const problem = `${source.name} has no keys${location}, so --prune could only delete keys`
   throw new SourceError(`nothing written: ${problem}; if that is intended, use \`tsctl del\``)

@@ -120,10 +120,10 @@ export interface Source {
   /** Only for a backup: returns sentences that name the changes which `changes` leaves out. */
   describeMissingChanges?(): readonly string[]
   /**
-   * Set for another cluster's backup that a context names by mistake: why its keys must not be
-   * written anywhere.
+   * Set for a backup that the user may not have meant, such as that of another cluster or of an
+   * emptied one: the error with which every write of its keys fails.
    */
-  readonly writeRefusal?: string | undefined
+  readonly writeRefusal?: SourceError | AmbiguousSourceError | undefined
   /** Only for a backup: returns whether the cluster continues the history that is read. */
   isBackupOf?(connection: Connection): Promise<boolean>
   /** Returns whether a running cluster has compacted the revision of this source. */
@@ -251,6 +251,26 @@ export class SourceError extends OperatingError {
   readonly code = 'invalidSource'
 }
 
+export interface SourceChoice {
+  /** The path with a moment, such as `/backup/prod@h1`. */
+  readonly name: string
+  readonly description: string
+}
+
+/** The user has given only `path`, and must name one of the `choices` instead. */
+export class AmbiguousSourceError extends OperatingError {
+  override readonly name = 'AmbiguousSourceError'
+  readonly code = 'ambiguousSource'
+  readonly path: string
+  readonly choices: readonly SourceChoice[]
+
+  constructor(problem: string, path: string, choices: readonly SourceChoice[]) {
+    super(`${problem}; specify ${choices.map(({ name }) => name).join(' or ')}`)
+    this.path = path
+    this.choices = choices
+  }
+}
+
 /** Returns the error message for a revision that was compacted. */
 export const compactedRevisionMessage = (
   name: string,
@@ -265,7 +285,7 @@ export const compactedRevisionMessage = (
 export const futureRevisionMessage = (name: string, revision: number, newest: number): string =>
   `${name}: revision ${revision} does not exist yet; the newest is ${newest}`
 
-/** Throws SourceError if the keys of `source` must not be written to a cluster or a snapshot. */
+/** Throws if the keys of `source` must not be written to a cluster or a snapshot. */
 export function requireIntendedSource({ writeRefusal }: Pick<Source, 'writeRefusal'>): void {
-  if (writeRefusal !== undefined) throw new SourceError(`nothing written: ${writeRefusal}`)
+  if (writeRefusal !== undefined) throw writeRefusal
 }

@@ -1,0 +1,48 @@
+// Tests that the backup agent records enough to tell an emptied cluster from a restored one, and
+// that commands which write to a cluster use that.
+import { mkdir, mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { createFolderStore } from '../../../../src/data/backup/store/store.js'
+import { systemFiles } from '../../../../src/platform/files.js'
+import { connected } from '../../../connection/connecting.js'
+import { startTestAgent } from '../../../data/backup/test-agent.js'
+import { startEmbedded } from '../../../support/embedded.js'
+import { run } from '../../framework/run.js'
+
+test('rollback and copy need a history after a wipe, but not after a restore', async () => {
+  const dir = await mkdtemp(path.join(tmpdir(), 'wiped-'))
+  onTestFinished(() => rm(dir, { recursive: true }))
+  const backup = path.join(dir, 'backup')
+  await mkdir(backup)
+  async function backUpCluster(name: string, keyCount: number): Promise<void> {
+    await using server = await startEmbedded({ dataDir: path.join(dir, name) })
+    await using connection = await connected(server.endpoint)
+    for (let index = 0; index < keyCount; index++)
+      await connection.kv.put({ key: Buffer.from(`/a/${index}`), value: Buffer.from(name) })
+    const agent = startTestAgent(createFolderStore(backup, systemFiles), connection)
+    await agent.waitForLog('took a snapshot')
+    await agent.stop()
+  }
+  await backUpCluster('real', 10)
+  await backUpCluster('wiped', 12)
+
+  await using target = await startEmbedded()
+  const tsctl = (...args: string[]) =>
+    run(['--endpoints', target.endpoint, ...args], { connection: 'real' })
+  const values = async () => `${(await tsctl('get', '/', '--prefix', '--print-value-only')).stdout}`
+  const fromBackup = ['--from', backup, '--prune', '--yes']
+  for (const command of ['rollback /none/', 'copy /a/ /b/'])
+    expect((await tsctl(...command.split(' '), ...fromBackup)).code, command).toBe(7)
+  const { code, stderr } = await tsctl('rollback', '/a/', ...fromBackup)
+  expect([code, await values()]).toEqual([7, ''])
+  const [, command = ''] = /^ {2}tsctl (.*)/m.exec(stderr) ?? []
+  await run(command.replace(/["']/g, '').split(' '), { connection: 'real' })
+  expect(await values()).toBe('real\n'.repeat(10))
+
+  await tsctl('snapshot', 'restore', `${backup}@h1:6`, '--data-dir', path.join(dir, 'restored'))
+  await backUpCluster('restored', 0)
+  expect((await tsctl('rollback', '/a/', ...fromBackup)).code).toBe(0)
+  expect(await values()).toBe('real\n'.repeat(5))
+})
