@@ -154,6 +154,22 @@ describe('refuses, and changes nothing', () => {
     },
   )
 
+  test('the same restore after the cluster has written, with no number of its own', async () => {
+    const { dir, db } = await createMember(requests)
+    const source = (await createMember([])).db
+    const initialCluster = 'default=http://localhost:2380,other=http://localhost:2381'
+    const options = { source, initialCluster }
+    await replace(dir, options)
+    // The database is now ahead of the start revision, and the log is that of the first restore.
+    const ahead = await createMember(requests)
+    await replace(ahead.dir, { ...options, startRevision: 503 })
+    await fs.copyFile(ahead.db, db)
+    const { message } = await replace(dir, options).catch((error) => error)
+    expect(message).toMatch(/^this restore has already been done, .* revision 503; /)
+    expect(message).toMatch(/once, on one machine, .* that same number as --start-revision$/)
+    await expectRefusal(dir, { ...options, initialClusterToken: 'other' }, 'would reuse revisions')
+  })
+
   test('the name of another member', async () => {
     const { dir } = await createMember(requests, { voters: 3 })
     const named = (name: string) => ({ name, initialCluster: `${name}=http://localhost:2380` })

@@ -256,7 +256,8 @@ function describeSource({ source, lostRevisions, lacksEntries }: RankedSource): 
 const momentOf = ({ path: location, moment }: BackupSource): string => `${location}@${moment}`
 
 function formatSave(source: RecoverySource, target: string, ctx: ClusterSettings): string[] {
-  const save = ['snapshot', 'save', target, '--from']
+  // Members that are restored from different files of one name would differ without an error.
+  const save = ['snapshot', 'save', target, '--if-absent', '--from']
   if (source.kind === 'backup') {
     const args = [...save, momentOf(source)]
     const settings = /^s3:/i.test(source.path) ? ctx : undefined

@@ -15,7 +15,10 @@ import { saveMomentAsSnapshot } from '../../../data/keyspace/sources/save-source
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { KeyReader } from '../../../data/snapshot/keys/key-reader.js'
 import { parseInitialMembers, type RestoreOptions } from '../../../data/snapshot/member/restore.js'
-import { findStartRevisionProblem } from '../../../data/snapshot/member/start-revision.js'
+import {
+  findStartRevisionProblem,
+  type RestoreSituation,
+} from '../../../data/snapshot/member/start-revision.js'
 import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/terminal/progress-line.js'
@@ -50,7 +53,7 @@ export async function prepareRestore(
   try {
     if (memberCount > 1 && restore.bumpRevision > 0) await requireStoppedBackup(ctx, spec)
     const saved = await saveMomentAsSnapshot(tempFile, spec, ctx, { memberCount, confirmUsers })
-    checkStartRevision(restore, saved, ctx.clock.wall())
+    checkStartRevision(restore, saved, { nowMs: ctx.clock.wall(), memberCount })
     const summary = await summarize(saved)
     const history = describeEarlierHistory(saved.chain, { path: spec.path, history: saved.history })
     const bump = raiseBump(restore, saved, { memberCount })
@@ -83,11 +86,11 @@ const highestSeenRevision = ({ chain, moment }: ResolvedMoment): number =>
 function checkStartRevision(
   { startRevision }: RestoreOptions,
   saved: ResolvedMoment,
-  nowMs: number,
+  situation: RestoreSituation,
 ): void {
   if (startRevision === undefined) return
   const known = { revision: highestSeenRevision(saved), holder: 'the backup' }
-  const problem = findStartRevisionProblem(startRevision, known, nowMs)
+  const problem = findStartRevisionProblem(startRevision, known, situation)
   if (problem !== undefined) throw new CommandError(problem)
 }
 

@@ -12,7 +12,10 @@ import {
   restoreDefaults,
   restoreSnapshot,
 } from '../../../data/snapshot/member/restore.js'
-import { clockRevisionAt, startRevisionAt } from '../../../data/snapshot/member/start-revision.js'
+import {
+  adviseStartRevision,
+  clockRevisionAt,
+} from '../../../data/snapshot/member/start-revision.js'
 import { parseLocalPath, parseUint64, ValueError } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
@@ -179,11 +182,11 @@ function parseStartRevision(text: string): number | 'clock' {
 }
 
 function withClockRevision(restore: RestoreOptions, nowMs: number): RestoreOptions {
-  if (parseInitialMembers(restore).length === 1)
-    return { ...restore, startRevision: clockRevisionAt(nowMs) }
+  const memberCount = parseInitialMembers(restore).length
+  if (memberCount === 1) return { ...restore, startRevision: clockRevisionAt(nowMs) }
   throw new UsageError(
     '--start-revision clock would give each member a different revision; ' +
-      `restore every member with --start-revision ${startRevisionAt(nowMs, 0)}`,
+      adviseStartRevision(0, { nowMs, memberCount }),
   )
 }
 

@@ -20,6 +20,8 @@ export async function runSalvage(
   const location = parseObjectLocation(file)
   const saveTo = (target: string): Promise<SalvageReport> =>
     withSpinner(ctx, `Salvaging ${source.path}`, () => salvage(target, source, ctx))
+  // Credentials that may only write to a bucket cannot check this.
+  const isReplaced = await ctx.files.exists(file).catch(() => false)
   // Ctrl-C must not leave a partial file, which would hold the cluster's secrets.
   ctx.catchInterrupts()
   const saving = location === undefined ? saveTo(file) : uploadViaTempFile(ctx, location, saveTo)
@@ -31,6 +33,12 @@ export async function runSalvage(
     })
   })
   await ctx.write(`Snapshot saved at ${file}\nRevision ${report.revision}\n`)
+  if (isReplaced) {
+    ctx.warning(
+      `the earlier ${file} was overwritten; if members were restored from it, ` +
+        'do not restore the rest of their cluster from this one',
+    )
+  }
   for (const line of describeSalvage(report)) ctx.writeStderr(`${line}\n`)
   const dirs = (await ctx.files.stat(source.path))?.isDirectory ? source : undefined
   // The next step is the last part of the report, in a pipe too.

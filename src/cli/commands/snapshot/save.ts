@@ -52,19 +52,26 @@ export const saveCommand = defineCommand({
         'with --salvage, also apply the WAL entries that the member does not know to be committed',
         false,
       )
+      .option('--if-absent', 'save only if the file does not exist; else exit with code 7', false)
       .option(...yesFlag),
-  options({ from, yes, salvage, walDir, includeUncommitted: includesUncommitted }, args) {
+  options({ from, yes, ifAbsent, salvage, walDir, includeUncommitted: includesUncommitted }, args) {
     if (yes && from === undefined) throw new UsageError('--yes needs --from')
     if (walDir !== undefined && !salvage) throw new UsageError('--wal-dir needs --salvage')
     if (includesUncommitted && !salvage)
       throw new UsageError('--include-uncommitted needs --salvage')
+    if (ifAbsent && args[0] === standardOutput) throw new UsageError('--if-absent needs a file')
     const damaged = salvage
       ? { path: parseSalvagePath(from), walDir, includesUncommitted }
       : undefined
-    return { ...parseSaveOptions(args, from), yes, damaged }
+    return { ...parseSaveOptions(args, from), yes, ifAbsent, damaged }
   },
-  async run(ctx, { file, from, yes, damaged }) {
+  async run(ctx, { file, from, yes, ifAbsent, damaged }) {
     if (parseObjectLocation(file) === undefined) await checkTargetPath(ctx, file)
+    if (ifAbsent && (await ctx.files.exists(file))) {
+      const problem = `nothing saved: ${file} already exists`
+      const advice = 'if it is from an earlier run of this command, continue with that file'
+      throw new CommandError(`${problem}; ${advice}`, { code: 'conditionNotMet' })
+    }
     if (/\.(gz|tgz|zip|zst|xz|bz2)$/i.test(file)) {
       const problem = `${file} is not compressed, despite its name`
       ctx.warning(`${problem}; to compress a snapshot, use`, 'snapshot save - | gzip > FILE')

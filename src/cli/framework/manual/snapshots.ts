@@ -81,6 +81,9 @@ $ tsctl snapshot save s3://backups/prod.db
 $ tsctl snapshot save salvaged.db --from /var/lib/etcd --salvage
 ! needs a stopped member
 * If the command is interrupted, it leaves no file behind and exits with code 5.
+* An existing file is replaced. With --if-absent it is kept, and the exit code is 7.
+* If a backup's cluster has lost its data and started empty, --from needs a moment, such as
+FOLDER@h1. Without one, the command prints the choices and exits with code 7.
 * --salvage never writes to its source. If the saved snapshot may lack something, it prints what,
 and exits with code 7.
 

@@ -321,12 +321,16 @@ async function inheritOwner(
 
 function chooseRevision(
   { lastRevision, compactRevision }: { lastRevision: number; compactRevision: number },
-  { startRevision, bumpRevision }: RestoreOptions,
+  options: RestoreOptions,
   clock: Clock,
 ): number | undefined {
+  const { startRevision, bumpRevision } = options
   if (startRevision !== undefined) {
     const known = { revision: Math.max(lastRevision, compactRevision), holder: 'the snapshot' }
-    const problem = findStartRevisionProblem(startRevision, known, clock.wall())
+    const problem = findStartRevisionProblem(startRevision, known, {
+      nowMs: clock.wall(),
+      memberCount: parseInitialMembers(options).length,
+    })
     if (problem !== undefined) throw new SnapshotError(problem)
     return startRevision
   }

@@ -21,14 +21,38 @@ export function startRevisionAt(nowMs: number, highestKnownRevision: number): nu
   return isUsable ? revision : highestKnownRevision + revisionMargin
 }
 
+export interface RestoreSituation {
+  readonly nowMs: number
+  /** The number of members of the new cluster. */
+  readonly memberCount: number
+}
+
 /**
- * Returns why `startRevision` cannot be used, and a revision that can. `known` is the highest
+ * Says which start revision to use. Members read different clocks and have reached different
+ * revisions, so a number in the advice would differ between them, and so would their cluster IDs.
+ */
+export function adviseStartRevision(
+  highestKnownRevision: number,
+  { nowMs, memberCount }: RestoreSituation,
+): string {
+  const usable = startRevisionAt(nowMs, highestKnownRevision)
+  if (usable > startRevisionMax) return 'use --bump-revision instead'
+  if (memberCount === 1) return `use --start-revision ${usable}`
+  const step =
+    usable === clockRevisionAt(nowMs)
+      ? 'run `date +%s000000` once, on one machine'
+      : 'choose one number far above the revisions of all members'
+  return `${step}, and restore every member with that same number as --start-revision`
+}
+
+/**
+ * Returns why `startRevision` cannot be used, and what to use instead. `known` is the highest
  * revision that clients may have seen, and what has it, such as "the snapshot".
  */
 export function findStartRevisionProblem(
   startRevision: number,
   known: { revision: number; holder: string },
-  nowMs: number,
+  situation: RestoreSituation,
 ): string | undefined {
   if (startRevision > known.revision && startRevision <= startRevisionMax) return undefined
   const problem =
@@ -36,7 +60,5 @@ export function findStartRevisionProblem(
       ? `--start-revision must be at most ${startRevisionMax}, to stay well below 2^53`
       : `--start-revision ${startRevision} would reuse revisions, ` +
         `because ${known.holder} has reached revision ${known.revision}`
-  const usable = startRevisionAt(nowMs, known.revision)
-  if (usable > startRevisionMax) return `${problem}; use --bump-revision instead`
-  return `${problem}; restore every member with --start-revision ${usable}`
+  return `${problem}; ${adviseStartRevision(known.revision, situation)}`
 }

@@ -6,7 +6,7 @@ import { hasErrorCode } from '../../../platform/operating-error.js'
 import { formatFileError, originalError } from '../../../platform/system-error.js'
 import { SnapshotError } from '../errors.js'
 import { clusterTokenOf, parseInitialMembers, type RestoreOptions } from '../member/restore.js'
-import { findStartRevisionProblem } from '../member/start-revision.js'
+import { adviseStartRevision, findStartRevisionProblem } from '../member/start-revision.js'
 import {
   checkNotUsedByEtcd,
   lockDataDir,
@@ -161,12 +161,23 @@ function checkName({ cluster }: OldMember, { name, dataDir }: RestoreOptions): v
 }
 
 function checkStartRevision(
-  { revision }: OldMember,
-  { startRevision, dataDir }: RestoreOptions,
+  { revision, cluster }: OldMember,
+  options: RestoreOptions,
   nowMs: number,
 ): void {
+  const { startRevision, dataDir } = options
   if (startRevision === undefined || revision === undefined) return
   const known = { revision, holder: `the member in ${dataDir}` }
-  const problem = findStartRevisionProblem(startRevision, known, nowMs)
-  if (problem !== undefined) throw new SnapshotError(problem)
+  const members = parseInitialMembers(options)
+  const situation = { nowMs, memberCount: members.length }
+  const problem = findStartRevisionProblem(startRevision, known, situation)
+  if (problem === undefined) return
+  // The IDs are derived from the token and the start revision, so they identify the restore.
+  const isDone = cluster?.members.some((old) => members.some(({ id }) => id === old.id))
+  if (!isDone) throw new SnapshotError(problem)
+  throw new SnapshotError(
+    'this restore has already been done, and repeating it would discard newer writes: ' +
+      `${known.holder} has since reached revision ${revision}; to keep them, start it as usual; ` +
+      `only to discard them, ${adviseStartRevision(revision, situation)}`,
+  )
 }

@@ -36,6 +36,8 @@ interface BackupOptions {
   cluster?: string
   historyNumber?: number
   startTime?: number
+  /** The default is that of a restored cluster, whose log is shorter than its history. */
+  appliedIndexOffset?: number
   /** The state of authentication in each snapshot. */
   auths?: readonly AuthState[]
 }
@@ -50,6 +52,7 @@ async function writeBackup(name: string, options: BackupOptions = {}): Promise<s
     cluster = 'a',
     historyNumber = 1,
     startTime = start,
+    appliedIndexOffset = -1,
     auths = [noUsers, noUsers],
   } = options
   const folder = path.join(dir, name)
@@ -62,7 +65,7 @@ async function writeBackup(name: string, options: BackupOptions = {}): Promise<s
     const after = 2 + index
     const snapshot = { ...(await addSnapshot(writer, texts, { auth })), time, auth }
     const sample = { time, revision: after, compactRevision: -1 }
-    const header = { history: cluster, historyNumber, clusterId: cluster }
+    const header = { history: cluster, historyNumber, clusterId: cluster, appliedIndexOffset }
     await writer.startSegment({ ...header, after, snapshot, sample })
     time += minuteMs
     const text = `key=${cluster}${after + 1}`
@@ -353,9 +356,67 @@ test('a file that is named like an archive is saved with a warning', async () =>
   expect(await cli('snapshot save D/new.db.gz --from D/b')).toMatchObject({ code: 0, stderr })
 })
 
+describe('a cluster that has started empty', () => {
+  async function writeHistories(appliedIndexOffset = 7): Promise<void> {
+    await writeBackup('b')
+    const startTime = start + 5 * minuteMs
+    await writeBackup('b', { cluster: 'e', historyNumber: 2, startTime, appliedIndexOffset })
+  }
+  const commandsIn = (stderr: string): string[] => stderr.match(/(?<=^ {2}tsctl ).*/gm) ?? []
+
+  test.each([
+    ['snapshot save D/new --from D/b', 'D/new'],
+    ['snapshot save D/new --yes --from=D/b', 'D/new'],
+    ['snapshot restore D/b --data-dir D/new', 'D/new/member/snap/db'],
+  ])('%s is refused, and prints a working command for each history', async (line, result) => {
+    await writeHistories()
+    const { code, stderr } = await cli(line.replace('=D', `=${dir}`))
+    expect([code, await readdir(dir)]).toEqual([7, ['b']])
+    expect(stderr).toContain('started empty (revision 4, 2026-12-23 14:03:00):\n')
+    const values: string[] = []
+    for (const command of commandsIn(stderr)) {
+      expect((await cli(command.replace(/["']/g, ''))).code).toBe(0)
+      values.push(await valueIn(result))
+      await rm(path.join(dir, 'new'), { recursive: true })
+    }
+    expect(values).toEqual(['a4', 'e4'])
+  })
+
+  test('a read has one notice, which names the earlier history', async () => {
+    await writeHistories()
+    expect(await cli('get key --print-value-only --from D/b')).toEqual({
+      code: 0,
+      stdout: 'e4\n',
+      stderr: expect.stringMatching(/^reading .*the earlier data is in D.b@h1\n$/),
+    })
+  })
+
+  test.each(['@4', '@14:06'])('the moment %s is accepted', async (moment) => {
+    await writeHistories()
+    expect((await cli(`snapshot save D/new --from D/b${moment}`)).code).toBe(0)
+  })
+
+  test('a restored cluster needs no moment', async () => {
+    await writeHistories(-1)
+    expect((await cli('snapshot save D/new --from D/b')).code).toBe(0)
+    expect(await valueIn('D/new')).toBe('e4')
+  })
+
+  test('a printed command has no password', async () => {
+    await writeHistories()
+    const { stderr } = await cli(
+      '--user root:secret snapshot save D/new --password=secret --from D/b',
+    )
+    expect([commandsIn(stderr).length, stderr.includes('secret')]).toEqual([2, false])
+  })
+})
+
 describe('--start-revision', () => {
   const clockRevision = (start + 10 * minuteMs) * 1000
-  const advice = `restore every member with --start-revision ${clockRevision}\n`
+  const advice = `use --start-revision ${clockRevision}\n`
+  const sharedAdvice =
+    'run `date +%s000000` once, on one machine, ' +
+    'and restore every member with that same number as --start-revision\n'
   const members =
     '--name a --initial-cluster a=http://localhost:2380,b=http://localhost:2381 ' +
     '--initial-advertise-peer-urls http://localhost:2380'
@@ -377,7 +438,9 @@ describe('--start-revision', () => {
     ['D/b@3 --start-revision 4', `the backup has reached revision 4; ${advice}`],
     [`${recordedFile} --start-revision 117`, `the snapshot has reached revision 117; ${advice}`],
     [`${recordedFile} --start-revision ${2 ** 53 - 1}`, `well below 2^53; ${advice}`],
-    [`${recordedFile} --start-revision clock ${members}`, `a different revision; ${advice}`],
+    [`${recordedFile} --start-revision clock ${members}`, `a different revision; ${sharedAdvice}`],
+    [`D/b@3 --start-revision 4 ${members}`, `revision 4; ${sharedAdvice}`],
+    [`${recordedFile} --start-revision 117 ${members}`, `revision 117; ${sharedAdvice}`],
     ['D/b --start-revision 9 --bump-revision 1 --mark-compacted', 'exclude each other'],
     ['D/b --start-revision now', 'must be a revision or `clock`'],
   ])('%s is refused', async (args, message) => {

@@ -41,6 +41,18 @@ test('an exact result exits with 0, and its printed command restores the member'
   expect(`${(await salvage(target, dir)).stderr}`).toContain(`39 keys at revision ${revision}`)
 })
 
+test('--if-absent keeps an earlier file, and without it the overwriting is reported', async () => {
+  const { dir, target } = await createMember(puts(4))
+  const later = await createMember(puts(9))
+  expect((await salvage(target, dir, '--if-absent')).stderr).not.toContain('overwritten')
+  const first = await readFile(target)
+  expect((await salvage(target, later.dir, '--if-absent')).code).toBe(7)
+  expect((await run(['snapshot', 'save', target, '--from', later.dir, '--if-absent'])).code).toBe(7)
+  expect(first.equals(await readFile(target))).toBe(true)
+  const { code, stderr } = await salvage(target, later.dir)
+  expect([code, stderr]).toEqual([0, expect.stringContaining('was overwritten')])
+})
+
 test('a member of a larger cluster gets no command that would restore it alone', async () => {
   const { dir, target } = await createMember(puts(4), { voters: 3 })
   const { stderr } = await salvage(target, dir)
