@@ -16,6 +16,7 @@ export type YamlPair = yaml.Pair<yaml.Node, yaml.Node | null>
 export class YamlReferences {
   readonly #context: ToJSContext
   readonly #targets = new Map<yaml.Alias, yaml.Node | undefined>()
+  readonly #aliasNames = new Set<string>()
 
   constructor(document: yaml.Document) {
     this.#context = {
@@ -40,6 +41,7 @@ export class YamlReferences {
         this.#context.anchors.set(node, { res: node, count: 1, aliasCount: 0 })
       },
       Alias: (_key, alias) => {
+        this.#aliasNames.add(alias.source)
         this.#context.aliasResolveCache = anchored.get(alias.source) ?? []
         this.#targets.set(alias, alias.resolve(document, this.#context))
       },
@@ -49,6 +51,11 @@ export class YamlReferences {
   /** Returns the node that an alias refers to, or undefined if it has no anchor. */
   resolve(alias: yaml.Alias): yaml.Node | undefined {
     return this.#targets.get(alias)
+  }
+
+  /** Returns whether an alias names the anchor. */
+  isUsed(anchor: string): boolean {
+    return this.#aliasNames.has(anchor)
   }
 
   /** Makes `fields` the content that a merge key copies from `map`. */

@@ -290,10 +290,10 @@ class YamlConverter {
   ): DocumentNode {
     if (isPlain(value)) this.#checkPlainValue(value)
     if (value !== null) return this.convert(value, isFlow)
-    this.#reportMistake(
-      nameLine,
-      'a name has no value; put a space after its colon, or quote text that starts with {',
-    )
+    const advice = isFlow
+      ? 'put a space after its colon, or quote text that starts with {'
+      : 'write a colon after it instead of ? before it'
+    this.#reportMistake(nameLine, `a name has no value; ${advice}`)
     return { kind: 'text', line: nameLine, text: '', literal: 'null' }
   }
 
@@ -349,7 +349,7 @@ class YamlConverter {
   /** Reports a value that is empty only because YAML gives its first character a meaning. */
   #checkEmptyScalar({ anchor, range }: yaml.Scalar, line: number): void {
     valueLikeCommentPattern.lastIndex = range?.[0] ?? 0
-    if (anchor !== undefined)
+    if (anchor !== undefined && !this.#references.isUsed(anchor))
       this.#reportMistake(
         line,
         'the value is empty, because & starts an anchor; quote text that starts with &',

@@ -180,7 +180,8 @@ test.each([
 
 test.each([
   ['a: &s3cret', 'line 1: the value is empty, because & starts an anchor'],
-  ['a: {b:s3cret}', 'line 1: a name has no value'],
+  ['a: {b:s3cret}', 'line 1: a name has no value; put a space'],
+  ['? s3cret\nb: 1', 'line 1: a name has no value; write a colon'],
   ['a:\n\u00a0\u00a0b: 1', 'line 2: a name starts with a no-break'],
   ['A=-----BEGIN KEY-----\ns3cret==', 'line 1: a multi-line value must be quoted'],
 ])('the likely mistake %j is a warning, and an error for --prune', async (text, message) => {
@@ -194,6 +195,18 @@ test.each([
   const { source } = await openInput(deps, { ...options, isWholeState: false })
   expect(source.notices).toEqual([expect.stringContaining(message)])
   await expect(openInput(deps, { ...options, isWholeState: true })).rejects.toThrow(message)
+})
+
+test('an empty value with an anchor that an alias uses is no mistake', async () => {
+  const deps = { files: {} as Files, readStdin: async () => Buffer.from('a: &empty\nb: *empty\n') }
+  const { source } = await openInput(deps, {
+    file: '-',
+    toPrefix: undefined,
+    separator: Buffer.from('/'),
+    acceptsPlainFolder: false,
+    isWholeState: true,
+  })
+  expect(source.keyCount).toBe(2)
 })
 
 /** Returns ten lines of YAML whose aliases expand to hundreds of millions of items. */
