@@ -265,7 +265,7 @@ function formatSave(source: RecoverySource, target: string, ctx: ClusterSettings
   }
   const args = [
     ...[...save, path.resolve(source.path)],
-    ...(source.walDir === undefined ? [] : ['--wal-dir', path.resolve(source.walDir)]),
+    ...(source.walDir && hasSeparateWal(source) ? ['--wal-dir', path.resolve(source.walDir)] : []),
     '--salvage',
     ...(source.uncommittedCount > 0 ? ['--include-uncommitted'] : []),
   ]

@@ -176,6 +176,8 @@ test('a missing WAL is confirmed before the plan, whose commands then have that 
   expect(steps).toContain(`--wal-dir ${walDir} --name m1`)
   expect(steps).toContain('the files of m1: revision 9')
   expect(steps).not.toContain('WAL_DIR')
+  const alone = await runDoctor(member, '--lost=m2', '--lost=m3', `--wal-dir=${walDir}`)
+  expect(alone.steps).toContain(`--from ${member.dir} --salvage`)
 })
 
 test('a member that has started without its files and has received nothing fails', async () => {

@@ -1,5 +1,6 @@
 // Tests `snapshot save --salvage`, and the findings and remedies of `doctor --from` that lead to
 // it.
+import { existsSync } from 'node:fs'
 import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -148,7 +149,9 @@ test.each([
 
 describe('doctor --from', () => {
   async function findFailures(dir: string) {
-    const { code, stdout } = await run(['doctor', '--from', dir, '-w', 'json'])
+    const walDir = `${dir}/member/wal`
+    const confirmation = existsSync(walDir) ? [] : ['--wal-dir', walDir]
+    const { code, stdout } = await run(['doctor', '--from', dir, '-w', 'json', ...confirmation])
     expect(code).toBe(1)
     return JSON.parse(`${stdout}`).filter(({ result }: { result: string }) => result === 'failure')
   }
