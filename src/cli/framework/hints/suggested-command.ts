@@ -98,6 +98,29 @@ export function formatCommandAtEndpoint(endpoint: string, ctx: ClusterSettings):
   return formatSuggestedCommand([], { settings: withoutContext, env })
 }
 
+/**
+ * Returns the settings for a command of `ctx` that also names the cluster `other`. A URL is reached
+ * with the flags of the command, but these also override a context. The result is undefined if the
+ * context of `ctx` has other values for them.
+ */
+export function settingsForBoth(
+  ctx: ClusterSettings,
+  other: ClusterSettings,
+): ClusterSettings | undefined {
+  if (ctx.settings.context === undefined || other.settings.context !== undefined) return ctx
+  const all: Setting[] = []
+  for (const own of ctx.settings.all) {
+    const { flag } = own
+    const isShared = identityKeys.includes(flag.key) && flag.key !== 'tlsServerName'
+    const given = other.settings.all.find((setting) => isShared && setting.flag === flag)
+    const isNeeded = given !== undefined && (given.origin === 'flag' || own.origin === 'default')
+    const isOverride = isNeeded && own.origin === 'context'
+    if (isOverride && `${flagArgs(flag, own.value)}` !== `${flagArgs(flag, given.value)}`) return
+    all.push(isNeeded ? given : own)
+  }
+  return { settings: { ...ctx.settings, all }, env: ctx.env }
+}
+
 const secretKeys: readonly GlobalFlagKey[] = ['password', 'authJwtToken']
 const fileKeys: readonly GlobalFlagKey[] = ['cacert', 'cert', 'key']
 const identityKeys: readonly GlobalFlagKey[] = [

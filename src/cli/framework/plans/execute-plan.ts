@@ -83,8 +83,12 @@ export interface Plan extends PlannedChanges {
   printNotices?(): void
   /** A further confirmation before the first write, which --yes skips. It throws to refuse. */
   confirm?(): Promise<void>
+  /** What the command does besides changing keys, as a verb phrase. It must be confirmed too. */
+  sideEffect?: string | undefined
   /** Called after all checks and confirmations, directly before the first write. */
   beforeWrite?(): Promise<void>
+  /** Called for each transaction that was committed, or may have been, or may still be. */
+  onPossibleWrite?(): void
   /** The source that the keys come from. Without it, --leases keep is refused. */
   source?: Source
   /** Set if the source is not expected to name TTLs, so that --leases renew is not suggested. */
@@ -141,6 +145,7 @@ export async function executePlan(
     if (refusal !== undefined) ctx.warning(`without --dry-run, this would fail with: ${refusal}`)
     return
   }
+  if (total === 0 && !flags.yes) await confirmLosses(ctx, plan, summary)
   if (total === 0) await ctx.write('nothing to change\n')
   else await confirmAndApply(ctx, plan, { summary, flags })
   const hasSkipped = summary.skipped.size > 0 || endedLeaseKeys.count > 0
@@ -217,23 +222,26 @@ async function confirmLosses(ctx: CommandContext, plan: Plan, summary: PlanSumma
   const needsConfirmation = ctx.isInteractive || deleted > 0 || plan.overwrites === 'confirmAlways'
   const overwritten =
     plan.overwrites !== undefined && needsConfirmation ? summary.replaced.count : 0
-  const targetName = plan.destination.name
+  const confirm = (change?: string): Promise<void> => {
+    const action = [plan.sideEffect, change].filter(Boolean).join(', and ')
+    return confirmAction(ctx, { action, targetName: plan.destination.name })
+  }
   if (deleted + overwritten === 0) {
+    if (plan.sideEffect !== undefined) return confirm()
     if (summary.kubernetesKeys === undefined || plan.movesKubernetes || !ctx.isInteractive) return
-    return confirmAction(ctx, { action: 'bypass the Kubernetes API server', targetName })
+    return confirm('bypass the Kubernetes API server')
   }
   const overwriting = `overwrite ${formatCount(overwritten, 'existing value')}`
   const deleting = `delete ${formatCount(deleted, 'key')}`
   if (overwritten === 0) {
     if (ctx.isInteractive) ctx.writeStderr(formatKeyList(summary.deleted, ''))
-    return confirmAction(ctx, { action: `${deleting} and write ${written}`, targetName })
+    return confirm(`${deleting} and write ${written}`)
   }
   ctx.writeStderr(formatKeyList(summary.replaced, '~ ') + formatKeyList(summary.deleted, '- '))
   const created = written - overwritten
   const others = [deleted > 0 && deleting, created > 0 && `create ${created}`].filter(Boolean)
   const last = others.pop()
-  const action = [overwriting, ...others].join(', ') + (last ? ` and ${last}` : '')
-  await confirmAction(ctx, { action, targetName })
+  await confirm([overwriting, ...others].join(', ') + (last ? ` and ${last}` : ''))
 }
 
 /** Formats the first keys, one on each line. */
@@ -297,8 +305,12 @@ async function applyPlan(
       doneCount += count
       progress.advance(count)
     },
-    onWritten: async (changes, commit) => undo?.add(changes, commit),
+    async onWritten(changes, commit) {
+      plan.onPossibleWrite?.()
+      await undo?.add(changes, commit)
+    },
     onUnconfirmed(changes) {
+      plan.onPossibleWrite?.()
       hasUnconfirmed = true
       undo?.addUnconfirmed(changes)
     },
