@@ -128,8 +128,10 @@ describeWithEtcd('the procedures of the mirror guide', () => {
 
   test('failback', async () => {
     const [failOver] = readSteps('Fail over, or drill a failover')
-    const [preview, reverse, promote, resume] = readSteps('Fail back')
+    const [preview, reverse, promote, resume, remove] = readSteps('Fail back')
     await startStandby()
+    // An unrelated mirror keeps the check of all mirrors to prod meaningful.
+    await tsctl('--context dr mirror reset /other --to prod')
     for (const round of ['first', 'second']) {
       await stopAgents()
       await put('prod', 'name', `never-copied-${round}`)
@@ -143,7 +145,10 @@ describeWithEtcd('the procedures of the mirror guide', () => {
       await execute(promote)
       expect([await read('prod'), await read('dr')]).toEqual([expected, expected])
       await put('prod', 'order', round)
+      await stopAgents()
       await execute(resume)
+      await execute(remove)
+      expect((await tsctl('mirror status --to prod --max-lag 1h')).code).toBe(0)
       await expectStandby(round)
       expect(await read('dr')).toContain(`/app/order\n${round}`)
     }

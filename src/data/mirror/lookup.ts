@@ -29,6 +29,8 @@ export interface FoundMirror {
   readonly positionKey: Buffer
   readonly stored: StoredPosition | undefined
   readonly settings: MirrorSettings
+  /** If there is no position, this is a mirror that has the requested prefix as its source. */
+  readonly renamed?: Position | undefined
 }
 
 export const defaultPositionKey = (prefix: string): Buffer =>
@@ -53,7 +55,10 @@ export async function findMirror(
     isSamePrefix([request.destinationPrefix, position.destinationPrefix], position),
   )
   if (other !== undefined) return read(other.key)
-  return exact ?? read(defaultPositionKey(prefix))
+  const renamed = others.find(({ position }) =>
+    isSamePrefix([request.destinationPrefix, position.sourcePrefix], position),
+  )?.position
+  return { ...(exact ?? (await read(defaultPositionKey(prefix)))), renamed }
 }
 
 export function resolveSettings(

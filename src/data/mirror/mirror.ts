@@ -165,6 +165,11 @@ export class InterruptedError extends OperatingError {
   readonly code = 'mirrorInterrupted'
 }
 
+export const describeOversizedValue = (key: Buffer, sizeBytes: number): string =>
+  `the key ${quoteGoString(key)} with its value of ${sizeBytes} bytes exceeds ` +
+  "--max-request-bytes; raise that limit on the destination's members " +
+  '(a value over 2 MiB also needs that flag on tsctl)'
+
 export const foreignWriteError = (key: Buffer): ResetRequiredError =>
   new ResetRequiredError(
     `another client changed the key ${quoteGoString(key)} in the destination`,

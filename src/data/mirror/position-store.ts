@@ -3,6 +3,8 @@
 // separate the data from the position, and a repeated or late transaction changes nothing. The
 // value is compared instead of the mod revision, because a restored cluster reuses revisions.
 import type { DeepPartial, RequestOp, ResponseOp } from '../../protocol/etcd/gen/rpc.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { PositionDeps } from './mirror.js'
 import { type Position, parsePosition } from './position.js'
 
@@ -84,6 +86,21 @@ export async function deletePosition(deps: PositionDeps, expected: StoredPositio
   const success = [{ request_delete_range: { key } }]
   await destination.connection.kv.txn({ compare: [compareWith(key, expected)], success }, call)
 }
+
+/**
+ * Sends a write of the position whose comparison is always false. It changes nothing, but is
+ * refused as a real one would be: for a read-only context, a permission, an alarm, or its size.
+ */
+export async function probeWrite(deps: PositionDeps, sizeBytes = 1): Promise<void> {
+  const { destination, positionKey: key, call } = deps
+  const compare = [{ key, target: 3, value: Buffer.alloc(sizeBytes) } as const]
+  const request = { compare, success: [{ request_put: { key } }] }
+  await destination.connection.kv.txn(request, { ...call, isRepeatable: true })
+}
+
+export const isTooLarge = (error: unknown): boolean =>
+  isEtcdError(error, 'tooManyOps', 'requestTooLarge') ||
+  (error instanceof RpcError && error.code === Status.resourceExhausted)
 
 /** Requires that the VALUE (target 3) is as expected, or that the VERSION (target 0) is 0. */
 const compareWith = (key: Buffer, expected: StoredPosition | undefined) =>

@@ -13,6 +13,7 @@ import {
 import { type Position, withoutAgent } from './position.js'
 import {
   lastWriteRevision,
+  probeWrite,
   readPosition,
   type StoredPosition,
   updatePosition,
@@ -41,6 +42,7 @@ const promoted = { state: 'promoted', ...withoutAgent } as const
 export async function promoteMirror(mirror: Mirror, options: PromotionOptions): Promise<Promotion> {
   const first = await readPromotable(mirror, 'promote')
   await checkClusters(mirror, 'promote', first)
+  if (options.dryRun && first.position.state !== 'promoted') await probeWrite(mirror)
   return compareAndPromote(mirror, first, options).catch((error) => {
     rejectOtherName(mirror, error, { action: 'promote', position: first.position })
     throw error
@@ -109,6 +111,7 @@ export async function forcePromotion(
       { ...deps, destination: copy },
       { keysIn: copy, sourceRevision: position.seenRevision },
     )
+    if (dryRun) await probeWrite(deps)
     const commit = dryRun ? undefined : await updatePosition(deps, stored, promoted)
     if (commit === undefined && !dryRun) continue
     const to = commit === undefined ? stored.readRevision : commit.modRevision - 1

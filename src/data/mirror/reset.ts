@@ -1,10 +1,13 @@
 // This module resets a mirror: it plans the changes that make the copy equal to the source,
 // whatever the copy contains. The caller executes the plan between `begin` and `finish`. The mirror
-// is stopped meanwhile, so no agent writes, and an interrupted reset leaves it stopped.
+// is stopped meanwhile, so no agent writes. A reset that fails leaves it stopped, unless it is
+// certain that no key was changed.
+import { GuardError } from '../../connection/guard.js'
 import { formatCount } from '../../platform/plural.js'
 import { displayText } from '../../protocol/etcd/quote.js'
 import { KeySample } from '../keyspace/key-sample.js'
 import { isSkipped, type PlanItem, planChange } from '../keyspace/plans/plan.js'
+import { SourceError } from '../keyspace/sources/source.js'
 import {
   type ComparedRevisions,
   compareKeys,
@@ -12,10 +15,15 @@ import {
   findDifference,
   isCopyEmpty,
 } from './comparison.js'
-import { type Mirror, MirrorError } from './mirror.js'
-import { initialPosition, type Position } from './position.js'
+import { ignoreDenial } from './lookup.js'
+import { describeOversizedValue, type Mirror, MirrorError } from './mirror.js'
+import { initialPosition, type Position, withoutAgent } from './position.js'
 import {
   commitPosition,
+  deletePosition,
+  isTooLarge,
+  lastWriteRevision,
+  probeWrite,
   readPosition,
   type StoredPosition,
   updatePosition,
@@ -29,11 +37,26 @@ export interface Reset {
   /** Why the plan may only be previewed. */
   readonly obstacle: Assessment | undefined
   changes(): AsyncIterable<readonly PlanItem[]>
+  /** Throws if the destination would reject the largest value that `changes` has yielded. */
+  checkSize(): Promise<void>
   /** Stops the mirror. It must precede the first write of the plan. */
   begin(): Promise<void>
   /** Verifies the copy, and stores a position from which an agent can follow. */
   finish(): Promise<void>
+  /**
+   * Ends a failed reset, and returns whether it leaves the mirror stopped. The previous position is
+   * restored unless a transaction of the plan was, or may still be, committed.
+   */
+  abandon(options: { mayHaveWritten: boolean }): Promise<boolean>
 }
+
+interface Stop {
+  readonly stored: StoredPosition
+  readonly replaced: StoredPosition | undefined
+}
+
+/** A position has about this size, so a destination that can store one accepts such a value. */
+const safeValueBytes = 512
 
 /** A reset competes with a running agent for the position, and gives up after so many attempts. */
 const maxAttempts = 100
@@ -53,21 +76,38 @@ export async function planReset(
     checkSource: () => sampleSource(mirror, identity),
   }
   const initial = initialPosition(mirror, identity)
-  let stopped: StoredPosition | undefined
+  let largest = { key: Buffer.alloc(0), sizeBytes: 0 }
+  let hasBegun = false
+  let stop: Stop | undefined
+  const begin = (): Promise<Stop> => {
+    hasBegun = true
+    return stopMirror(mirror, { initial, previous })
+  }
   return {
     sourceRevision,
     assessment,
     obstacle: await findObstacle(mirror, planned, previous?.position),
-    changes: () => planChanges(mirror, planned),
+    async *changes() {
+      for await (const items of planChanges(mirror, planned)) {
+        for (const item of items) {
+          const sizeBytes = isSkipped(item) ? 0 : (item.value?.length ?? 0)
+          if (sizeBytes > largest.sizeBytes) largest = { key: Buffer.from(item.key), sizeBytes }
+        }
+        yield items
+      }
+    },
+    checkSize: () => checkSize(mirror, largest),
     async begin() {
-      stopped = await stopMirror(mirror, { initial, previous })
+      await checkSize(mirror, largest)
+      stop = await begin()
     },
     async finish() {
-      stopped ??= await stopMirror(mirror, { initial, previous })
+      stop ??= await begin()
       // The writes of the plan do not change the position. This write does, so the last transaction
       // fails if the destination is restored to the middle of the plan.
-      const expected = await updatePosition(mirror, stopped, {})
+      const expected = await updatePosition(mirror, stop.stored, {})
       if (expected === undefined) throw changedError('the progress record of the mirror')
+      stop = { ...stop, stored: expected }
       const revisions = { ...planned, destinationRevision: expected.modRevision }
       const result = await findDifference(mirror, revisions)
       if ('quotedKey' in result) throw changedError(`the key ${result.quotedKey}`)
@@ -82,7 +122,36 @@ export async function planReset(
       const commit = await commitPosition(mirror, { expected, next })
       if (commit === undefined) throw changedError('the progress record of the mirror')
     },
+    async abandon({ mayHaveWritten }) {
+      if (!hasBegun) return false
+      if (stop !== undefined && !mayHaveWritten) await undoStop(mirror, stop)
+      const position = (await readPosition(mirror))?.position
+      return position?.state === 'stopped' && position.cause === 'unfinishedReset'
+    },
   }
+}
+
+async function checkSize(
+  mirror: Mirror,
+  { key, sizeBytes }: { key: Buffer; sizeBytes: number },
+): Promise<void> {
+  if (sizeBytes <= safeValueBytes) return
+  // A transaction of the plan has the key in its comparison and in its put.
+  await probeWrite(mirror, 2 * key.length + sizeBytes).catch((error) => {
+    if (isTooLarge(error)) {
+      throw new SourceError(`nothing written: ${describeOversizedValue(key, sizeBytes)}`)
+    }
+    // A preview needs no permission to write.
+    if (!(error instanceof GuardError)) ignoreDenial(error)
+  })
+}
+
+/** Changes nothing if another command has replaced the position since the stop. */
+async function undoStop(mirror: Mirror, { stored, replaced }: Stop): Promise<void> {
+  if (replaced === undefined) return deletePosition(mirror, stored)
+  // The agent may have exited because of the stop, and its successor should not wait for it.
+  const next = { ...replaced.position, ...withoutAgent, writeRevision: lastWriteRevision(replaced) }
+  await commitPosition(mirror, { expected: stored, next })
 }
 
 const changedError = (subject: string): Error =>
@@ -133,7 +202,7 @@ async function isSourceEmpty(mirror: Mirror, revisions: ComparedRevisions): Prom
 async function stopMirror(
   mirror: Mirror,
   { initial, previous }: { initial: Position; previous: StoredPosition | undefined },
-): Promise<StoredPosition> {
+): Promise<Stop> {
   const reason = '`mirror reset` has started and not yet finished'
   const next: Position = { ...initial, state: 'stopped', reason, cause: 'unfinishedReset' }
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
@@ -144,7 +213,7 @@ async function stopMirror(
     const stored = await (expected === undefined
       ? createPosition(mirror, next)
       : commitPosition(mirror, { expected, next }))
-    if (stored !== undefined) return stored
+    if (stored !== undefined) return { stored, replaced: expected }
   }
   throw new MirrorError('nothing written: an agent is still copying changes; stop it first')
 }

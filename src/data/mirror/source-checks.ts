@@ -18,7 +18,7 @@ import {
 import { findOverlapping } from './overlap.js'
 import type { Position, SourceIdentity } from './position.js'
 import { commitPosition, deletePosition, type StoredPosition } from './position-store.js'
-import { type Assessment, type MirrorAction, requireAllowed } from './state.js'
+import { type Assessment, type ClusterPair, type MirrorAction, requireAllowed } from './state.js'
 
 /** The source had no revision above `identity.seenRevision` at the Unix time `timeMs`. */
 export interface Sample {
@@ -86,6 +86,18 @@ function requireContinuation(known: SourceIdentity, current: SourceIdentity): vo
   }
 }
 
+export async function readClusters(mirror: Mirror): Promise<ClusterPair> {
+  const identify = async (side: Side, name: string) => ({
+    name,
+    ...(await fetchHeader(mirror, side)),
+  })
+  return {
+    sourcePositions: await readSourcePositions(mirror),
+    source: await identify(mirror.source, mirror.sourceName),
+    destination: await identify(mirror.destination, mirror.destinationName),
+  }
+}
+
 /**
  * Reads the identities of both clusters and their other positions, and assesses the mirror.
  * @throws MirrorError if the command line names the wrong clusters, or `action` is not allowed
@@ -95,17 +107,9 @@ export async function checkClusters(
   action: MirrorAction,
   stored: StoredPosition | undefined,
 ): Promise<Assessment> {
-  const { source, destination, settings, call } = mirror
-  const identify = async (side: Side, name: string) => ({
-    name,
-    ...(await fetchHeader(mirror, side)),
-  })
+  const { destination, settings, call } = mirror
   if (stored !== undefined) await requireSeparateSource(mirror, stored)
-  const clusters = {
-    sourcePositions: await readSourcePositions(mirror),
-    source: await identify(source, mirror.sourceName),
-    destination: await identify(destination, mirror.destinationName),
-  }
+  const clusters = await readClusters(mirror)
   const startsMirror = action === 'reset' || stored === undefined
   // `requireNoOverlap` has warned if the user may not list the positions.
   const list = startsMirror

@@ -29,21 +29,23 @@ export interface RevisionGap {
   readonly destinationRevision: number
 }
 
+export interface ClusterPair {
+  readonly source: ClusterIdentity
+  readonly destination: ClusterIdentity
+  /** The positions in the source, which describe the mirrors that write to it. */
+  readonly sourcePositions: readonly KeyedPosition[]
+}
+
 /** What a command knows. A rule whose facts are missing does not apply. */
 export interface MirrorFacts {
   /** The position in the destination. */
   readonly position: Position | undefined
   readonly settings?: MirrorSettings
-  readonly clusters?: {
-    readonly source: ClusterIdentity
-    readonly destination: ClusterIdentity
-    /** The positions in the source, which describe the mirrors that write to it. */
-    readonly sourcePositions: readonly KeyedPosition[]
-  }
+  readonly clusters?: ClusterPair | undefined
   /** The other mirrors that write, or once wrote, to keys of this copy. */
   readonly overlapping?: readonly Position[]
   /** What has happened to the copy since the last write of the mirror. */
-  readonly copy?: 'intact' | 'changed' | 'compacted' | undefined
+  readonly copy?: 'intact' | 'changed' | 'compacted' | 'denied' | undefined
   /** The number of keys in the copy. */
   readonly keyCount?: number | undefined
   /** Set if the source has no keys to mirror, but the copy has keys. */
@@ -80,7 +82,11 @@ export function assessMirror(action: MirrorAction, facts: MirrorFacts): Assessme
   // An active mirror must keep running even if the opposite one was never promoted.
   const isActive = position !== undefined && position.state !== 'promoted'
   const reverse = action === 'reset' || !isActive ? findReverseMirror(facts) : undefined
-  if (reverse !== undefined) return assessReversed(reverse, facts)
+  if (reverse !== undefined) {
+    return action === 'status' && position
+      ? assessReplaced(position)
+      : assessReversed(reverse, facts)
+  }
   if (action === 'reset') return assessReset(facts)
   if (position === undefined) return assessMissing(action, facts)
   const { state } = position
@@ -177,6 +183,13 @@ function assessReversed(reverse: KeyedPosition, { clusters }: MirrorFacts): Asse
   const problem = `the clusters may be swapped: ${unpromoted}`
   const next = [{ name: 'swapClusters', reverse }, keepSource] as const
   return { state, atRisk: 'destination', problem, next }
+}
+
+/** Neither direction needs a reset, because the opposite mirror has taken over from this one. */
+function assessReplaced(position: Position): Assessment {
+  const successor = `a mirror in the opposite direction, to ${position.source}, has replaced it`
+  const problem = `${nameOf(position)} was promoted earlier, and ${successor}`
+  return { state: 'promoted', problem, next: position.partial ? [] : [{ name: 'removePosition' }] }
 }
 
 function assessReset(facts: MirrorFacts): Assessment {
@@ -300,9 +313,10 @@ function assessStop(
 
 function assessPromoted(position: Position, facts: MirrorFacts): Assessment {
   const { reachedMs } = position
-  const since = reachedMs === undefined ? '' : ` after ${formatLocalTime(reachedMs)}`
+  const changes =
+    reachedMs === undefined ? 'more changes' : `change made after ${formatLocalTime(reachedMs)}`
   const details = [
-    `${nameOf(position)} was promoted earlier, and copies no change made${since || ' since'}`,
+    `${nameOf(position)} was promoted earlier, and copies no ${changes}`,
     findIncompleteness(position),
     describeFinding(position, facts),
   ]
@@ -361,6 +375,9 @@ function findWarning(
       `${describeSource(position)}, but the copy is compared with ${clusters.source.name}; ` +
       'if that is another cluster with the same ID, the copy may lack changes'
     )
+  }
+  if (copy === 'denied') {
+    return 'a copy that this user may not read could not be checked for changes by other clients'
   }
   if (copy === 'compacted') {
     const cause = 'the destination was compacted after its last write'

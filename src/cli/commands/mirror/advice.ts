@@ -5,11 +5,7 @@ import {
   type MirrorRequest,
   resolveSettings,
 } from '../../../data/mirror/lookup.js'
-import {
-  MirrorError,
-  type MirrorSettings,
-  ResetRequiredError,
-} from '../../../data/mirror/mirror.js'
+import { MirrorError, ResetRequiredError } from '../../../data/mirror/mirror.js'
 import type { Position } from '../../../data/mirror/position.js'
 import {
   type Assessment,
@@ -21,14 +17,20 @@ import {
 import { startRevisionAt } from '../../../data/snapshot/member/start-revision.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { clusterName, contextForCluster } from '../../framework/cluster/cluster-context.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import type { MirrorTarget } from './clusters.js'
+import {
+  findRecordedSource,
+  formatMirrorStep,
+  type MirrorArgs,
+  type NamedCluster,
+  nameCluster,
+} from './command-lines.js'
 
 export interface Situation {
   readonly action: MirrorAction
-  readonly target: Pick<MirrorTarget, 'destination' | 'positionKey' | 'settings'>
+  readonly target: Pick<MirrorTarget, 'destination' | 'positionKey' | 'settings' | 'renamed'>
   readonly position: Position | undefined
 }
 
@@ -83,11 +85,14 @@ const denialError = ({ settings, positionKey }: Omit<Situation['target'], 'desti
       'in the destination',
   )
 
-export const noMirrorError = ({ destination, positionKey }: Situation['target']): Error =>
-  new CommandError(
-    `${destination.name} has no such mirror: the key ${quoteGoString(positionKey)} does not ` +
-      'exist; `mirror status` without a prefix lists the mirrors',
-  )
+export function noMirrorError({ destination, positionKey, renamed }: Situation['target']): Error {
+  const advice = renamed
+    ? `"${renamed.sourcePrefix}" is the source prefix of a mirror; ` +
+      `give its destination prefix "${renamed.destinationPrefix}" instead`
+    : `the key ${quoteGoString(positionKey)} does not exist; ` +
+      '`mirror status` without a prefix lists the mirrors'
+  return new CommandError(`${destination.name} has no such mirror: ${advice}`)
+}
 
 /** Formats the problem, the cluster whose data is at risk, and the next steps. */
 export async function formatAssessment(
@@ -98,7 +103,9 @@ export async function formatAssessment(
   const { action, target, position } = situation
   // These commands do not use the current cluster, so it need not be the source.
   const ignoresSource = action === 'status' || action === 'forcePromote'
-  const source = ignoresSource ? position && (await findRecordedSource(ctx, position)) : ctx
+  const source = await (ignoresSource && position
+    ? findRecordedSource(ctx, position)
+    : nameCluster(ctx))
   const risks = {
     source: 'The source may have changes that the copy lacks.',
     destination: `${target.destination.name} may have changes that exist nowhere else.`,
@@ -108,69 +115,63 @@ export async function formatAssessment(
   return [problem, atRisk && risks[atRisk], ...steps].filter(Boolean).join('\n')
 }
 
-/** Returns undefined if the recorded name is a context that this machine does not have. */
-async function findRecordedSource(
-  ctx: CommandContext,
-  { source }: Position,
-): Promise<CommandContext | undefined> {
-  if (await ctx.hasContext(source)) return contextForCluster(ctx, { context: source })
-  if (!source.includes(':')) return undefined
-  return contextForCluster(ctx, { endpoints: source.split(',') }).catch(() => undefined)
-}
+/** A copy that is incomplete must not be offered as if it had all data. */
+const describeFlaw = (position: Position | undefined): string =>
+  position?.partial ? ' although it is incomplete' : ''
 
-/** A step that needs the source has no command if `source` is undefined. */
 async function formatStep(
   ctx: CommandContext,
   step: NextStep,
-  { situation, source }: { situation: Situation; source: CommandContext | undefined },
+  { situation, source }: { situation: Situation; source: NamedCluster },
 ): Promise<string> {
   const { destination, positionKey, settings } = situation.target
-  const forwards = { to: destination.name, settings, positionKey }
-  const sourceName = source && (await clusterName(source))
-  const backwards = (args: MirrorArgs, mirror: Omit<NamedMirror, 'to'>) =>
-    sourceName && formatMirrorCommand(destination.ctx, args, { ...mirror, to: sourceName })
-  const format = (purpose: string, command: string | undefined): string =>
-    command === undefined ? `${purpose}.` : `${purpose}:\n  ${command}`
+  const forwards = { from: source, to: destination, settings, positionKey }
+  const backwards = { from: destination, to: source }
+  const format = (purpose: string, command: string): string => `${purpose}:\n  ${command}`
   const preview = ['reset', '--dry-run'] as const
+  const force = ['promote', '--force'] as const
   switch (step.name) {
     case 'followRecorded': {
-      const recorded = await findRecordedSource(ctx, step.position)
-      const mirror = { ...forwards, settings: step.position }
+      const from = await findRecordedSource(ctx, step.position)
       const [purpose, args]: [string, MirrorArgs] =
         situation.action === 'promote'
           ? ['To rehearse the promotion of the mirror as it was recorded', ['promote', '--dry-run']]
           : ['To continue the mirror, run `mirror follow` as it was recorded', ['follow']]
-      return format(purpose, recorded && formatMirrorCommand(recorded, args, mirror))
+      return formatMirrorStep(purpose, args, { ...forwards, from, settings: step.position })
     }
     case 'swapClusters': {
       const { key, position } = step.reverse
       const { action } = situation
       const args: MirrorArgs = action === 'follow' ? [action] : [action, '--dry-run']
-      const command = backwards(args, { settings: position, positionKey: key })
-      return format('If they are swapped, use the other direction', command)
+      const mirror = { ...backwards, settings: position, positionKey: key }
+      return formatMirrorStep('If they are swapped, use the other direction', args, mirror)
     }
     case 'keepSource': {
       const { key, position } = step.reverse
-      const command = backwards(['promote', '--force'], { settings: position, positionKey: key })
-      return format(`If ${sourceName} has the right data, promote it first`, command)
+      const flaw = describeFlaw(position)
+      const purpose = `If ${source.name} has the right data${flaw}, promote it first`
+      return formatMirrorStep(purpose, force, { to: source, settings: position, positionKey: key })
     }
-    case 'keepCopy':
-      return format(
-        'To keep the copy, promote it as it is',
-        formatMirrorCommand(source ?? ctx, ['promote', '--force'], forwards),
-      )
+    case 'keepCopy': {
+      const purpose = `To keep the copy${describeFlaw(situation.position)}, promote it as it is`
+      return formatMirrorStep(purpose, force, { ...forwards, from: undefined })
+    }
     case 'overwriteCopy':
-      return format(
+      return formatMirrorStep(
         `To overwrite ${destination.name} with the source and mirror again, ` +
           'preview `mirror reset`, and then run it without --dry-run',
-        source && formatMirrorCommand(source, preview, forwards),
+        preview,
+        forwards,
       )
     case 'copyBack': {
       const { sourcePrefix: destinationPrefix, destinationPrefix: sourcePrefix } = settings
-      return format(
+      // The leased keys of the copy belong to running programs, and must not become permanent.
+      const reverse = { ...settings, sourcePrefix, destinationPrefix, leases: 'skip' } as const
+      return formatMirrorStep(
         `To fail back and overwrite the source with ${destination.name}, ` +
           'preview `mirror reset` in the other direction, and then run it without --dry-run',
-        backwards(preview, { settings: { ...settings, sourcePrefix, destinationPrefix } }),
+        preview,
+        { ...backwards, settings: reverse },
       )
     }
     case 'deleteCopy':
@@ -190,29 +191,4 @@ async function formatStep(
       )
     }
   }
-}
-
-/** A subcommand, followed by its own flags. */
-type MirrorArgs = readonly [string, ...string[]]
-
-interface NamedMirror {
-  readonly to: string
-  readonly settings: MirrorSettings
-  readonly positionKey?: Buffer
-}
-
-/** Formats a command whose source is the cluster of `ctx`. */
-export function formatMirrorCommand(
-  ctx: CommandContext,
-  [subcommand, ...flags]: MirrorArgs,
-  { to, settings, positionKey }: NamedMirror,
-): string {
-  const { sourcePrefix, destinationPrefix, separator, leases } = settings
-  const args = ['mirror', subcommand, sourcePrefix, destinationPrefix, '--to', to]
-  if (subcommand !== 'promote') args.push('--leases', leases)
-  if (separator !== '/') args.push('--separator', separator)
-  if (positionKey?.equals(defaultPositionKey(destinationPrefix)) === false) {
-    args.push('--position-key', positionKey.toString())
-  }
-  return formatSuggestedCommand([...args, ...flags], ctx)
 }

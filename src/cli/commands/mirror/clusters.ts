@@ -3,7 +3,10 @@
 import type { Connection } from '../../../connection/connection.js'
 import { type FoundMirror, findMirror, type MirrorRequest } from '../../../data/mirror/lookup.js'
 import { createMirror, type Mirror, type PositionDeps } from '../../../data/mirror/mirror.js'
-import { clusterName } from '../../framework/cluster/cluster-context.js'
+import type { Position } from '../../../data/mirror/position.js'
+import { readClusters } from '../../../data/mirror/source-checks.js'
+import type { ClusterPair } from '../../../data/mirror/state.js'
+import { clusterName, contextForCluster } from '../../framework/cluster/cluster-context.js'
 import { requireSingleKeyspace } from '../../framework/cluster/single-keyspace.js'
 import type { CommandContext } from '../../framework/command.js'
 import { onceForEach } from '../../framework/command-run/once.js'
@@ -26,7 +29,7 @@ export async function findTarget(
 /** Connects to the source. The mirror prints each of its warnings once. */
 export async function openMirror(
   ctx: CommandContext,
-  { positionKey, random, call, destination, settings }: MirrorTarget,
+  { positionKey, random, call, destination, settings }: Omit<MirrorTarget, 'stored'>,
 ): Promise<{ mirror: Mirror; source: Connection }> {
   await requireSingleKeyspace(ctx)
   const source = await ctx.connect()
@@ -34,4 +37,25 @@ export async function openMirror(
   const warn = onceForEach((message: string) => (ctx.logWarning ?? ctx.warning)(message))
   const options = { settings, ...names, positionKey, random, call, clock: ctx.clock, warn }
   return { mirror: createMirror(options, { source, destination: destination.connection }), source }
+}
+
+/**
+ * Reads both clusters for a command that is given only the destination. This only improves advice,
+ * so it gives up on any failure, and never asks for a password. It contacts only a context, because
+ * a URL in a position would receive the credentials of the destination.
+ */
+export async function tryReadClusters(
+  ctx: CommandContext,
+  target: Pick<MirrorTarget, 'destination' | 'positionKey'> & { settings: Position },
+): Promise<ClusterPair | undefined> {
+  const context = target.settings.source
+  try {
+    const source = await contextForCluster(ctx, { context })
+    const { options, passwordCommand } = source.settings
+    if (/^[^:]+$/.test(options.user) && !options.password && !passwordCommand) return undefined
+    const deps = { call: target.destination.call, random: ctx.random }
+    return await readClusters((await openMirror(source, { ...target, ...deps })).mirror)
+  } catch {
+    return undefined
+  }
 }

@@ -3,6 +3,7 @@
 
 import { hostname } from 'node:os'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
+import { GuardError } from '../../../connection/guard.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { pause } from '../../../connection/retry.js'
 import {
@@ -86,7 +87,9 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
     // A context that forbids deletions would otherwise end the agent only at the first of them.
     for (const range of mirror.destination.ranges) {
       const refusal = connection.guard?.refusal(range)
-      if (refusal !== undefined) throw refusal
+      if (refusal === undefined) continue
+      const problem = 'the agent has not started, because it must write and delete keys'
+      throw new GuardError(`${problem}, but ${refusal.message}`, refusal)
     }
     using _sourceOutages = logOutages({ clock, log }, source, 'the source')
     await runMirrorAgent({

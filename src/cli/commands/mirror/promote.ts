@@ -21,6 +21,7 @@ import {
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
+import { markOutcomeReported } from '../../framework/hints/unknown-outcome.js'
 import { openDestination } from '../../framework/sources/destination.js'
 import { explainDenial, explainFailure, formatAssessment } from './advice.js'
 import { declareMirrorArgs, parseMirrorOptions } from './arguments.js'
@@ -55,7 +56,9 @@ export const promoteCommand = defineCommand({
     const action = options.force ? 'forcePromote' : 'promote'
     const position = target.stored?.position
     const explain = async (error: unknown): Promise<never> => {
-      throw await explainFailure(ctx, error, { action, target, position })
+      const explained = await explainFailure(ctx, error, { action, target, position })
+      if (options.dryRun) markOutcomeReported(explained)
+      throw explained
     }
     try {
       requireAllowed(action, { position, settings: target.settings })

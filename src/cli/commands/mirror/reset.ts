@@ -6,16 +6,13 @@ import { requireNoOverlap } from '../../../data/mirror/overlap.js'
 import { planReset } from '../../../data/mirror/reset.js'
 import { MirrorStateError } from '../../../data/mirror/state.js'
 import { defineCommand } from '../../framework/command.js'
-import {
-  confirmAction,
-  executePlan,
-  type Plan,
-  planFormats,
-} from '../../framework/plans/execute-plan.js'
+import { markOutcomeReported } from '../../framework/hints/unknown-outcome.js'
+import { executePlan, type Plan, planFormats } from '../../framework/plans/execute-plan.js'
 import { openDestination } from '../../framework/sources/destination.js'
-import { explainDenial, explainFailure, formatMirrorCommand } from './advice.js'
+import { explainDenial, explainFailure } from './advice.js'
 import { declareLeasesFlag, declareMirrorArgs, parseMirrorOptions } from './arguments.js'
 import { findTarget, openMirror } from './clusters.js'
+import { formatMirrorCommand } from './command-lines.js'
 
 export const resetCommand = defineCommand({
   declareArgs: (command) =>
@@ -51,24 +48,36 @@ export const resetCommand = defineCommand({
       if (!options.dryRun) await explain(new MirrorStateError(obstacle))
       ctx.warning(`without --dry-run, this would fail, because ${obstacle.problem}`)
     }
-    if (assessment.confirmation !== undefined && !options.dryRun && !options.yes) {
-      await confirmAction(ctx, { action: assessment.confirmation, targetName: destination.name })
-    }
+    let mayHaveWritten = false
     const plan: Plan = {
       destination,
       overwrites: 'confirmAlways',
       changes: reset.changes,
+      sideEffect: assessment.confirmation,
       beforeWrite: reset.begin,
+      onPossibleWrite() {
+        mayHaveWritten = true
+      },
       fetchLeaseTtl: undefined,
       lacksTtls: true,
       movesKubernetes: true,
     }
-    await executePlan(ctx, plan, { ...options, leases: settings.leases })
-    if (options.dryRun) return
-    await reset.finish()
+    try {
+      await executePlan(ctx, plan, { ...options, leases: settings.leases })
+      if (options.dryRun) return await reset.checkSize()
+      await reset.finish()
+    } catch (error) {
+      if (options.dryRun) markOutcomeReported(error)
+      const isStopped = await reset.abandon({ mayHaveWritten }).catch(() => undefined)
+      if (isStopped !== false) {
+        const state = `the mirror ${isStopped ? 'is now' : 'may now be'} stopped`
+        ctx.warning(`${state}, and its copy counts as incomplete until \`mirror reset\` succeeds`)
+      }
+      throw error
+    }
     await ctx.write(`The copy is at source revision ${reset.sourceRevision}.\n`)
     if (!ctx.isInteractive) return
-    const follow = formatMirrorCommand(ctx, ['follow'], { ...target, to: destination.name })
+    const follow = formatMirrorCommand(['follow'], { ...target, from: ctx, to: destination.name })
     ctx.hint('to start the agent', follow)
   },
 })

@@ -20,6 +20,7 @@ import {
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
+import { onceForEach } from '../../framework/command-run/once.js'
 import { type Destination, openDestination } from '../../framework/sources/destination.js'
 import { alignColumns } from '../../output/aligned-columns.js'
 import type { Column } from '../../output/column.js'
@@ -27,7 +28,7 @@ import { loadTerminal, type Terminal } from '../../output/terminal.js'
 import { escapeInvisible } from '../../ui/model/format.js'
 import { formatAssessment, noMirrorError } from './advice.js'
 import { declareDestinationFlags, parseDestinationOptions } from './arguments.js'
-import { findTarget } from './clusters.js'
+import { findTarget, tryReadClusters } from './clusters.js'
 
 interface StatusRow
   extends Partial<Pick<Position, 'source' | 'sourcePrefix' | 'revision' | 'agent' | 'reason'>> {
@@ -64,16 +65,22 @@ export const mirrorStatusCommand = defineCommand({
     })
     const lagLimit = maxLagMs === undefined ? undefined : { nowMs, maxLagMs }
     const problems = list.unreadable.map(({ reason }) => reason)
+    const warn = onceForEach((message: string) => ctx.warning(message))
     for (const [index, listed] of list.positions.entries()) {
       const { key: positionKey, position } = listed
       const keyCount = rows[index]?.keyCount
       const isActive = position.state === 'following' || position.state === 'copying'
-      const checksCopy = lagLimit !== undefined && isActive && keyCount !== undefined
-      const copy = checksCopy ? await checkCopy(destination, listed) : undefined
-      const assessment = assessMirror('status', { position, lagLimit, keyCount, copy })
-      if (assessment.warning !== undefined) ctx.warning(assessment.warning)
-      if (assessment.problem === undefined) continue
       const target = { destination, positionKey, settings: position }
+      const copy =
+        lagLimit && isActive
+          ? ((await checkCopy(destination, listed).catch(ignoreDenial)) ?? 'denied')
+          : undefined
+      const clusters =
+        lagLimit && position.state === 'promoted' ? await tryReadClusters(ctx, target) : undefined
+      const facts = { position, settings: position, lagLimit, keyCount, copy, clusters }
+      const assessment = assessMirror('status', facts)
+      if (assessment.warning !== undefined) warn(assessment.warning)
+      if (assessment.problem === undefined) continue
       problems.push(await formatAssessment(ctx, assessment, { action: 'status', target, position }))
     }
     if (problems.length > 0) throw new CommandError(problems.join('\n'))

@@ -24,7 +24,7 @@ $ tsctl mirror follow /app /standby/app --to dr --metrics 127.0.0.1:9380
 
 # mirror status
 Prints the state, the lag and the number of keys of the mirrors in a destination, or of the one with
-this destination prefix. It does not contact the source. An idle mirror shows a lag of up to 15 s.
+this destination prefix. It does not need the source. An idle mirror shows a lag of up to 15 s.
 - check all mirrors from a monitoring system
 $ tsctl mirror status --to dr --max-lag 1m
 ! needs a second cluster
@@ -56,4 +56,5 @@ $ tsctl mirror reset /app --to dr --dry-run
 $ tsctl mirror reset /app --to dr
 ! needs a second cluster
 * Without a terminal, overwriting or deleting keys, or taking over a promoted copy, needs --yes.
+* A reset that fails after it may have changed a key leaves the mirror stopped.
 `

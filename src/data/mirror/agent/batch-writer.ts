@@ -1,7 +1,7 @@
 // `BatchWriter` divides changes into transactions. It merges whole revisions, and splits one only
 // if the destination rejects it. etcd does not report its limits, so batches shrink after each
 // rejection.
-import { type KeyChange, ResetRequiredError, type Side } from '../mirror.js'
+import { describeOversizedValue, type KeyChange, ResetRequiredError, type Side } from '../mirror.js'
 import type { PositionWriter, Progress } from './position-writer.js'
 
 /** The changes that lead to a revision of the source. */
@@ -78,13 +78,9 @@ export class BatchWriter {
     if (await this.#writer.write(part, progress)) return true
     const [first] = part
     if (first !== undefined && part.length === 1) {
-      const key = this.#destination.quoteKey(first.suffix)
-      throw new ResetRequiredError(
-        `the key ${key} with its value of ${first.value?.length ?? 0} bytes exceeds ` +
-          "--max-request-bytes; raise that limit on the destination's members " +
-          '(a value over 2 MiB also needs that flag on tsctl)',
-        'valueSize',
-      )
+      const key = this.#destination.keyOf(first.suffix)
+      const reason = describeOversizedValue(key, first.value?.length ?? 0)
+      throw new ResetRequiredError(reason, 'valueSize')
     }
     this.#shrinkBelow(part)
     return false

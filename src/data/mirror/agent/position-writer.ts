@@ -2,11 +2,14 @@
 // changed keys, it waits until the watch of the destination has delivered them. At most one write
 // of the mirror is therefore unchecked, which lets the next session recognize the writes of other
 // clients by their mod revisions, even if the destination has been compacted.
-import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { RpcError, Status } from '../../../protocol/grpc/status.js'
 import { InterruptedError, type KeyChange } from '../mirror.js'
 import type { Position } from '../position.js'
-import { commitPosition, type Operation, type StoredPosition } from '../position-store.js'
+import {
+  commitPosition,
+  isTooLarge,
+  type Operation,
+  type StoredPosition,
+} from '../position-store.js'
 import type { DestinationWatch } from './destination-watch.js'
 import type { SessionScope } from './session-scope.js'
 import type { SourceMonitor } from './source-monitor.js'
@@ -106,7 +109,3 @@ export class PositionWriter {
 
 export const positionChangedError = (): Error =>
   new InterruptedError('another mirror command or a restore has changed the destination')
-
-const isTooLarge = (error: unknown): boolean =>
-  isEtcdError(error, 'tooManyOps', 'requestTooLarge') ||
-  (error instanceof RpcError && error.code === Status.resourceExhausted)

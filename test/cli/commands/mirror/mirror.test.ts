@@ -111,7 +111,9 @@ test('promote --force reports an incomplete copy, also when it is repeated', asy
   await source.put('/app/large', 'x'.repeat(5000))
   await mirror('follow /app')
   expect(await mirror('promote /app --force')).toMatch(/^7 .*its data is incomplete/s)
-  expect(await mirror('promote /app --force')).toMatch(/^7 .*its data is incomplete/s)
+  expect(await mirror('promote /app --force')).toMatch(
+    /^7 .*no more changes; its data is incomplete/s,
+  )
 })
 
 test('an agent does not start again if the position is deleted after a promotion', async () => {
