@@ -132,9 +132,14 @@ export const memberCommand = defineGroup({
     declareArgs: (command) => command.argument('<memberID>'),
     options: parseMemberOptions,
     async run(ctx, options) {
-      const memberId = await resolveTargetMember(ctx, options)
+      const probes = await requireSingleCluster(ctx)
+      const memberId = await resolveMemberId(ctx, options, invalidIdError)
+      // A follower of etcd 3.4 forwards the request without its user, and so it times out.
+      const leader = probes.find(
+        ({ status }) => status && status.leader === status.header?.member_id,
+      )
       const budget = ctx.startCommandTimeout()
-      const { cluster } = await ctx.connect()
+      const { cluster } = await ctx.connect(leader && { endpoints: [leader.endpoint] })
       const response = await cluster.memberPromote({ ID: memberId }, budget())
       await ctx.print({ kind: 'memberPromote', response, memberId })
     },
