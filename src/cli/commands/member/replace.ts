@@ -13,7 +13,13 @@ import { type CommandContext, CommandError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { dirArgs } from '../snapshot/restore-steps.js'
 import type { OldDirectory } from './old-directory.js'
-import { type NewMember, replacementClientUrls, serverStartArgs } from './start-command.js'
+import {
+  type NewMember,
+  replacementClientUrls,
+  serverStartArgs,
+  unknownName,
+  withNameVariable,
+} from './start-command.js'
 
 export interface ReplaceOptions {
   /** The decimal ID of the member to replace. */
@@ -47,16 +53,24 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
   const endpoints = otherMembers.flatMap(({ result }) => result?.endpoint ?? [])
   if (endpoints.length === 0) throw nothingChangedError('no other member responds')
   const connection = await ctx.connect({ endpoints })
-  const name = oldMember.name || BigInt(oldMember.ID).toString(16)
+  // A member that has never started has no name in the cluster.
+  const name = oldMember.name || directory?.owner?.name || unknownName
   const budget = ctx.startCommandTimeout()
   const removeResponse =
     listedMember && (await connection.cluster.memberRemove({ ID: memberId }, budget()))
   const peerUrls = peerUrlList.join(',')
   const addResponse = await addLearnerWithRetry(ctx, connection, peerUrlList).catch((error) => {
-    const hexId = BigInt(memberId).toString(16)
+    // The directory may have another ID than the removed member, and only that one is still known.
     const args = directory?.owner
-      ? ['member', 'replace', hexId, '--peer-urls', peerUrls, ...absoluteDirArgs(directory)]
-      : ['member', 'add', name, '--learner', '--peer-urls', peerUrls]
+      ? [
+          'member',
+          'replace',
+          directory.owner.id.toString(16),
+          '--peer-urls',
+          peerUrls,
+          ...absoluteDirArgs(directory),
+        ]
+      : ['member', 'add', withNameVariable(name), '--learner', '--peer-urls', peerUrls]
     const addCommand = formatSuggestedCommand(args, ctx, { endpoints })
     const problem = 'the old member was removed, but the new one was not added'
     ctx.warning(`${problem}; to add it, run:\n  ${addCommand}`)
@@ -145,13 +159,13 @@ export async function repeatNextSteps(
     ctx.hint(`${problem}, so check them in the next command`)
   }
   const clientUrls = replacementClientUrls(withStoredUrls(learner, directory), peerUrls)
-  printNextSteps(
-    ctx,
-    { id, name: owner?.name || name, peerUrls, clientUrls },
-    { members, directory },
-  )
+  const knownName = owner?.name || (idPattern.test(name) ? unknownName : name)
+  printNextSteps(ctx, { id, name: knownName, peerUrls, clientUrls }, { members, directory })
   return true
 }
+
+/** An ID is a hash of 64 bits, so shorter hexadecimal texts, such as `db1`, are names. */
+const idPattern = /^[\da-f]{9,16}$/i
 
 function printNextSteps(
   ctx: CommandContext,
@@ -167,7 +181,7 @@ function printNextSteps(
   },
 ): void {
   const startCommand = formatSuggestedCommand([
-    ...serverStartArgs(newMember, members),
+    ...serverStartArgs(newMember, members).map(withNameVariable),
     ...(directory ? absoluteDirArgs(directory) : []),
   ])
   const promoteArgs = ['member', 'promote', BigInt(newMember.id).toString(16)]
@@ -175,6 +189,8 @@ function printNextSteps(
   const startStep = directory
     ? 'start etcd with the --initial-cluster flags of this command, or run it with your TLS flags'
     : 'start the new member with an empty data directory (add TLS flags if needed)'
+  if (newMember.name === unknownName)
+    ctx.hint("the cluster does not know the member's name, so set MEMBER_NAME to it")
   ctx.hint(`${startStep}:\n  ${startCommand}`)
   ctx.hint(`promote it once it has caught up:\n  ${promoteCommand}`)
 }
@@ -203,9 +219,15 @@ function checkCanAddLearner(otherMembers: readonly Member[], peerUrlList: readon
 
 /**
  * The errors that clear once the remaining members have a leader again. The old member may have
- * been their leader.
+ * been their leader. `memberNotFound` means that the new ID is that of the removed member, because
+ * etcd derives it from the peer URLs and the current second.
  */
-const transientCodes: readonly unknown[] = ['noLeader', 'leaderChanged', 'unhealthy']
+const transientCodes: readonly unknown[] = [
+  'noLeader',
+  'leaderChanged',
+  'unhealthy',
+  'memberNotFound',
+]
 const retryDelayMs = 200
 
 async function addLearnerWithRetry(

@@ -1,6 +1,16 @@
 // This module builds the command that starts the new member of `member replace`.
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { parseMemberUrl } from '../../../protocol/etcd/member-url.js'
+import type { SuggestedArg } from '../../framework/hints/suggested-command.js'
+
+const nameVariable = 'MEMBER_NAME'
+
+/** Stands for a name that is not known. A shell that reads it fails unless the variable is set. */
+export const unknownName = `\${${nameVariable}:?}`
+
+/** Returns the argument for `text`, in which the variable replaces `unknownName`. */
+export const withNameVariable = (text: string): SuggestedArg =>
+  text.includes(unknownName) ? { variable: nameVariable, between: text.split(unknownName) } : text
 
 /** A member that was added to the cluster but has not started. */
 export interface NewMember {

@@ -19,8 +19,13 @@ import { type Shell, shellQuote } from './shell-quote.js'
 /** The part of a command's context that a suggested command repeats. */
 export type ClusterSettings = Pick<CommandContext, 'settings' | 'env'>
 
-/** An argument, or a shell variable that the user sets. The command fails if it is not set. */
-export type SuggestedArg = string | { readonly variable: string }
+/**
+ * An argument, or a shell variable that the user sets. The command fails if it is not set. With
+ * `between`, the argument consists of those texts, with the variable between each two of them.
+ */
+export type SuggestedArg =
+  | string
+  | { readonly variable: string; readonly between?: readonly string[] }
 
 type Target = { readonly endpoints: readonly string[] }
 
@@ -60,9 +65,12 @@ export function withoutClusterFlags(
 
 function formatArg(arg: SuggestedArg): string {
   if (typeof arg === 'string') return quoteForLocalShell(arg)
-  const { variable } = arg
-  if (localShell() === 'posix') return `"\${${variable}:?}"`
-  return `(Get-Variable ${variable} -ValueOnly -ErrorAction Stop)`
+  const { variable, between } = arg
+  if (localShell() === 'posix')
+    return (between ?? ['', '']).map((it) => it && shellQuote(it)).join(`"\${${variable}:?}"`)
+  const value = `(Get-Variable ${variable} -ValueOnly -ErrorAction Stop)`
+  const literals = between?.map((text) => `'${text.replace(/['\u2018-\u201b]/g, '$&$&')}'`)
+  return literals === undefined ? value : `(${literals.join(', ')} -join ${value})`
 }
 
 /**

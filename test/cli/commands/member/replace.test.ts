@@ -1,7 +1,7 @@
 // Tests `member replace` on etcd and on the bundled server. The commands that it prints must start
 // the new member and promote it. A replacement that would fail midway is rejected before anything
 // changes.
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { mkdtemp, readdir, rm } from 'node:fs/promises'
@@ -22,7 +22,7 @@ import { freePorts } from '../../../support/free-ports.js'
 import { programArgv } from '../../../support/program.js'
 import { etcdSkipReason, skipsEtcd } from '../../../support/real-etcd.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
-import { lastLine, run } from '../../framework/run.js'
+import { lastLine, type Run, run } from '../../framework/run.js'
 
 allowSlowTests()
 
@@ -131,6 +131,20 @@ test('--data-dir empties only the stopped directory of the named member', async 
   expect([repeated.code, repeated.stderr]).toEqual([0, expect.stringContaining('--name m3 ')])
   expect(repeated.stderr).toContain(`--advertise-client-urls ${third.clientUrl} `)
   expect(await readdir(third.dataDir)).toEqual(kept)
+
+  // The new member has no name until it starts, so only the directory still has it.
+  const learnerIdIn = ({ stdout }: Run) => /(\w+) added as learner/.exec(`${stdout}`)?.[1] ?? ''
+  const named = await replace(learnerIdIn(result))
+  expect(named.shown).toMatch(/ETCD_NAME="m3".*--name m3 /s)
+  const unnamed = await tsctl('member', 'replace', learnerIdIn(named))
+  expect(unnamed.shown).toMatch(/ETCD_NAME="\$\{MEMBER_NAME:\?\}"/)
+  for (const { stderr } of [unnamed, await tsctl('member', 'replace', id)]) {
+    const script = `echo ${/^ {2}tsctl server (.*)$/m.exec(stderr)?.[1]}`
+    const expand = (env: NodeJS.ProcessEnv) =>
+      `${spawnSync('/bin/sh', ['-c', script], { env }).stdout}`
+    expect(expand({})).toBe('')
+    expect(expand({ MEMBER_NAME: 'm3' })).toMatch(RegExp(`^--name m3 .*[ ,]m3=${third.peerUrl}`))
+  }
 })
 
 test('completes the replacement and prints the remaining steps even if stdout is closed', async () => {
