@@ -21,6 +21,12 @@ const reduceLeases =
 const replaceWrongMember =
   'save a snapshot of every member, because the majority may be wrong too; then replace only ' +
   'a member whose data is wrong, with `member replace`'
+const completeOrUndoRestore =
+  'if a restore has reached only some members, choose which data to keep\n' +
+  'for the restored data: stop the other members, restore them with the same snapshot, ' +
+  '--initial-cluster and token, and start them\n' +
+  'for the old data: stop the restored members, put back their old files (`snapshot restore ' +
+  '--replace` keeps them as member.DATE beside member), and start them'
 const unexplained = 'for an unknown reason'
 const tryAnyway = 'try to compact and defragment'
 
@@ -80,6 +86,23 @@ export const clusterDiagnoses = {
       'the endpoints belong to {count} clusters: {clusters}',
       'use the endpoints of only one cluster: {endpointsFlag}HOST:PORT,HOST:PORT',
     ),
+    overlappingClusters: variant(
+      'severalClusters',
+      permanent(
+        'the endpoints belong to {count} clusters that list the same peer URLs: {clusters}',
+        completeOrUndoRestore,
+      ),
+    ),
+    memberCopies: variant(
+      'severalClusters',
+      permanent(
+        'the endpoints {endpoints} have one member ID, but lead to separate clusters',
+        'this follows a restore without --name, --initial-cluster and ' +
+          '--initial-advertise-peer-urls; stop the clients, save a snapshot of each endpoint, ' +
+          'and compare them with `diff`; then restore the right one on every member with these ' +
+          'flags',
+      ),
+    ),
     noMajority: transient(
       'only {count} of {total} members respond, too few for a quorum',
       'check and restart the members that do not respond: {members}; for one that does not ' +
@@ -108,9 +131,11 @@ export const clusterDiagnoses = {
     memberNotStarted: variant(
       'memberDown',
       warning(
-        'member {member} was added, but has not started; the cluster works without it',
-        'start it with --initial-cluster-state=existing, or remove it if it was added by ' +
-          'mistake: {tsctl} member remove {id}',
+        'member {member} has never joined this cluster, which works without it',
+        'if the cluster was restored, stop this member, restore it with the same snapshot, ' +
+          '--initial-cluster and token, and start it\nif the member was added, start it with ' +
+          '--initial-cluster-state=existing, or remove it if that was a mistake: ' +
+          '{tsctl} member remove {id}',
       ),
     ),
     memberCutOff: transient(
@@ -135,6 +160,14 @@ export const clusterDiagnoses = {
       'member {member} runs a cluster of its own, so its clients read and write other data',
       'stop it, and keep its data directory, which has the writes that it has accepted; if the ' +
         'other members have the right data and a leader, add it again with `member replace`',
+    ),
+    otherClusterAtUrl: variant(
+      'separateCluster',
+      permanent(
+        'another cluster responds at {url}, the URL of member {member}',
+        `${completeOrUndoRestore}\nif there was no restore, stop that server, and let the member ` +
+          'join again with `member replace {id} --data-dir DATA_DIR`',
+      ),
     ),
   }),
   ...atStep('leader', {

@@ -2,7 +2,7 @@
 // does no I/O. These invariants must hold for what the members report:
 //
 //   1. Every listed member has started, responds, and has the disk space and memory to write.
-//   2. All members have one cluster ID.
+//   2. All members have one cluster ID, and each member ID belongs to one server.
 //   3. There is one leader, and every member knows it.
 //   4. All members list the same members.
 //   5. Every member applies the leader's log.
@@ -248,11 +248,20 @@ function findFault(
   if (!hasStatus(view)) {
     if (view.lacksLeader) return fault('noLeader', 'memberCutOff', transient)
     if (view.isResponding) return { state: 'unknown' }
+    const { urlOwner } = view
+    if (urlOwner && reference.clusterId && urlOwner.clusterId !== reference.clusterId)
+      return fault('separate', 'otherClusterAtUrl', { facts: { ...facts, url: urlOwner.url } })
     if (clientURLs.length === 0) return fault('down', 'memberNotStarted', { confirmMs: publishMs })
     return fault('down', 'memberDown', view.permanentProblem)
   }
   const { status } = view.result
   if (clusterIdOf(view) !== reference.clusterId) return fault('separate', 'separateCluster')
+  if (hasCopies(view)) {
+    const endpoints = [...new Set(view.successiveViews?.map((it) => it.endpoint))].join(', ')
+    // The member may have been restarted with other flags or data between two responses.
+    const more = { facts: { ...facts, endpoints }, confirmMs: publishMs }
+    return fault('inconsistent', 'memberCopies', more)
+  }
   const shortage = shortageOf(status)
   if (shortage !== undefined) return fault(shortage, shortage)
   const hasOtherList = listOf(view).length > 0 && membershipOf(view) !== reference.membership
@@ -266,6 +275,25 @@ function findFault(
   const hasAdvanced = earlier !== undefined && earlier.raftAppliedIndex !== status.raftAppliedIndex
   if (isBehind && !hasAdvanced) return fault('stalled', 'memberStalled', transient)
   return view.result.isServing === false ? fault('notServing', 'memberNotServing') : undefined
+}
+
+/**
+ * Returns whether the responses with the member's ID cannot all come from one server. A server
+ * publishes one name and one set of client URLs, and its applied index and revision never decrease.
+ */
+function hasCopies({ member, successiveViews = [] }: MemberView): boolean {
+  const published = successiveViews
+    .flatMap(({ members }) => members)
+    .filter(({ ID, clientURLs }) => ID === member.ID && clientURLs.length > 0)
+    .map(({ name, clientURLs }) => `${name} ${clientURLs}`)
+  const statuses = successiveViews.flatMap(({ result }) => result?.status ?? [])
+  const decreases = (counterOf: (status: StatusResponse) => string): boolean =>
+    statuses.map((it) => BigInt(counterOf(it))).some((it, index, all) => it < (all[index - 1] ?? 0))
+  return (
+    new Set(published).size > 1 ||
+    decreases(({ raftAppliedIndex }) => raftAppliedIndex) ||
+    decreases(({ header }) => header?.revision ?? '0')
+  )
 }
 
 function lagOf({ raftAppliedIndex }: StatusResponse, { reporters, leaderId }: Reference): number {

@@ -92,6 +92,15 @@ export interface MemberView {
   readonly permanentProblem?: Observation | undefined
   /** The endpoint whose member list has this member. */
   readonly listedBy?: string
+  /** The cluster that has responded at a URL of the member, if the member itself has not. */
+  readonly urlOwner?: UrlOwner | undefined
+  /** If several given endpoints report the member's ID, their responses in chronological order. */
+  readonly successiveViews?: readonly EndpointView[]
+}
+
+export interface UrlOwner {
+  readonly url: string
+  readonly clusterId: string
 }
 
 export async function queryEndpoint(
@@ -225,13 +234,21 @@ const isPortClosed = (error: unknown): boolean =>
     : error instanceof Error && isPortClosed(error.cause)
 
 /** Reports which endpoints belong to which cluster if they belong to more than one. */
-export const detectMixedClusters = (views: readonly EndpointView[]): Observation | undefined =>
-  compareClusterIds(
-    views.map(({ endpoint, result }) => ({
-      endpoint,
-      clusterId: result?.status.header?.cluster_id,
-    })),
+export function detectMixedClusters(views: readonly EndpointView[]): Observation | undefined {
+  const clusters = views.flatMap(({ endpoint, result, members }) => {
+    const clusterId = result?.status.header?.cluster_id
+    // Unrelated clusters of one member often have the same, default peer URL.
+    const peerUrls = members.length > 1 ? members.flatMap(({ peerURLs }) => peerURLs) : []
+    return clusterId === undefined ? [] : { endpoint, clusterId, peerUrls }
+  })
+  const mismatch = compareClusterIds(clusters)
+  const sharesMember = clusters.some((a) =>
+    clusters.some(
+      (b) => a.clusterId !== b.clusterId && a.peerUrls.some((url) => b.peerUrls.includes(url)),
+    ),
   )
+  return mismatch && sharesMember ? { ...mismatch, symptom: 'overlappingClusters' } : mismatch
+}
 
 export function compareClusterIds(ids: readonly EndpointCluster[]): Observation | undefined {
   const clusters = new Map<string, string[]>()
@@ -295,7 +312,28 @@ export async function queryMembers(
   const others = given
     .flatMap((view) => view.members)
     .filter((other) => !hasNoId(other) && !members.some(({ ID }) => ID === other.ID))
-  return [...views, ...(await queryAll(new Map(others.map((it) => [it.ID, it])).values()))]
+  const all = [...views, ...(await queryAll(new Map(others.map((it) => [it.ID, it])).values()))]
+  return Promise.all(all.map((view) => withSuccessiveViews(view, given, deps)))
+}
+
+/**
+ * Endpoints that report one member ID lead either to one server or to copies of it. They are
+ * queried one after the other, ending with the first, so that a copy with another state appears to
+ * go back in time.
+ */
+async function withSuccessiveViews(
+  view: MemberView,
+  given: readonly EndpointView[],
+  { readCheck: _, ...deps }: StatusQueryDeps,
+): Promise<MemberView> {
+  const isOfMember = ({ result }: EndpointView) =>
+    result?.status.header?.member_id === view.member.ID
+  const [first, ...rest] = given.filter(isOfMember)
+  if (first === undefined || rest.length === 0) return view
+  const views = [first]
+  for (const { endpoint } of [...rest, first]) views.push(await queryEndpoint(endpoint, deps))
+  // A load balancer may have chosen another member this time.
+  return { ...view, successiveViews: views.filter(isOfMember) }
 }
 
 async function queryMember(
@@ -351,6 +389,9 @@ async function queryMember(
         ({ error }) => error instanceof LoginTimeoutError && !error.hasLeader,
       ),
       permanentProblem: reason,
+      urlOwner: views.flatMap(({ endpoint: url, result }) =>
+        result?.status.header ? { url, clusterId: result.status.header.cluster_id } : [],
+      )[0],
     }
   }
 }

@@ -26,7 +26,7 @@ export class HttpGetError extends OperatingError {
   }
 }
 
-interface HttpGetOptions {
+export interface HttpGetOptions {
   tls: TlsSettings
   env: Environment
   clock: Clock
@@ -45,7 +45,7 @@ export async function httpGet(
   endpoint: string,
   path: string,
   { tls, env, clock, idleTimeoutMs, bytesMax = Number.POSITIVE_INFINITY, signal }: HttpGetOptions,
-): Promise<{ status: number; text: string; date: string | undefined }> {
+): Promise<{ status: number; text: string; headers: http.IncomingHttpHeaders }> {
   const { addresses, secure, problems } = parseEndpoints([endpoint], tls)
   const [address] = addresses
   if (address === undefined) throw new Error(problems.join('; '))
@@ -81,7 +81,7 @@ export async function httpGet(
       })
       response.on('end', () => {
         const text = Buffer.concat(chunks).toString()
-        resolve({ status: response.statusCode ?? 0, text, date: response.headers.date })
+        resolve({ status: response.statusCode ?? 0, text, headers: response.headers })
       })
       response.on('error', reject)
     })

@@ -173,7 +173,8 @@ export class MetricsReader {
       }
       const metrics = parseMemberMetrics(response.text)
       if (metrics === undefined) return { problem: `${url}/metrics has no etcd metrics` }
-      return { metrics, atMs, memberTime: Date.parse(response.date ?? '') || undefined, endpoint }
+      const memberTime = Date.parse(response.headers.date ?? '') || undefined
+      return { metrics, atMs, memberTime, endpoint }
     } catch (error) {
       const scheme = error instanceof HttpGetError ? schemesBySymptom[error.symptom] : undefined
       return {

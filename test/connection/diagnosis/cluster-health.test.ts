@@ -93,6 +93,30 @@ test.each<[string, MemberReport[], string, number | 'no quorum' | undefined]>([
   expect(health.verdict).toBe(violations === '' ? verdict : 'unhealthy')
 })
 
+test.each<[string, MemberReport[], string]>([
+  ['stay the same', [ok, ok, ok], ''],
+  ['advance', [ok, { index: 101 }, { index: 102, revision: 51 }], ''],
+  ['go back in the log', [ok, { index: 101 }, ok], 'memberCopies 1 ?'],
+  ['go back in revisions', [ok, { revision: 49 }, ok], 'memberCopies 1 ?'],
+])('assesses successive responses of one member that %s', (_name, reports, violations) => {
+  const successiveViews = reports
+    .flatMap((report) => memberViews(report))
+    .map(({ member, result }) => ({ endpoint: 'a', result, error: undefined, members: [member] }))
+  const members = memberViews(ok).map((view) => ({ ...view, successiveViews }))
+  expect(violationsOf(assessCluster({ members }))).toBe(violations)
+})
+
+test.each([
+  ['7', 'memberDown 3', true],
+  ['8', 'otherClusterAtUrl 3', undefined],
+])('assesses a member at whose URL cluster %s responds', (clusterId, violations, isTolerated) => {
+  const urlOwner = { url: 'a', clusterId }
+  const members = memberViews(ok, ok, down).map((it) => (it.result ? it : { ...it, urlOwner }))
+  const health = assessCluster({ members })
+  expect(violationsOf(health)).toBe(violations)
+  expect(health.violations[0]?.isTolerated).toBe(isTolerated)
+})
+
 test.each([leaderless, hung, down])('reports a proxy whose cluster is %j', (report) => {
   const members = memberViews(report).map((it) => ({ ...it, member: { ...it.member, ID: '0' } }))
   expect(assessCluster({ members }).violations.map((it) => diagnose(it).cause)).toEqual([

@@ -98,7 +98,7 @@ export const faults: readonly Fault[] = [
   fault('an added voter never starts', 'memberDown', (it) => it.cluster.add({ isLearner: false })),
   fault('an added learner never starts', 'memberDown', (it) => it.cluster.add({ isLearner: true })),
   fault('a member has started its own cluster', 'separateCluster', (it) => restartEmpty(it)),
-  fault('another cluster has the URLs of a member', 'memberDown', (it) =>
+  fault('another cluster has the URLs of a member', 'separateCluster', (it) =>
     restartEmpty(it, '--initial-cluster-token=another'),
   ),
   fault('a member runs with --force-new-cluster', 'separateCluster', async (it) => {

@@ -18,7 +18,7 @@ import {
   spacesOf,
 } from '../../../connection/diagnosis/database-space.js'
 import type { DiagnosisStep, Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { userNameOf } from '../../framework/cluster/connect-options.js'
+import { tlsSettingsFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 import { DatabaseRemedies } from '../../framework/hints/database-remedies.js'
 import type { EndpointReport } from './endpoint.js'
@@ -54,7 +54,8 @@ export async function checkCluster(
   const [rejection] = reports.flatMap(({ rejections }) => rejections)
   if (rejection !== undefined) return [problemFinding(rejection), ...(await checkMembersAlone())]
   const views = reports.map(({ view }) => view)
-  const healthDeps = { ...probeDeps, signal: ctx.signal }
+  const tls = tlsSettingsFromFlags(ctx.globals)
+  const healthDeps = { ...probeDeps, signal: ctx.signal, tls, env: ctx.env }
   let health = await checkHealth(views, healthDeps)
   const user = userNameOf(ctx.globals)
   const facts = { where: reports.map(({ endpoint }) => endpoint).join(', '), user }
@@ -84,7 +85,9 @@ export async function checkCluster(
   // Members keep reporting a leader for a while after losing it, so the first assessment may have
   // missed the cause of a timeout.
   const hasTimedOut = findings.some(isTimeout)
-  if (hasTimedOut || (await hasStoppedServing(health, probeDeps))) {
+  // The test write has reached only one of several copies of a member, so now they differ.
+  const mayHaveCopies = health.members.some((it) => it.state === 'healthy' && it.successiveViews)
+  if (hasTimedOut || mayHaveCopies || (await hasStoppedServing(health, probeDeps))) {
     const latest = await Promise.all(views.map((it) => queryEndpoint(it.endpoint, probeDeps)))
     const rechecked = await checkHealth(latest, healthDeps)
     if (!hasTimedOut) health = rechecked

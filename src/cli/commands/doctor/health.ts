@@ -20,18 +20,25 @@ import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { describeTolerance } from '../../../connection/diagnosis/health-summary.js'
 import { readMemberHashes } from '../../../connection/diagnosis/member-hashes.js'
 import { isVoter, memberLabel } from '../../../connection/diagnosis/member-status.js'
+import { type PeerQueryDeps, queryPeerUrls } from '../../../connection/diagnosis/peer-cluster.js'
 import { type Finding, okFinding, problemFinding, unmeasuredFinding } from './finding.js'
 
 /** Returns the confirmed health of the cluster whose endpoints have returned `views`. */
 export async function checkHealth(
   views: readonly EndpointView[],
-  deps: StatusQueryDeps & { signal: AbortSignal },
+  deps: StatusQueryDeps & PeerQueryDeps & { signal: AbortSignal },
 ): Promise<ClusterHealth> {
   const endpoints = views.map(({ endpoint }) => endpoint)
-  return confirmHealth(await queryKnownMembers(indexEndpointViews(views), deps), {
+  const health = await confirmHealth(await queryKnownMembers(indexEndpointViews(views), deps), {
     ...deps,
     queryAgain: (_earlier, readCheck) => queryCluster(endpoints, { ...deps, readCheck }),
   })
+  const members = health.reports.members.map(async (view) =>
+    view.isResponding || view.urlOwner
+      ? view
+      : { ...view, urlOwner: await queryPeerUrls(view.member, deps) },
+  )
+  return assessCluster({ ...health.reports, members: await Promise.all(members) })
 }
 
 const queryCluster = (endpoints: readonly string[], deps: StatusQueryDeps) =>
