@@ -47,7 +47,8 @@ export async function readStoredAccess(spec: MomentSpec, deps: MomentDeps): Prom
 /** A backup records users and roles only in its snapshots, because no watch reports them. */
 const readBackupAccess = (spec: MomentSpec, deps: MomentDeps): Promise<StoredAccess> =>
   withMoment(deps, spec, async (resolved) => {
-    const { store, moment, warnings } = resolved
+    const { store, moment, writeRefusal } = resolved
+    const warnings = writeRefusal === undefined ? resolved.warnings : resolved.notices
     const { snapshot } = moment
     await checkSnapshot(store, snapshot)
     const files = { open: () => store.open(snapshot.file) }

@@ -182,10 +182,10 @@ async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<Resolved
   if (wiped.length === 0) return { ...resolved, notices: [...warnings, notice] }
   const problem = 'the cluster has lost its data and started empty'
   const names = wiped.map((choice) => choice.name).join(' or ')
-  const allWarnings = [...warnings, `${notice}; ${problem}, and the earlier data is in ${names}`]
+  const notices = [...warnings, `${notice}; ${problem}, and the earlier data is in ${names}`]
   const choices = [...wiped, ...toChoice({ path, history }, 'only what was written since')]
   const writeRefusal = new AmbiguousSourceError(`nothing written: ${problem}`, path, choices)
-  return { ...resolved, warnings: allWarnings, notices: allWarnings, writeRefusal }
+  return { ...resolved, notices, writeRefusal }
 }
 
 /** Returns the name and the end of the last restorable state of a history, if it has one. */
@@ -210,7 +210,7 @@ export async function readMomentTime(resolved: ResolvedMoment): Promise<number |
 }
 
 /** A history of the backup at `path`. */
-interface HistoryRef {
+interface HistoryRef extends Pick<Source, 'writeRefusal'> {
   readonly path: string
   readonly history: History
 }
@@ -351,8 +351,10 @@ function describeOtherHistories(chain: Chain, ref: RevisionRef): string[] {
 /** Returns a sentence that names the history before this one, if there is any. */
 export function describeEarlierHistory(
   { histories }: Chain,
-  { path, history }: HistoryRef,
+  { path, history, writeRefusal }: HistoryRef,
 ): string[] {
+  // The notice of such a moment has already named the earlier histories.
+  if (writeRefusal instanceof AmbiguousSourceError) return []
   const earlier = histories.findLast(
     ({ number, ranges }) => number < history.number && ranges.some(isRestorable),
   )

@@ -109,8 +109,9 @@ class BackupSource extends RecordsSource {
   }
 
   describeMissingChanges(): string[] {
-    const { chain, history, moment } = this.#backup
-    return describeMissingChanges(chain, { path: this.name, history, revision: moment.revision })
+    const { chain, history, moment, writeRefusal } = this.#backup
+    const ref = { path: this.name, history, revision: moment.revision, writeRefusal }
+    return describeMissingChanges(chain, ref)
   }
 
   async isBackupOf(connection: Connection): Promise<boolean> {

@@ -15,11 +15,12 @@ import {
   type RecordedHistory,
   type RecordedSpan,
   type RevisionAtTime,
+  type Source,
   SourceError,
 } from '../sources/source.js'
 import { formatLocalTime } from '../sources/time-spec.js'
 
-export interface BackupHistoryRef {
+export interface BackupHistoryRef extends Pick<Source, 'writeRefusal'> {
   /** The location of the backup, for messages. */
   readonly path: string
   readonly store: Store

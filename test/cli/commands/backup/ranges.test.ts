@@ -128,7 +128,8 @@ test('status shows the ranges below its summary only on a terminal', async () =>
 })
 
 test.each([
-  ['B', 'x\n', 'reading the backup B up to its end: revision 3, 2026-12-23 14:07:00\n'],
+  ['B', 'x\n', 'started empty, and the earlier data is in B@h1\n'],
+  ['B@h2', 'x\n', 'reading the backup B@h2 up to its end: revision 3, 2026-12-23 14:07:00\n'],
   ['B@h1', 'b\nc\n', 'reading the backup B@h1 up to its end: revision 8, 2026-12-23 14:04:00\n'],
   ['B@h1:3', 'a\nb\n', ''],
   ['B@3', 'x\n', 'restored or replaced, use B@h1:3\n'],
@@ -154,7 +155,7 @@ test('history names the gaps and the earlier history', async () => {
   expect((await cli('history a --from B@h1')).stderr).toContain(
     'B has a gap: the changes of revisions 5 to 7 are missing (compacted before being backed up)',
   )
-  expect((await cli('history a --from B')).stderr).toMatch(
+  expect((await cli('history a --from B@h2')).stderr).toMatch(
     /before the cluster was restored .*, use B@h1\n/,
   )
 })

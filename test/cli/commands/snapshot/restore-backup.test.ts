@@ -382,11 +382,10 @@ describe('a cluster that has started empty', () => {
     expect(values).toEqual(['a4', 'e4'])
   })
 
-  test('a read has one notice, which names the earlier history', async () => {
+  test.each(['get key', 'history key', 'find --deleted'])('%s has one notice', async (command) => {
     await writeHistories()
-    expect(await cli('get key --print-value-only --from D/b')).toEqual({
+    expect(await cli(`${command} --from D/b`)).toMatchObject({
       code: 0,
-      stdout: 'e4\n',
       stderr: expect.stringMatching(/^reading .*the earlier data is in D.b@h1\n$/),
     })
   })
