@@ -7,6 +7,7 @@ import { digestOfAccess } from '../../../src/data/backup/format/auth-state.js'
 import { defaultTtlSeconds } from '../../../src/data/backup/read/save-records.js'
 import type { MomentSpec } from '../../../src/data/keyspace/backups/backup-moment.js'
 import { saveMomentAsSnapshot } from '../../../src/data/keyspace/sources/save-source.js'
+import { AmbiguousSourceError } from '../../../src/data/keyspace/sources/source.js'
 import { hasDigest } from '../../../src/data/snapshot/file/digest.js'
 import { openRecords } from '../../../src/data/snapshot/keys/records.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
@@ -45,7 +46,13 @@ export async function restoreMember(
   const confirmUsers = async (): Promise<void> => {
     wasConsentAsked = true
   }
-  const saving = saveMomentAsSnapshot(target, spec, reader, { memberCount, confirmUsers })
+  const save = (moment: MomentSpec) =>
+    saveMomentAsSnapshot(target, moment, reader, { memberCount, confirmUsers })
+  // The model keeps the Raft index across some restores, which then look like an empty start.
+  const saving = save(spec).catch((error) => {
+    if (!(error instanceof AmbiguousSourceError)) throw error
+    return save({ ...spec, history: Number(error.choices.at(-1)?.name.split('@h').at(-1)) })
+  })
   const saved = await unlessRefused(saving)
   if (saved === undefined) return undefined
   const { chain, history, moment } = saved
