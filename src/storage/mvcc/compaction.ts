@@ -20,7 +20,7 @@
 import { bytesPerStep, CompactionHashes, RevisionHasher } from './hash.js'
 import type { StoredRecord } from './key-index.js'
 import { allocateInBlock } from './slab.js'
-import { bucketItemBytes, type StoreState } from './store-state.js'
+import { bucketItemBytes, detachIfOnlyTombstone, type StoreState } from './store-state.js'
 
 /**
  * The default number of records per step. A step takes a millisecond or two, so requests are not
@@ -69,6 +69,11 @@ export class Compactor {
     return () => {
       this.#holdCount--
     }
+  }
+
+  /** Whether `step` has records to process, and is not suspended. */
+  get canStep(): boolean {
+    return this.#jobs.length > 0 && this.#holdCount === 0
   }
 
   /** Processes up to `count` records. Returns false if no work remains. */
@@ -139,10 +144,12 @@ class CompactionJob {
     }
     const { index } = record
     index.compact(this.revision)
-    const isRetained = index.oldest === record
+    const isRetained = record.isDetached ? record.main === this.revision : index.oldest === record
     if (this.storesHash) this.hasher.add(record, isRetained)
-    if (isRetained) this.#retain(record)
-    else this.#drop(record)
+    if (isRetained) {
+      detachIfOnlyTombstone(this.#state, record)
+      this.#retain(record)
+    } else this.#drop(record)
   }
 
   #retain(record: StoredRecord): void {

@@ -13,7 +13,7 @@
 // Keys are stored as Latin-1 strings. V8 stores those with one byte per character and compares them
 // like memcmp, several times faster than `Buffer.compare`.
 
-import { varintSize } from '../../protocol/etcd/varint.js'
+import { varintEnd, varintSize } from '../../protocol/etcd/varint.js'
 import {
   decodeCreateRevision,
   decodeLeaseId,
@@ -38,8 +38,8 @@ interface RecordFields {
  * heap usage by half.
  */
 export class StoredRecord {
-  /** The history of this record's key. It contains this record until a compaction removes it. */
-  readonly index: KeyIndex
+  /** The history of this record's key. It contains this record until it is removed or detached. */
+  index: KeyIndex
   /** The revision of the transaction that made this change, which is the key's `mod_revision`. */
   readonly main: number
   /** The sub-revision times two, plus one if the record is a tombstone. */
@@ -82,10 +82,14 @@ export class StoredRecord {
 
   /** The key as a Latin-1 string, which all records of the key share. */
   get keyText(): string {
-    return this.index.key
+    return this.isDetached ? this.key.toString('latin1') : this.index.key
   }
 
   get key(): Buffer {
+    if (this.isDetached) {
+      const end = this.offset + this.size
+      return this.block.bytes.subarray(varintEnd(this.block.bytes, this.offset + 1, end), end)
+    }
     const size = this.index.key.length
     const start = this.offset + (size === 0 ? 0 : 1 + varintSize(size))
     return this.block.bytes.subarray(start, start + size)
@@ -98,7 +102,7 @@ export class StoredRecord {
 
   private get fieldBytes(): FieldBytes {
     const { offset } = this
-    const start = offset + keyFieldSize(this.index.key.length)
+    const start = offset + (this.tombstone ? this.size : keyFieldSize(this.index.key.length))
     return { bytes: this.block.bytes, start, end: offset + this.size }
   }
 
@@ -131,6 +135,15 @@ export class StoredRecord {
    */
   release(): void {
     this.block.liveBytes -= this.size
+  }
+
+  /** Releases the `KeyIndex` of a tombstone, and with it the copy of the key on the V8 heap. */
+  detach(): void {
+    this.index = emptyHistory
+  }
+
+  get isDetached(): boolean {
+    return this.index === emptyHistory
   }
 
   get isInSparseBlock(): boolean {
@@ -252,6 +265,9 @@ export class KeyIndex {
     this.older = remaining.length > 1 ? remaining : remaining[0]
   }
 }
+
+/** The `index` of all detached tombstones. Nothing is ever appended to it. */
+const emptyHistory = new KeyIndex('')
 
 /**
  * Identifies one change. `main` counts the transactions that changed something (an empty store is

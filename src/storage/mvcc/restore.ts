@@ -15,7 +15,13 @@ import { compactSync } from './compaction.js'
 import { compareRevisions, type Revision, StoredRecord } from './key-index.js'
 import { type ParsedKeyValue, parseKeyValue, tombstoneSize } from './key-value.js'
 import { allocateInBlock } from './slab.js'
-import { appendRecord, createStoreState, type StoreState } from './store-state.js'
+import {
+  appendRecord,
+  createStoreState,
+  detachIfOnlyTombstone,
+  estimateMemory,
+  type StoreState,
+} from './store-state.js'
 
 /**
  * The location of one item of the `key` bucket within a page. Offsets are cheaper than views of the
@@ -69,17 +75,26 @@ export class Restorer {
     if (revision === undefined) throw this.#corruptionError(record, '17 or 18 bytes of a revision')
     if (compareRevisions(this.#lastRevision, revision) >= 0)
       throw this.#corruptionError(record, 'increasing revisions')
-    if (!addRecord(this.#state, revision, record)) {
+    const { scheduledCompactRevision = -1, finishedCompactRevision } = this.#options
+    // Records after the compact revision are all retained, so the last pass precedes them.
+    const isRetained = revision.main > scheduledCompactRevision
+    if (isRetained || this.#state.records.length >= this.#nextCompactionAt) this.compact()
+    const added = addRecord(this.#state, revision, record)
+    if (added === undefined)
       throw this.#corruptionError(record, 'a KeyValue that matches its revision')
-    }
+    if (revision.main === finishedCompactRevision) detachIfOnlyTombstone(this.#state, added)
     this.#lastRevision = revision
     this.#recordCount++
-    if (this.#state.records.length >= this.#nextCompactionAt) this.#compactEarly()
   }
 
-  #compactEarly(): void {
+  /** The estimated V8 heap use of the records so far. */
+  get heapBytes(): number {
+    return estimateMemory(this.#state).heapBytes
+  }
+
+  /** Removes the records so far that the scheduled compaction makes obsolete. */
+  compact(): void {
     const { scheduledCompactRevision = -1, finishedCompactRevision = -1 } = this.#options
-    // Records after the compact revision are all retained, so further passes are pointless.
     if (this.#lastRevision.main > scheduledCompactRevision) return
     if (scheduledCompactRevision <= finishedCompactRevision) return
     compactSync(this.#state, scheduledCompactRevision)
@@ -117,20 +132,20 @@ export class Restorer {
 }
 
 /**
- * Adds a record to `state`. Returns false if its value is not a canonically encoded `KeyValue` that
- * matches its revision key.
+ * Adds a record to `state`. Returns undefined if its value is not a canonically encoded `KeyValue`
+ * that matches its revision key.
  */
 function addRecord(
   state: StoreState,
   { main, sub, tombstone }: RevisionKey,
   { bytes, valueStart: start, valueEnd: end }: BucketRecord,
-): boolean {
+): StoredRecord | undefined {
   const size = end - start
   const kv = size === 0 ? revisionMarker(start, main) : parseKeyValue(bytes, start, end)
-  if (kv === undefined) return false
+  if (kv === undefined) return undefined
   const { keyStart, keyEnd, fields } = kv
-  if (!tombstone && fields.modRevision !== main) return false
-  if (tombstone && size !== tombstoneSize(keyEnd - keyStart)) return false
+  if (!tombstone && fields.modRevision !== main) return undefined
+  if (tombstone && size !== tombstoneSize(keyEnd - keyStart)) return undefined
   const index = state.tree.findOrAdd(bytes.toString('latin1', keyStart, keyEnd))
   const block = state.slab.blockFor(size)
   const offset = allocateInBlock(block, size)
@@ -138,7 +153,7 @@ function addRecord(
   const record = new StoredRecord({ index, main, sub, tombstone }, { block, offset, size })
   index.append(record)
   appendRecord(state, record)
-  return true
+  return record
 }
 
 const revisionMarker = (start: number, modRevision: number): ParsedKeyValue => ({

@@ -1,6 +1,6 @@
 // `StoreState` holds the data of an MVCC store, and is shared by the modules that read, write, hash
 // and compact it. `tree` and `records` always index the same records, except that a running
-// compaction removes them from `tree` first.
+// compaction removes them from `tree` first, and that `tree` lacks detached tombstones.
 
 import type { MemoryUse } from '../memory-use.js'
 import { revisionKeySize, tombstoneKeySize } from '../schema.js'
@@ -43,6 +43,21 @@ export function appendRecord(state: StoreState, record: StoredRecord): void {
   state.sizeBytes += bucketItemBytes(record)
 }
 
+/**
+ * Removes a key from the tree if `record`, which is at the compact revision, is a tombstone and all
+ * that remains of the key. Only a watcher that starts at that revision still needs the tombstone,
+ * and finds it in `records`. A store that is full accepts no put that would allow a later
+ * compaction, so deleting keys and compacting once must already free most of their memory.
+ */
+export function detachIfOnlyTombstone({ tree }: StoreState, record: StoredRecord): void {
+  const { index } = record
+  if (!record.tombstone || index.latest !== record || index.oldest !== record) return
+  // The marker of a revision bump has no key.
+  if (index.key === '') return
+  tree.remove(index.key)
+  record.detach()
+}
+
 /** Returns the size of a record in the `key` bucket, including its revision key. */
 export function bucketItemBytes({ tombstone, size }: StoredRecord): number {
   return (tombstone ? tombstoneKeySize : revisionKeySize) + size
@@ -66,7 +81,7 @@ const tombstoneOverheadBytes = 4
 
 export function estimateMemory({ tree, records, sizeBytes }: StoreState): StoreMemory {
   const { size, liveCount, totalKeyLength } = tree
-  const averageKeySize = size === 0 ? 0 : totalKeyLength / size
+  const averageKeySize = size === 0 ? 0 : Math.round(totalKeyLength / size)
   return {
     heapBytes: size * keyHeapBytes + totalKeyLength + records.length * recordHeapBytes,
     bufferBytes: sizeBytes,

@@ -45,6 +45,10 @@ interface RestoreSession {
    * @throws CorruptionError if the record is malformed or out of order.
    */
   add(record: BucketRecord): void
+  /** Returns the estimated V8 heap use of the records so far. */
+  heapBytes(): number
+  /** Frees obsolete records now, instead of in the next periodic pass. */
+  compact(): void
   commit(): void
 }
 
@@ -137,6 +141,7 @@ export class Store {
 
   /**
    * Visits the records of one key in order, from revision `since` on, until `visit` returns false.
+   * A tombstone at the compact revision may be missing.
    */
   visitHistory(key: string, since: number, visit: (record: StoredRecord) => boolean): void {
     this.state.tree.get(key)?.visitSince(since, visit)
@@ -190,6 +195,11 @@ export class Store {
     if (revision > this.state.revision) throw new EtcdError('futureRevision')
     this.state.compactRevision = revision
     this.compactor.schedule(revision, { isResumed })
+  }
+
+  /** Whether a compaction has records left to remove, and no running hash suspends it. */
+  get canRemoveCompacted(): boolean {
+    return this.compactor.canStep
   }
 
   /** Runs the scheduled compactions, yielding after at most `stepRecords` records. */
@@ -269,6 +279,8 @@ export class Store {
     const restorer = new Restorer(options)
     return {
       add: (record) => restorer.add(record),
+      heapBytes: () => restorer.heapBytes,
+      compact: () => restorer.compact(),
       commit: () => this.replaceState(restorer.finish(), options),
     }
   }

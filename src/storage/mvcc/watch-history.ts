@@ -66,7 +66,9 @@ export function readHistory(
   for (const [{ options, nextRevision }, batch] of batches) {
     const add = (record: StoredRecord) => batch.add(record, getSharedEvents(record))
     const { key, end } = options
-    if (end === undefined) store.visitHistory(key, nextRevision, add)
+    // The tombstones at the compact revision may be detached from their keys.
+    if (nextRevision === store.compactRevision) batchesToScan.push(batch)
+    else if (end === undefined) store.visitHistory(key, nextRevision, add)
     else {
       const records = lookUpRecordsByKey(store, { start: key, end }, nextRevision)
       if (records === undefined) batchesToScan.push(batch)
@@ -110,7 +112,7 @@ function lookUpRecordsByKey(store: Store, interval: { start: string; end: string
 function scanRecords(store: Store, batches: readonly HistoryBatchBuilder[]): void {
   const tree = new IntervalTree<HistoryBatchBuilder>()
   for (const batch of batches) {
-    const { key, end = '' } = batch.watcher.options
+    const { key, end = `${key}\0` } = batch.watcher.options
     tree.add(key, end, batch)
   }
   const from = Math.min(...batches.map(({ watcher }) => watcher.nextRevision))

@@ -104,7 +104,7 @@ test.each([
 test('resumes a compaction that was scheduled but not finished', () => {
   const store = restoreStore(history, { finishedCompactRevision: 2, scheduledCompactRevision: 3 })
   expect([store.compactRevision, store.finishedCompactRevision, store.recordCount]).toEqual([
-    3, 2, 4,
+    3, 2, 3,
   ])
   for (const _ of store.compactionSteps()) void _
   expect([store.finishedCompactRevision, store.recordCount]).toEqual([3, 3])
@@ -125,6 +125,17 @@ test('does not keep in memory all the records that a scheduled compaction remove
   expect(store.sizeBytes).toBe(other.sizeBytes)
   expect(store.keyCount).toBe(other.keyCount)
   expect(store.hashKv(0).hash).toBe(other.hashKv(0).hash)
+})
+
+test.each([
+  ['finished', { finishedCompactRevision: 3 }, []],
+  ['scheduled', { scheduledCompactRevision: 3 }, [record(2, 0, { key: 'deleted' })]],
+])('the tombstone at a %s compaction is restored without its key index', (_, options, older) => {
+  const newer = record(4, 0, { key: 'a' })
+  const store = restoreStore([...older, tombstone(3, 0, 'deleted'), newer], options)
+  expect(store.memory.heapBytes - restoreStore([newer]).memory.heapBytes).toBe(90)
+  for (const _ of store.compactionSteps()) void _
+  expect([...store.records()].map(({ keyText }) => keyText)).toEqual(['deleted', 'a'])
 })
 
 test('a revision bump marker raises the revision without adding a key', () => {

@@ -354,3 +354,16 @@ test('hashing and compacting a few large records takes several steps', () => {
   expect(store.recordCount).toBe(1)
   expect(store.compactionHashes()).toMatchObject([{ hash }])
 })
+
+test.each([10, 200, 20_000])('compacting at the deletion of %i-byte keys frees them', (length) => {
+  const store = new Store()
+  for (const round of ['a', 'b']) {
+    const keys = Array.from({ length: 100 }, (_, at) => `${round}${100 + at}`.padEnd(length, '.'))
+    for (const key of keys) put(store, key, '')
+    remove(store, '\0', '\0')
+    compactAll(store, store.revision)
+    expect(store.memory.heapBytes).toBe(90 * keys.length)
+    const remaining = [...store.records()].map(({ keyText, version }) => [keyText, version])
+    expect(remaining).toEqual(keys.map((key) => [key, 0]))
+  }
+})

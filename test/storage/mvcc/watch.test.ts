@@ -156,6 +156,12 @@ test('a deletion exactly at the compact revision can still be watched', () => {
   const stream = new WatchStream(hub)
   stream.create({ key: bytes('a'), startRevision: 5 })
   expect(takeLines(stream)).toEqual(['0 created @6', '0 @6 a†'])
+  put(store, 'a', '3')
+  put(store, 'aa', '4')
+  const later = new WatchStream(hub)
+  later.create({ key: bytes('a'), startRevision: 5, prevKv: true })
+  later.create({ key: bytes('a'), end: bytes('b'), startRevision: 5 })
+  expect(takeLines(later).slice(2)).toEqual(['0 @8 a† a=3', '1 @8 a† a=3 aa=4'])
 })
 
 test.each([
