@@ -1,17 +1,21 @@
 // This script exhausts the heap, the disk and the file descriptors of a server with keys, leases
 // and users, with and without authentication. It needs a build and Linux, and root for the disk. It
-// exits with 1 if a case fails. test/support/resource-limits.ts has the steps of a case.
+// exits with 1 if a case fails. test/support/resource-limits.ts has the steps of a case. The
+// scenarios of test/support/limit-scenarios.ts follow, each with its own heap.
 //
-//     npx tsx scripts/check/limits.ts [--only heap|disk|descriptors] [--heap-mb 48]
+//     npx tsx scripts/check/limits.ts [--only heap|disk|descriptors|scenarios] [--heap-mb 48]
 import '../../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
+import * as scenarios from '../../test/support/limit-scenarios.js'
 import { resources, runLimitCase, stateKinds } from '../../test/support/resource-limits.js'
 
 const { values } = parseArgs({
   options: { only: { type: 'string' }, 'heap-mb': { type: 'string', default: '48' } },
 })
 const selected = resources.filter((resource) => resource === (values.only ?? resource))
-if (selected.length === 0) throw new Error(`--only must be one of ${resources.join(', ')}`)
+const runsScenarios = (values.only ?? 'scenarios') === 'scenarios'
+if (selected.length === 0 && !runsScenarios)
+  throw new Error(`--only must be one of ${resources.join(', ')}, scenarios`)
 
 for (const resource of selected) {
   for (const state of stateKinds) {
@@ -26,5 +30,27 @@ for (const resource of selected) {
         process.exitCode = 1
       }
     }
+  }
+}
+
+const scenariosByName = {
+  'replay of deleted and compacted keys': scenarios.replayCompactedRounds,
+  'short keys in too small a heap': () =>
+    scenarios.startWithTooSmallHeap({ heapMb: 64, keyBytes: 10 }),
+  'short keys in too small a large heap': () =>
+    scenarios.startWithTooSmallHeap({ heapMb: 256, keyBytes: 10 }),
+  'long keys in too small a heap': () =>
+    scenarios.startWithTooSmallHeap({ heapMb: 64, keyBytes: 1000 }),
+  'remedy for a heap full of short keys': () => scenarios.followMemoryRemedy(10),
+  'remedy for a heap full of long keys': () => scenarios.followMemoryRemedy(10_000),
+  'full database disk beside a separate WAL': scenarios.fillDatabaseDisk,
+}
+for (const [name, run] of runsScenarios ? Object.entries(scenariosByName) : []) {
+  try {
+    await run()
+    console.log(`ok    ${name}`)
+  } catch (error) {
+    console.log(`FAIL  ${name}:`, error)
+    process.exitCode = 1
   }
 }

@@ -47,6 +47,11 @@ export interface ApplierDeps extends AppliedState {
    * quota (a put, a transaction that contains one, or a lease grant).
    */
   onGrown(): void
+  /**
+   * Called between entries, each time `memoryCheckBytes` of them have been applied.
+   * @throws if the member cannot hold more
+   */
+  checkMemory(): void
   /** Records statistics. They do not affect the result of applying. */
   stats: ApplyStats
   /** Logs a warning for each request that is slow to apply. */
@@ -58,6 +63,9 @@ type ApplyStats = Pick<
   'startApplying' | 'recordApply' | 'recordLeaseGrant' | 'leasesRevoked'
 >
 
+/** Entries of this total size add less than a megabyte to the heap. A batch can add over 20. */
+const memoryCheckBytes = 16 * 1024
+
 export class Applier {
   readonly #deps: ApplierDeps
   readonly #replayMembership: Membership
@@ -65,6 +73,7 @@ export class Applier {
   #appliedIndex: number
   #appliedTerm: number
   #hasGrown = false
+  #uncheckedBytes = 0
 
   /**
    * `consistent` is the position of the last entry that the state reflects. `replayMembership` is
@@ -106,12 +115,16 @@ export class Applier {
         this.#appliedIndex = entry.Index
         this.#appliedTerm = entry.Term
       }
+      if (this.#uncheckedBytes < memoryCheckBytes) continue
+      this.#uncheckedBytes = 0
+      this.#deps.checkMemory()
     }
     if (this.#hasGrown) this.#deps.onGrown()
     this.#hasGrown = false
   }
 
   #applyNormalEntry(data: Buffer, index: number): void {
+    this.#uncheckedBytes += data.length
     const v2Request = decodeV2Request(data)
     if (v2Request !== undefined) {
       applyV2Request(v2Request, this.#deps.membership)

@@ -15,6 +15,7 @@ import type { Platform } from './platform.js'
 
 /** The pause between two slices of removal. Each slice is about a millisecond of work. */
 const slicePauseMs = 2
+const overdueGrowthFactor = 1.03
 
 /** Statistics on how long removal takes and how many records it removes. */
 type RemovalStats = Pick<
@@ -29,6 +30,7 @@ export class CompactionRemover {
   readonly #log: Log
   readonly #stats: RemovalStats
   #running: Promise<void> | undefined
+  #pending: { finishedCompactRevision: number; bytes: number } | undefined
 
   constructor(store: Store, { clock, log }: Pick<Platform, 'clock' | 'log'>, stats: RemovalStats) {
     this.#store = store
@@ -43,6 +45,27 @@ export class CompactionRemover {
     const running = previous.then(() => this.#removeSlices())
     this.#running = running
     return running
+  }
+
+  /**
+   * Removes the compacted records without a pause. Applying a backlog of entries would otherwise
+   * outrun the removal, and need more memory than those entries did when they were new.
+   */
+  removeNow(): void {
+    const steps = this.#store.compactionSteps()
+    while (this.#store.canRemoveCompacted) this.#removeSlice(steps)
+  }
+
+  /**
+   * Whether the store has grown noticeably since the oldest unfinished compaction was first seen by
+   * this method. Each removal reads the whole store, so a slight growth does not justify one.
+   */
+  isOverdue(): boolean {
+    const { finishedCompactRevision, memory } = this.#store
+    const bytes = memory.heapBytes + memory.bufferBytes
+    if (this.#pending?.finishedCompactRevision !== finishedCompactRevision)
+      this.#pending = { finishedCompactRevision, bytes }
+    return bytes > this.#pending.bytes * overdueGrowthFactor
   }
 
   async #removeSlices(): Promise<void> {

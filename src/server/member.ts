@@ -17,7 +17,7 @@ import { FirstStartCheck, hasNeverRun } from './membership/first-start.js'
 import { confChangeLogLine } from './membership/membership.js'
 import { createOldestMember, createVersionMonitor, Publication } from './membership/publication.js'
 import { Reconfigurer } from './membership/reconfigure.js'
-import { createMemoryBudget } from './memory-budget.js'
+import { createMemoryBudget, fitsInHeap, HeapTooSmallError } from './memory-budget.js'
 import { MemberStats } from './metrics/member-stats.js'
 import type { Network } from './network.js'
 import { Node, type NodeDeps } from './node.js'
@@ -323,13 +323,34 @@ export class Member {
         },
         onConfChange: (change: ConfChange) => this.#onConfChange(change),
         removeCompacted: () => this.#removeCompacted(),
-        onGrown: () => void this.service.quotaCheck(1)?.catch(() => {}),
+        onGrown: () => {
+          // A member that is catching up sees an old state, which must not stop the cluster.
+          if (this.#publication.isReady) this.service.quotaCheck(1)?.catch(() => {})
+        },
+        checkMemory: () => this.#checkMemory(),
         stats: this.#stats,
         slow: this.#slowRequests,
       },
       consistent,
       this.#recovered.snapshotMembership,
     )
+  }
+
+  /**
+   * Finishes pending compactions before more entries are applied. That blocks the member, so one
+   * that serves clients does it only if its memory is full.
+   * @throws HeapTooSmallError
+   */
+  #checkMemory(): void {
+    const { state } = this.#recovered
+    const remover = this.#compactionRemover
+    const isUrgent = () =>
+      this.service.memory.isFull || (!this.#publication.isReady && remover.isOverdue())
+    if (state.store.canRemoveCompacted && isUrgent()) {
+      this.#checkpointer?.releaseRecords()
+      remover.removeNow()
+    }
+    if (!fitsInHeap(state)) throw new HeapTooSmallError()
   }
 
   /** Resumes a compaction that the database records as scheduled but not finished. */
@@ -351,7 +372,11 @@ export class Member {
     const deps: NodeDeps = {
       raft: this.#raft,
       log,
-      wal,
+      wal: {
+        save: (hardState, entries, sync) =>
+          (entries.length > 0 ? this.#checkpointer?.refuseIfStalled() : undefined) ??
+          wal.save(hardState, entries, sync),
+      },
       clock,
       logger,
       nextRequestId: () => this.#ids.next(),
@@ -431,6 +456,7 @@ export class Member {
       isLearner: () => membership.member(memberId)?.isLearner ?? false,
       whenReady: () => (this.#publication.isReady ? undefined : this.ready),
       headers: new ResponseHeaders({ memberId, clusterId }, () => this.#raft.term),
+      isDiskFull: () => node.isDiskFull || this.#checkpointer?.isDiskFull === true,
       size,
       memory,
       stats: this.#stats,

@@ -9,10 +9,13 @@
 // Each owner calculates its memory, because a calculation includes no garbage and gives the same
 // result after a restart. The measured heap is a backstop for whatever no owner counts.
 //
-// The budget differs between members, so it may refuse a request only before it is proposed.
+// The budget differs between members, so it may refuse a request only before it is proposed. A
+// member cannot refuse what the others have committed. If that does not fit, the member stops with
+// a `HeapTooSmallError` shortly before V8 would abort it.
 import { totalmem } from 'node:os'
 import { oldGenerationLimitBytes } from '../platform/heap-limit.js'
 import { watchLiveHeap } from '../platform/live-heap.js'
+import { OperatingError } from '../platform/operating-error.js'
 import { connectionLimiter } from '../protocol/grpc/server/connection-limiter.js'
 import type { MemoryUse } from '../storage/memory-use.js'
 import type { MemberState } from './recovery/checkpoint.js'
@@ -85,6 +88,45 @@ const clientLimitFraction = 0.7
  * because a full member still serves reads and deletions.
  */
 const guaranteedClientFraction = 0.04
+
+const mebibyte = 1024 * 1024
+
+export class HeapTooSmallError extends OperatingError {
+  readonly code = 'heapTooSmall'
+
+  /** `isReplacing` means that the heap held the old state in addition to a snapshot. */
+  constructor({ isReplacing = false } = {}) {
+    const limitMb = Math.round(oldGenerationLimitBytes() / mebibyte)
+    const remedy = `a larger heap, such as NODE_OPTIONS=--max-old-space-size=${2 * limitMb}`
+    super(
+      isReplacing
+        ? `the leader's snapshot does not fit in this member's heap of ${limitMb} MB beside the ` +
+            `old data; start the member again to load only the snapshot, or give it ${remedy}`
+        : `the data does not fit in this member's heap of ${limitMb} MB; its files are intact, ` +
+            `so start it with ${remedy}`,
+    )
+  }
+}
+
+/** The result of `stateHeapLimitBytes`, which is needed for each page of a database. */
+let stateHeapBytesMax: number | undefined
+
+/**
+ * Returns the heap use of the state at which a member stops. It is well above the budget, because
+ * the writes that are in flight when the budget is exhausted are still applied.
+ */
+function stateHeapLimitBytes(): number {
+  if (process.versions.bun !== undefined) return Number.POSITIVE_INFINITY
+  const limitBytes = oldGenerationLimitBytes()
+  return Math.min(0.9 * limitBytes, limitBytes - 16 * mebibyte)
+}
+
+/** Returns whether the process can hold the state and `extraBytes` more without crashing. */
+export function fitsInHeap({ store, lessor, auth }: MemberState, extraBytes = 0): boolean {
+  stateHeapBytesMax ??= stateHeapLimitBytes()
+  const stateBytes = store.memory.heapBytes + lessor.memory.heapBytes + auth.memory.heapBytes
+  return stateBytes + extraBytes <= stateHeapBytesMax
+}
 
 export class MemoryBudget {
   readonly limits: MemoryLimits

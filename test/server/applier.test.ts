@@ -76,6 +76,7 @@ test('an entry is applied from its own bytes even if a local request with the sa
     }),
     wait,
     onGrown: () => {},
+    checkMemory: () => {},
     stats: new MemberStats(machine, 100),
     slow: { applyThresholdMs: Number.POSITIVE_INFINITY, onApplied: () => {} },
   }

@@ -115,3 +115,39 @@ test('a login that is the first to find the disk full succeeds', async () => {
   disk.isFull = false
   await eventually('it accepts writes', () => client.call('Put', { key: Buffer.from('a') }, token))
 })
+
+test('a full disk under the database alone is reported, and stops the growth of the log', async () => {
+  const disk = fillingFiles(systemFiles)
+  const open: Files['open'] = (file, mode) =>
+    (file.includes('/member/snap/') ? disk : systemFiles).open(file, mode)
+  const config = { snapshotCount: 10 }
+  await using embedded = await startEmbedded({ files: { ...systemFiles, open }, config })
+  await using client = new TokenClient(embedded.port)
+  const { node } = embedded.server.service
+  disk.isFull = true
+  const writing = (async () => {
+    while (disk.isFull) await client.outcome('Put', { key: Buffer.from('a') })
+  })()
+  await eventually('the log is stopped', async () => node.isDiskFull || undefined)
+  expect(await healthReason(embedded.endpoint)).toBe('DISK FULL')
+  expect(await client.outcome('Put', { key: Buffer.from('b') })).toContain('no space left')
+  expect(await listKeys(embedded.endpoint)).toEqual(['a'])
+  disk.isFull = false
+  await embedded.restart()
+  await writing
+  await put(embedded.endpoint, 'b')
+  expect(await healthReason(embedded.endpoint)).toBe('')
+})
+
+test('a member names the full disk although only its checkpoint has failed', async () => {
+  const disk = fillingFiles(systemFiles)
+  await using embedded = await startEmbedded({ files: disk })
+  await using client = new TokenClient(embedded.port)
+  await put(embedded.endpoint, 'a')
+  disk.isFull = true
+  const isReported = async () => (await healthReason(embedded.endpoint)) === 'DISK FULL'
+  await eventually('the disk is reported', async () => (await isReported()) || undefined)
+  expect(embedded.server.service.node.isDiskFull).toBe(false)
+  expect((await client.call('Status', {})).errors[0]).toContain('no space left on the disk')
+  disk.isFull = false
+})

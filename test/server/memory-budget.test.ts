@@ -83,3 +83,13 @@ test('each owner reports what it holds, and releases all of it', async () => {
   for (const ID of ['1', '2']) await client.call('LeaseRevoke', { ID })
   expect(reported()).toEqual([0, 0, 0])
 })
+
+test('the log reports whole bytes', async () => {
+  await using embedded = await startEmbedded({ storage: 'memory' })
+  await using client = new TokenClient(embedded.port)
+  for (const key of ['a', 'b', 'cc']) await client.call('Put', { key: Buffer.from(key) })
+  await client.call('DeleteRange', { key: Buffer.from('a') })
+  expect(Object.values(embedded.server.service.memory.logFields()).every(Number.isInteger)).toBe(
+    true,
+  )
+})

@@ -44,6 +44,7 @@ export async function replayedLog(walDir: string): Promise<ReplayedLog> {
       applyConfChange: () => {},
       onConfChange: () => {},
       onGrown: () => {},
+      checkMemory: () => {},
       removeCompacted: async () => {},
       stats: new MemberStats(platform, config.heartbeatIntervalMs),
       slow: { applyThresholdMs: Number.POSITIVE_INFINITY, onApplied: () => {} },

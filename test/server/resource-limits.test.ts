@@ -1,5 +1,6 @@
 // Runs one case for each resource of scripts/check/limits.ts, which runs all of them.
 import { test } from 'vitest'
+import { startWithTooSmallHeap } from '../support/limit-scenarios.js'
 import { binary } from '../support/program.js'
 import { runLimitCase } from '../support/resource-limits.js'
 import { canMountSmallDisk } from '../support/small-disk.js'
@@ -12,6 +13,11 @@ test('a server whose heap is full of leases restarts, serves reads and recovers'
 }) => {
   skip(Boolean(binary), 'only Node has a configurable heap limit')
   await runLimitCase({ resource: 'heap', state: 'leases', hasAuth: false, heapMb: 34 })
+})
+
+test('a server whose data does not fit in its heap stops with the remedy', async ({ skip }) => {
+  skip(Boolean(binary), 'only Node has a configurable heap limit')
+  await startWithTooSmallHeap()
 })
 
 test('a server whose disk is full of users restarts, serves reads and recovers', async ({

@@ -219,7 +219,8 @@ async function exhaustHeap(subject: Subject): Promise<void> {
 
 async function exhaustDisk(subject: Subject, dir: string): Promise<void> {
   const filler = path.join(dir, 'disk/filler')
-  await writeFile(filler, Buffer.alloc(0.4 * diskBytes))
+  // Removing the filler must make room for a checkpoint of all that the WAL can hold.
+  await writeFile(filler, Buffer.alloc(0.8 * diskBytes))
   const fill = () =>
     appendFile(filler, Buffer.alloc(diskBytes)).catch((error) => assert(isDiskFullError(error)))
   const isFull = async () => (await subject.healthReason()) === 'DISK FULL'
@@ -271,7 +272,7 @@ async function exhaustDescriptors(subject: Subject): Promise<void> {
   await eventually('a new connection is accepted', () => subject.healthReason().then(() => true))
 }
 
-const diskBytes = 1024 * 1024
+const diskBytes = 3 * 1024 * 1024
 const openFiles = 256
 
 /**

@@ -23,7 +23,7 @@ export async function buildHealthReply(deps: ServiceDeps, query: URLSearchParams
 async function unhealthyReason(deps: ServiceDeps, query: URLSearchParams): Promise<string> {
   const excluded = query.getAll('exclude')
   const isNoSpaceExcluded = excluded.includes('NOSPACE')
-  if (deps.node.isDiskFull && !isNoSpaceExcluded) return 'DISK FULL'
+  if (deps.isDiskFull() && !isNoSpaceExcluded) return 'DISK FULL'
   if (isMemoryFull(deps) && !isNoSpaceExcluded) return 'MEMORY FULL'
   for (const name of ['NOSPACE', 'CORRUPT'] as const) {
     if (deps.alarms.isActive(AlarmType[name]) && !excluded.includes(name)) return `ALARM ${name}`

@@ -41,12 +41,14 @@ export interface SavedRevisions {
 
 /**
  * Captures the current contents of all ten buckets. If `saved` is given, the key bucket contains
- * only the records that the file lacks.
+ * only the records that the file lacks. When `signal` is aborted, the capture releases its records,
+ * and reading them throws the reason.
  */
 export function captureBuckets(
   state: MemberState,
   position: LogPosition,
   saved?: SavedRevisions,
+  signal?: AbortSignal,
 ): Bucket[] {
   const items: Record<(typeof schema.bucketNames)[number], Iterable<Item>> = {
     alarm: state.alarms
@@ -54,7 +56,7 @@ export function captureBuckets(
       .map((alarm) => ({ key: schema.encodeAlarmKey(alarm), value: emptyBuffer })),
     ...encodeAuthBuckets(state.auth.records()),
     cluster: clusterItems(state.membership),
-    key: keyItems(state.store, saved === undefined ? 0 : saved.revision + 1),
+    key: keyItems(state.store, saved === undefined ? 0 : saved.revision + 1, signal),
     lease: encodeLeaseBucket(state.lessor.records()),
     members: memberItems(state.membership),
     members_removed: removedItems(state.membership),
@@ -69,14 +71,17 @@ const emptyBuffer = Buffer.alloc(0)
  * Returns the key records from revision `from` on. The result can be iterated repeatedly and does
  * not change, because the list only grows at its end and a compaction replaces it with a new list.
  */
-function keyItems(store: Store, from: number): Iterable<Item> {
-  const { list, start } = store.recordsFrom(from)
+function keyItems(store: Store, from: number, signal: AbortSignal | undefined): Iterable<Item> {
+  let { list, start } = store.recordsFrom(from)
   const { length } = list
+  signal?.addEventListener('abort', () => {
+    list = []
+  })
   return {
     *[Symbol.iterator]() {
       for (let index = start; index < length; index++) {
         const record = list[index]
-        if (record === undefined) return
+        if (record === undefined) throw signal?.reason
         const { main, sub, tombstone, encoded } = record
         yield { key: schema.encodeRevision(main, sub, tombstone), value: encoded }
       }

@@ -11,6 +11,9 @@
 // The cooldown is skipped if the third condition holds, the previous checkpoint succeeded, and the
 // file does not have to be rewritten in full.
 //
+// While the database's disk is full, the WAL cannot be released. It therefore accepts entries only
+// until the third condition holds, even if it is on another disk.
+//
 // Rewriting a large database never delays a shutdown: whatever cannot be written within half a
 // second remains only in the WAL.
 import { setImmediate } from 'node:timers/promises'
@@ -18,6 +21,7 @@ import type { Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { isDiskFullError, originalError } from '../../platform/system-error.js'
 import type { Entry } from '../../protocol/etcd/gen/raft.js'
+import { NoSpaceError } from '../../storage/errors.js'
 import type { Applier } from '../apply.js'
 import type { ServerConfig } from '../config.js'
 import { LogThrottle } from '../log-throttle.js'
@@ -33,13 +37,17 @@ const lagMsMax = 5_000
  * when the member stops.
  */
 const lagBytesMax = 32 * 1024 * 1024
+/**
+ * After this many bytes of entries, a .snap file is written however few they are, because a
+ * starting member reads all entries after the newest one into memory.
+ */
+const snapshotIntervalBytes = 128 * 1024 * 1024
 /** The cooldown after a successful checkpoint, as a multiple of its duration. */
 const cooldownFactor = 10
-/**
- * The cooldown after a failure, because a full disk is unlikely to have free space again
- * immediately.
- */
+/** The cooldown after a failure, whose cause is unlikely to be gone immediately. */
 const failureCooldownMs = 5_000
+/** The minimum cooldown while the disk is full. It is short, because writes may be waiting. */
+const fullDiskCooldownMs = 500
 /** The time limit for all checkpoint work that remains when the member stops. */
 const shutdownTimeoutMs = 500
 /**
@@ -58,12 +66,17 @@ export class Checkpointer {
   readonly #files: StateFiles
   readonly #failureLogThrottle: LogThrottle
   #unsavedBytes = 0
+  /** The bytes of the entries that the running checkpoint saves. */
+  #savingBytes = 0
+  #bytesSinceSnapshot = 0
   #appliedAtMs = 0
   /** The time at which the oldest entry that the database lacks was applied. */
   #behindSinceMs = 0
   #cooldownUntilMs = 0
   #snapshotCooldownUntilMs = 0
   #hasFailed = false
+  #isDiskFull = false
+  #abortController: AbortController | undefined
   #timer: Timer | undefined
   #running: Promise<void> | undefined
   #isSuspended = false
@@ -72,7 +85,7 @@ export class Checkpointer {
   /**
    * `entriesMax` has two uses. A checkpoint is due when the database lacks this many applied
    * entries, although more may be applied while it runs. It is also the minimum number of entries
-   * between two .snap files, except at shutdown.
+   * between two .snap files, except at shutdown and after `snapshotIntervalBytes`.
    */
   constructor(deps: StateFilesDeps, entriesMax: number, index: SavedIndexes) {
     this.#deps = deps
@@ -81,12 +94,31 @@ export class Checkpointer {
     this.#failureLogThrottle = new LogThrottle(deps.clock)
   }
 
+  /** Whether the last checkpoint failed for lack of disk space. */
+  get isDiskFull(): boolean {
+    return this.#isDiskFull
+  }
+
+  /** Returns a rejected promise if the WAL must not grow until a checkpoint succeeds. */
+  refuseIfStalled(): Promise<never> | undefined {
+    if (!this.#isDiskFull || !this.#isFarBehind) return undefined
+    return Promise.reject(new NoSpaceError(`${this.#deps.snapDir}/db: no space left on device`))
+  }
+
+  /** Gives up the running checkpoint, which would keep compacted records in memory. */
+  releaseRecords(): void {
+    this.#abortController?.abort(new TooLongError('the memory of its records is needed'))
+  }
+
   /** Records applied entries, and starts a checkpoint if one is due and none is running. */
   onApplied(entries: readonly Entry[]): void {
     const nowMs = this.#deps.clock.now()
     if (this.#unsavedBytes === 0) this.#behindSinceMs = nowMs
     // Add 1 per entry, because an entry without data also advances the state.
-    for (const { Data } of entries) this.#unsavedBytes += 1 + (Data?.length ?? 0)
+    let bytes = entries.length
+    for (const { Data } of entries) bytes += Data?.length ?? 0
+    this.#unsavedBytes += bytes
+    this.#bytesSinceSnapshot += bytes
     this.#appliedAtMs = nowMs
     this.#schedule()
   }
@@ -104,6 +136,8 @@ export class Checkpointer {
   jumpTo(index: number): void {
     this.#files.jumpTo(index)
     this.#unsavedBytes = 0
+    this.#bytesSinceSnapshot = 0
+    this.#isDiskFull = false
     this.#isSuspended = false
   }
 
@@ -176,9 +210,15 @@ export class Checkpointer {
     return this.#deps.position().index - this.#files.savedIndexes.database
   }
 
+  get #isFarBehind(): boolean {
+    const bytes = this.#unsavedBytes + this.#savingBytes
+    return this.#entriesBehind >= this.#entriesMax || bytes >= lagBytesMax
+  }
+
   /** Starts a checkpoint if one is due, or sets a timer for the time when it will be. */
   #schedule(): void {
-    if (this.#running !== undefined || this.#isDisabled || this.#entriesBehind <= 0) return
+    if (this.#running !== undefined || this.#isDisabled) return
+    if (this.#entriesBehind <= 0 && !this.#isDiskFull) return
     const { clock } = this.#deps
     const waitMs = this.#dueMs() - clock.now()
     if (waitMs <= 0) {
@@ -192,7 +232,7 @@ export class Checkpointer {
   }
 
   #dueMs(): number {
-    const isFarBehind = this.#entriesBehind >= this.#entriesMax || this.#unsavedBytes >= lagBytesMax
+    const isFarBehind = this.#isFarBehind
     const isCheap = !this.#hasFailed && !this.#files.needsRewrite
     if (isFarBehind && isCheap) return 0
     const dueMs = Math.min(this.#appliedAtMs + quietPeriodMs, this.#behindSinceMs + lagMsMax)
@@ -205,11 +245,14 @@ export class Checkpointer {
     this.#timer = undefined
     const startedMs = clock.now()
     const isSnapshot =
-      position().index - this.#files.savedIndexes.snapshot >= this.#entriesMax &&
+      (position().index - this.#files.savedIndexes.snapshot >= this.#entriesMax ||
+        this.#bytesSinceSnapshot >= snapshotIntervalBytes) &&
       startedMs >= this.#snapshotCooldownUntilMs
     const finish = (hasSucceeded: boolean): void => {
       const nowMs = clock.now()
-      const cooldownMs = hasSucceeded ? cooldownFactor * (nowMs - startedMs) : failureCooldownMs
+      const usualMs = cooldownFactor * (nowMs - startedMs)
+      const retryMs = this.#isDiskFull ? fullDiskCooldownMs + usualMs : failureCooldownMs
+      const cooldownMs = hasSucceeded ? usualMs : Math.min(retryMs, failureCooldownMs)
       this.#hasFailed = !hasSucceeded
       this.#cooldownUntilMs = nowMs + cooldownMs
       if (isSnapshot) this.#snapshotCooldownUntilMs = this.#cooldownUntilMs
@@ -220,6 +263,7 @@ export class Checkpointer {
       () => {
         if (this.#failureLogThrottle.shouldLogRecovery())
           logger.info('wrote the database to disk after earlier attempts had failed')
+        this.#isDiskFull = false
         finish(true)
       },
       (error: Error) => {
@@ -227,6 +271,7 @@ export class Checkpointer {
         if (!(error instanceof TooLongError) && this.#failureLogThrottle.shouldLogFailure()) {
           logger.warn('failed to write the database to disk', { error: error.message })
         }
+        if (isDiskFullError(originalError(error))) this.#isDiskFull = true
         finish(false)
       },
     )
@@ -235,15 +280,23 @@ export class Checkpointer {
   async #save(options: { mayRewrite: boolean; isSnapshot: boolean }): Promise<void> {
     const bytes = this.#unsavedBytes
     const behindSinceMs = this.#behindSinceMs
+    const snapshotBytes = options.isSnapshot ? this.#bytesSinceSnapshot : 0
     this.#unsavedBytes = 0
+    this.#savingBytes = bytes
+    this.#abortController = new AbortController()
     try {
       const syncBytes = syncIntervalBytes(bytes)
       const pacing = { pause: () => this.#pause(), ...(!this.#isClosing && { syncBytes }) }
-      await this.#files.save({ ...options, ...pacing })
+      await this.#files.save({ ...options, ...pacing, signal: this.#abortController.signal })
+      this.#bytesSinceSnapshot -= snapshotBytes
     } catch (error) {
       this.#unsavedBytes += bytes
       this.#behindSinceMs = behindSinceMs
       throw error
+    } finally {
+      this.#savingBytes = 0
+      // The signal's listener refers to the captured records.
+      this.#abortController = undefined
     }
   }
 

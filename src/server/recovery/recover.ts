@@ -35,7 +35,12 @@ import { membershipAtSnapshot, reconcileMembers } from '../membership/reconcile-
 import type { Platform } from '../platform.js'
 import { MemoryStorage } from '../raft/storage.js'
 import { captureBuckets, type LogPosition, type MemberState } from './checkpoint.js'
-import { adoptDatabase, receivedDbName, restoreState } from './restore-state.js'
+import {
+  adoptDatabase,
+  readConsistentIndex,
+  receivedDbName,
+  restoreState,
+} from './restore-state.js'
 
 /**
  * Everything that a member needs to start: its state at `consistent`, and its log after
@@ -155,11 +160,13 @@ async function restoreNewestDatabase(
   snap: SnapFile | undefined,
   files: Files,
 ): Promise<LogPosition> {
-  const dbPosition = hasDb ? await restoreState(dbFile, state, files) : { index: 0, term: 0 }
-  if (snap === undefined || snap.index <= dbPosition.index) return dbPosition
-  if (!(await files.exists(`${snapDir}/${receivedDbName(snap.index)}`))) return dbPosition
-  await adoptDatabase(snapDir, snap.index, files)
-  return restoreState(dbFile, state, files)
+  // Only one database is loaded, because two may not fit in memory.
+  const isReplaced =
+    snap !== undefined &&
+    (await files.exists(`${snapDir}/${receivedDbName(snap.index)}`)) &&
+    snap.index > (hasDb ? await readConsistentIndex(dbFile, files) : 0)
+  if (isReplaced) await adoptDatabase(snapDir, snap.index, files)
+  return hasDb || isReplaced ? restoreState(dbFile, state, files) : { index: 0, term: 0 }
 }
 
 /**

@@ -9,11 +9,13 @@ import {
 } from '../../storage/apply/restore.js'
 import { type Database, openDatabase } from '../../storage/bbolt/reader.js'
 import * as schema from '../../storage/schema.js'
+import { fitsInHeap, HeapTooSmallError } from '../memory-budget.js'
 import type { LogPosition, MemberState } from './checkpoint.js'
 
 /**
  * Loads every bucket into `state`, and returns the position of the last entry that the database
  * reflects.
+ * @throws HeapTooSmallError
  */
 export async function restoreState(
   dbFile: string,
@@ -35,6 +37,12 @@ export async function restoreState(
   }
 }
 
+/** Returns the index of the last entry that a database reflects. */
+export async function readConsistentIndex(dbFile: string, files: Files): Promise<number> {
+  await using database = await openDatabase(dbFile, { files })
+  return decodeNumber(await database.get('meta', schema.metaKey.consistentIndex))
+}
+
 async function restoreMembers(database: Database, { membership }: MemberState): Promise<void> {
   const members = await decodeBucket(database, 'members', ({ value }) => {
     const member = schema.decodeMember(value.toString())
@@ -54,9 +62,10 @@ async function restoreMembers(database: Database, { membership }: MemberState): 
 
 async function restoreKeys(
   database: Database,
-  { store, lessor }: MemberState,
+  state: MemberState,
   meta: ReadonlyMap<string, Buffer>,
 ): Promise<void> {
+  const { store, lessor } = state
   const compactRevision = (key: Buffer) => {
     const value = meta.get(key.toString())
     return value === undefined ? -1 : (schema.decodeRevision(value)?.main ?? -1)
@@ -80,6 +89,10 @@ async function restoreKeys(
         valueEnd: valueStart + leaf.valueSize(itemIndex),
       })
     }
+    if (fitsInHeap(state, restorer.heapBytes())) continue
+    restorer.compact()
+    if (!fitsInHeap(state, restorer.heapBytes()))
+      throw new HeapTooSmallError({ isReplacing: store.recordCount > 0 })
   }
   restorer.commit()
   attachKeysToLeases({ store, lessor })

@@ -61,6 +61,8 @@ interface SaveOptions extends Pick<WriteOptions, 'pause' | 'syncBytes'> {
    * save throws `TooLongError`.
    */
   mayRewrite: boolean
+  /** Makes the save release the records that it has captured, and fail if it still needs them. */
+  signal: AbortSignal
 }
 
 interface SavedFile extends SavedRevisions {
@@ -180,9 +182,10 @@ export class StateFiles {
 
   async #saveDatabase(
     position: LogPosition,
-    { mayRewrite, ...pacing }: Omit<SaveOptions, 'isSnapshot'>,
+    { mayRewrite, signal, ...pacing }: Omit<SaveOptions, 'isSnapshot'>,
   ): Promise<void> {
     const { state, snapDir, files, stats } = this.#deps
+    signal.throwIfAborted()
     const { revision } = state.store
     const isAppend = this.#canAppend && !(mayRewrite && this.needsRewrite)
     if (!isAppend && !mayRewrite && !this.isSmall) {
@@ -190,7 +193,7 @@ export class StateFiles {
     }
     const saved = isAppend ? this.#savedFile : undefined
     const removedUpTo = (saved ?? state.store).finishedCompactRevision
-    const buckets = captureBuckets(state, position, saved)
+    const buckets = captureBuckets(state, position, saved, signal)
     const file = `${snapDir}/db`
     const write = () =>
       isAppend

@@ -39,7 +39,7 @@ function status(deps: ServiceDeps): Uint8Array {
   const { node, headers, store, size, config, alarms, isLearner, membership } = deps
   const { leader, commit, term } = node.status()
   const errors = [
-    ...(node.isDiskFull ? ['diskFull' as const] : []),
+    ...(deps.isDiskFull() ? ['diskFull' as const] : []),
     ...(leader === 0n ? ['noLeader' as const] : []),
     ...(isMemoryFull(deps) ? ['memoryFull' as const] : []),
   ].map((code) => new EtcdError(code).message)

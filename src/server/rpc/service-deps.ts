@@ -58,6 +58,8 @@ export interface ServiceDeps {
    * Returns a promise that resolves when the member is ready, or undefined if it is ready already.
    */
   whenReady(): Promise<void> | undefined
+  /** Whether the disk of the WAL or that of the database is full. */
+  isDiskFull(): boolean
   /** The estimated size of the database. */
   size: DatabaseSize
   memory: MemoryBudget

@@ -1,5 +1,6 @@
 // Tests `Checkpointer`, which writes the in-memory state to the database file: when it does so, how
 // much it writes, and that the file matches the state after any writes, deletions and compactions.
+import { setImmediate } from 'node:timers/promises'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createLineLog, silentLog } from '../../../src/platform/log.js'
@@ -140,6 +141,49 @@ test('a disk that stays full is logged every ten minutes, and so is the recovery
     failure,
     'wrote the database to disk after earlier attempts had failed',
   ])
+})
+
+test('a full disk stops the log when the database is far behind, until it is saved', async () => {
+  const fixture = await createFixture()
+  const { checkpointer } = fixture
+  fixture.files.spaceBytes = 0
+  fixture.put(1)
+  await fixture.idleOneSecond()
+  expect([checkpointer.isDiskFull, checkpointer.refuseIfStalled()]).toEqual([true, undefined])
+  fixture.applied(32 * megabyte)
+  // This starts another attempt, during which the log must not grow either.
+  fixture.clock.advance(5000)
+  await expect(checkpointer.refuseIfStalled()).rejects.toThrow('/snap/db: no space left')
+  await checkpointer.waitUntilIdle()
+  fixture.files.spaceBytes = Number.POSITIVE_INFINITY
+  for (let second = 0; second < 6; second++) await fixture.idleOneSecond()
+  expect([checkpointer.isDiskFull, checkpointer.refuseIfStalled()]).toEqual([false, undefined])
+})
+
+test('a few large entries lead to a .snap file, so that a start need not load them', async () => {
+  const fixture = await createFixture()
+  for (let entry = 0; entry < 9; entry++) {
+    fixture.applied(32 * megabyte)
+    await fixture.idleOneSecond()
+  }
+  expect(fixture.snapshots).toEqual([4, 8])
+})
+
+test('a checkpoint that releases its records at any step leaves a complete file', async () => {
+  for (let turns = 0, isInterrupted = true; isInterrupted; turns++) {
+    const fixture = await createFixture()
+    fixture.put(300, Buffer.alloc(4000))
+    fixture.clock.advance(1000)
+    for (let turn = 0; turn < turns; turn++) await setImmediate()
+    fixture.checkpointer.releaseRecords()
+    await fixture.checkpointer.waitUntilIdle()
+    const { index, store } = await fixture.restored()
+    expect(store.keyCount).toBe(300 * index)
+    isInterrupted = index === 0
+    expect(isInterrupted || turns > 1).toBe(true)
+    for (let second = 0; second < 6; second++) await fixture.idleOneSecond()
+    await fixture.expectSaved()
+  }
 })
 
 test('an abandoned checkpointer no longer writes to the files', async () => {
