@@ -114,6 +114,8 @@ export function assessCluster(reports: ClusterReports): ClusterHealth {
     if (fault?.violation === undefined) return []
     const { state, violation } = fault
     if (outage !== undefined && outageStates.includes(state)) return []
+    // Full disks that have cost the quorum explain why the other members have no leader.
+    if (!hasQuorum && state === 'noLeader') return []
     const isTolerated = hasQuorum && tolerableStates.includes(state)
     return isTolerated ? { ...violation, isTolerated } : violation
   })

@@ -83,6 +83,12 @@ test.each<[string, MemberReport[], string, number | 'no quorum' | undefined]>([
   ['an outdated alarm', [ok, ok, { leader: 0, errors: ['alarm:CORRUPT'] }], 'memberCutOff 3 ?', 0],
   ['one full disk', [ok, ok, diskFull], 'diskFull 3', 0],
   ['two full disks', [ok, diskFull, diskFull], 'diskFull 2, diskFull 3', 'no quorum'],
+  [
+    'two full disks, which leave the third member without a leader',
+    [leaderless, { ...diskFull, ...leaderless }, { ...diskFull, ...leaderless }],
+    'diskFull 2, diskFull 3',
+    'no quorum',
+  ],
   ['a status that is denied', [ok, ok, { absence: 'rejecting' }], '', undefined],
 ])('assesses %s', (_name, reports, violations, tolerance) => {
   const health = assessCluster({ members: memberViews(...reports) })
