@@ -53,6 +53,8 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
   const endpoints = otherMembers.flatMap(({ result }) => result?.endpoint ?? [])
   if (endpoints.length === 0) throw nothingChangedError('no other member responds')
   const connection = await ctx.connect({ endpoints })
+  // With --endpoints, a command would not get the user and the TLS settings of the context.
+  const cluster = ctx.settings.context === undefined ? { endpoints } : undefined
   // A member that has never started has no name in the cluster.
   const name = oldMember.name || directory?.owner?.name || unknownName
   const budget = ctx.startCommandTimeout()
@@ -71,8 +73,8 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
           ...absoluteDirArgs(directory),
         ]
       : ['member', 'add', withNameVariable(name), '--learner', '--peer-urls', peerUrls]
-    const addCommand = formatSuggestedCommand(args, ctx, { endpoints })
-    const problem = 'the old member was removed, but the new one was not added'
+    const addCommand = formatSuggestedCommand(args, ctx, cluster)
+    const problem = 'the old member was removed, but adding the new one has failed'
     ctx.warning(`${problem}; to add it, run:\n  ${addCommand}`)
     throw error
   })
@@ -88,7 +90,7 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
     const newMember = { id: addResponse.member?.ID ?? '0', name, peerUrls: peerUrlList, clientUrls }
     printNextSteps(ctx, newMember, {
       members: addResponse.members,
-      cluster: { endpoints },
+      cluster,
       directory,
     })
   }
@@ -176,7 +178,7 @@ function printNextSteps(
     directory,
   }: {
     members: readonly Member[]
-    cluster?: { endpoints: readonly string[] }
+    cluster?: { endpoints: readonly string[] } | undefined
     directory: OldDirectory | undefined
   },
 ): void {

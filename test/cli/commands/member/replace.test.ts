@@ -22,6 +22,7 @@ import { freePorts } from '../../../support/free-ports.js'
 import { programArgv } from '../../../support/program.js'
 import { etcdSkipReason, skipsEtcd } from '../../../support/real-etcd.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
+import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { lastLine, type Run, run } from '../../framework/run.js'
 
 allowSlowTests()
@@ -147,7 +148,8 @@ test('--data-dir empties only the stopped directory of the named member', async 
   }
 })
 
-test('completes the replacement and prints the remaining steps even if stdout is closed', async () => {
+/** Returns a connection to a cluster of the members a and p, and the changes that it receives. */
+function fakeCluster() {
   const member = (ID: string, host: string) => {
     const urls = { peerURLs: [`http://${host}:2380`], clientURLs: [`http://${host}:2379`] }
     return { ID, name: host, ...urls, isLearner: false }
@@ -160,24 +162,38 @@ test('completes the replacement and prints the remaining steps even if stdout is
       calls.push(what)
       return { header: undefined, members, ...more }
     }
+  const connection = () => ({
+    clock: systemClock,
+    cluster: {
+      memberList: async () => ({ header: undefined, members }),
+      memberRemove: change('remove'),
+      memberAdd: change('add', { member: members[1] }),
+    },
+    maintenance: {
+      status: async () => StatusResponse.fromPartial({ header: { member_id: '1' } }),
+    },
+  })
+  return { connection, calls }
+}
+
+test('completes the replacement and prints the remaining steps even if stdout is closed', async () => {
+  const { connection, calls } = fakeCluster()
   const { stderr } = await run(['member', 'replace', 'p', '--endpoints', 'a:2379'], {
     stdout: new Writable({
       write: (_chunk, _encoding, callback) =>
         callback(Object.assign(new Error(), { code: 'EPIPE' })),
     }),
-    connection: () => ({
-      clock: systemClock,
-      cluster: {
-        memberList: async () => ({ header: undefined, members }),
-        memberRemove: change('remove'),
-        memberAdd: change('add', { member: members[1] }),
-      },
-      maintenance: {
-        status: async () => StatusResponse.fromPartial({ header: { member_id: '1' } }),
-      },
-    }),
+    connection,
   })
   expect(calls).toEqual(['remove', 'add'])
   expect(stderr).toContain('--listen-peer-urls http://0.0.0.0:2380')
   expect(stderr).toContain('promote it once')
+})
+
+test('the printed promotion names the context, which has the user and the TLS settings', async () => {
+  using contexts = await withContexts()
+  await contexts.run(['context', 'set', 'prod', '--endpoints=a:2379'])
+  const args = ['--context=prod', 'member', 'replace', 'p']
+  const { stderr } = await contexts.run(args, { connection: fakeCluster().connection })
+  expect(stderr).toContain('tsctl --context prod member promote 2')
 })
