@@ -170,6 +170,19 @@ describe('refuses, and changes nothing', () => {
     await expectRefusal(dir, { ...options, initialClusterToken: 'other' }, 'would reuse revisions')
   })
 
+  test('the same restore after only a user was added', async () => {
+    const source = (await createMember([])).db
+    const restored = await createMember([])
+    await replace(restored.dir, { source })
+    const { dir, db } = await createMember([{ auth_user_add: { name: 'app' } }])
+    await fs.copyFile(restored.db, db)
+    await expectRefusal(
+      dir,
+      { source, name: 'm1', initialCluster: 'm1=http://localhost:2380' },
+      '500',
+    )
+  })
+
   test('the name of another member', async () => {
     const { dir } = await createMember(requests, { voters: 3 })
     const named = (name: string) => ({ name, initialCluster: `${name}=http://localhost:2380` })

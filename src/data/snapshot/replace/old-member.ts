@@ -20,6 +20,8 @@ export interface OldMember {
   /** The highest revision that the member can have reached. */
   readonly revision?: number
   readonly compactRevision?: number
+  /** Whether its log has a change of users or roles, which has no revision. */
+  readonly hasAuthChange?: boolean
 }
 
 /** The scratch holds only the intact records of damaged pages. */
@@ -57,8 +59,11 @@ async function readWithDatabase(
   const stored = await readStoredMembers(evidence)
   const cluster = await findCluster(evidence.survey, { snapDir, stored }, files)
   const revision = storedRevision + (await countUnstoredWrites(evidence))
+  const hasAuthChange = evidence.survey.events.some(({ kind }) => kind === 'auth')
   // The revision of a deletion has no second copy, so damage can turn it into any number.
-  return revision < startRevisionMax ? { cluster, revision, compactRevision } : { cluster }
+  return revision < startRevisionMax
+    ? { cluster, revision, compactRevision, hasAuthChange }
+    : { cluster }
 }
 
 async function readWithoutDatabase(

@@ -41,7 +41,8 @@ export async function replaceMember(
     checkName(old, options)
     // The old member is the result of the same command, and nothing has been written since.
     const { startRevision = Number.NaN } = options
-    const isRepeated = old.revision === startRevision && old.compactRevision === startRevision
+    const isRepeated =
+      old.revision === startRevision && old.compactRevision === startRevision && !old.hasAuthChange
     if (!isRepeated) checkStartRevision(old, options, deps.clock.wall())
 
     const isInSnapDir = await isSameDirectory(path.dirname(source), snapDir, files).catch(
@@ -175,9 +176,11 @@ function checkStartRevision(
   // The IDs are derived from the token and the start revision, so they identify the restore.
   const isDone = cluster?.members.some((old) => members.some(({ id }) => id === old.id))
   if (!isDone) throw new SnapshotError(problem)
+  const change =
+    revision > startRevision ? `reached revision ${revision}` : 'changed users or roles'
   throw new SnapshotError(
     'this restore has already been done, and repeating it would discard newer writes: ' +
-      `${known.holder} has since reached revision ${revision}; to keep them, start it as usual; ` +
+      `${known.holder} has since ${change}; to keep them, start it as usual; ` +
       `only to discard them, ${adviseStartRevision(revision, situation)}`,
   )
 }
