@@ -1,55 +1,73 @@
-// This module checks whether the history of a running member has the puts of a stopped one.
+// This module checks whether the history of a running member has the writes of a stopped one.
 import type { Connection } from '../../connection/connect.js'
 import type { StatusQueryDeps } from '../../connection/diagnosis/cluster-view.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { digestOf, type SampledPut } from '../salvage/sample.js'
+import { digestOf, type SampledPut, type StoredKey } from '../salvage/sample.js'
 
 /**
  *     last         it has the newest put
- *     earlier      it has an earlier put, and has overwritten and compacted the newest one
+ *     plausible    it has compacted that put, and lacks none of the newest keys
+ *     absentKey    it has compacted that put, and has deleted or never had some of those keys
  *     missing      its history certainly lacks a put
- *     none         no put was found, but it may have overwritten and compacted all of them
  *     unreadable   it has refused the request, or has not responded
  */
-export type FoundPuts = 'last' | 'earlier' | 'missing' | 'none' | 'unreadable'
+export type FoundPuts =
+  | { readonly kind: 'last' }
+  | { readonly kind: 'plausible' }
+  | { readonly kind: 'missing' }
+  | { readonly kind: 'absentKey'; readonly key: Buffer; readonly count: number }
+  | { readonly kind: 'unreadable'; readonly problem: string }
 
-/** The number of keys that are tried at each end of the sample. Old keys rarely change. */
-const keysMax = 16
+export interface OwnWrites {
+  /** The newest put that is known to be committed. */
+  readonly lastPut: SampledPut | undefined
+  readonly newestKeys: readonly StoredKey[]
+}
 
-/** Returns undefined if `sample`, which is in revision order, is empty. */
 export async function findPuts(
-  sample: readonly SampledPut[],
+  { lastPut, newestKeys }: OwnWrites,
   endpoint: string,
   { open, timeoutMs }: StatusQueryDeps,
-): Promise<FoundPuts | undefined> {
-  const last = sample.at(-1)
-  if (last === undefined) return undefined
+): Promise<FoundPuts> {
+  if (lastPut === undefined) return { kind: 'plausible' }
   let connection: Connection | undefined
   try {
     connection = await open({ endpoints: [endpoint], dialTimeoutMs: timeoutMs })
     const { kv } = connection
-    const has = async ({ key, revision, valueDigest }: SampledPut, at: number) => {
+    const read = async (key: Buffer, at = 0) => {
       const request = { key, revision: `${at}`, serializable: true }
-      const [stored] = (await kv.range(request, { deadlineMs: timeoutMs })).kvs
-      if (stored === undefined || Number(stored.mod_revision) > revision) return undefined
-      return Number(stored.mod_revision) === revision && digestOf(stored.value) === valueDigest
+      return (await kv.range(request, { deadlineMs: timeoutMs })).kvs[0]
     }
+    const isSame = (stored: Awaited<ReturnType<typeof read>>, put: SampledPut): boolean =>
+      stored?.mod_revision === `${put.revision}` && digestOf(stored.value) === put.valueDigest
     try {
-      return (await has(last, last.revision)) ? 'last' : 'missing'
+      const stored = await read(lastPut.key, lastPut.revision)
+      return { kind: isSame(stored, lastPut) ? 'last' : 'missing' }
     } catch (error) {
       // A member that lags has not reached the put. `planRecovery` compares the revisions.
-      if (isEtcdError(error, 'futureRevision')) return 'none'
+      if (isEtcdError(error, 'futureRevision')) return { kind: 'plausible' }
       if (!isEtcdError(error, 'compacted')) throw error
     }
-    const newest = [...new Map(sample.map((put) => [put.key.toString('latin1'), put])).values()]
-    for (const put of new Set([last, ...newest.slice(0, keysMax), ...newest.slice(-keysMax)])) {
-      const isFound = await has(put, 0)
-      if (isFound !== undefined) return !isFound ? 'missing' : put === last ? 'last' : 'earlier'
+
+    // An unchanged key shows that the histories agree up to its revision, but not after it.
+    const absent: Buffer[] = []
+    const recreated: Buffer[] = []
+    for (const own of newestKeys) {
+      const stored = await read(own.key)
+      if (stored !== undefined && Number(stored.mod_revision) <= own.revision) {
+        if (!isSame(stored, own)) return { kind: 'missing' }
+        if (own.revision >= lastPut.revision) return { kind: 'last' }
+        break
+      }
+      if (stored === undefined) absent.push(own.key)
+      else if (stored.create_revision !== `${own.createRevision}`) recreated.push(own.key)
     }
-    return 'none'
+    const key = absent[0] ?? recreated[0]
+    if (key === undefined) return { kind: 'plausible' }
+    return { kind: 'absentKey', key, count: absent.length + recreated.length }
   } catch (error) {
-    if (error instanceof OperatingError) return 'unreadable'
+    if (error instanceof OperatingError) return { kind: 'unreadable', problem: error.message }
     throw error
   } finally {
     await connection?.close()

@@ -29,7 +29,7 @@ export interface MemberSituation {
   readonly state: 'stopped' | 'running' | 'leaderless' | 'serving' | 'separate' | 'unknown'
   /** The revision that it has reported. */
   readonly revision?: number | undefined
-  /** Which puts of the checked member it has. It is undefined if there are none to look for. */
+  /** Which writes of the checked member it has, if it responds. */
   readonly foundPuts?: FoundPuts | undefined
   /** Whether its files were read, or the operator has given up its machine. */
   readonly data: 'read' | 'lost' | 'notRead'
@@ -54,13 +54,8 @@ export interface NewCluster {
   readonly startRevision: number
 }
 
-/**
- * Why the data of a running quorum may be the wrong one.
- *
- *     lacksWrites   it lacks writes that a source has
- *     unverified    no write of the checked member was found in it
- */
-export type Doubt = 'lacksWrites' | 'unverified'
+/** The data of a running quorum lacks writes, or lacks a key that it may have deleted. */
+export type Doubt = Extract<FoundPuts, { kind: 'absentKey' }> | { readonly kind: 'missing' }
 
 export type RecoveryPlan =
   | {
@@ -69,7 +64,7 @@ export type RecoveryPlan =
       /** Whether the others are known to have the writes of this member. */
       readonly isVerified: boolean
     }
-  | { readonly kind: 'queryAgain' }
+  | { readonly kind: 'queryAgain'; readonly problem: string }
   | {
       readonly kind: 'collectMembers'
       readonly others: readonly MemberSituation[]
@@ -94,11 +89,11 @@ export function planRecovery(situation: RecoverySituation): RecoveryPlan {
   const needed = quorumSize(voters.length)
   const running = others.filter(isRunning)
   const hasQuorum = running.length >= needed
-  const verdict = hasQuorum ? compareWithRunning(running, sources) : undefined
-  if (verdict === 'unreadable') return { kind: 'queryAgain' }
-  if (verdict === 'verified' || verdict === 'plausible')
-    return { kind: 'replaceMember', member: local, isVerified: verdict === 'verified' }
-  const doubt = verdict
+  const found = hasQuorum ? compareWithRunning(running, sources) : undefined
+  if (found?.kind === 'unreadable') return { kind: 'queryAgain', problem: found.problem }
+  if (found?.kind === 'last' || found?.kind === 'plausible')
+    return { kind: 'replaceMember', member: local, isVerified: found.kind === 'last' }
+  const doubt = found
 
   // A learner may have more data than any voter that remains. The members of a quorum that is in
   // doubt may have another history, so their data cannot be compared.
@@ -180,17 +175,18 @@ const hasStarted = ({ name, peerUrls }: MemberRecord): boolean =>
 function compareWithRunning(
   running: readonly MemberSituation[],
   sources: readonly RecoverySource[],
-): 'verified' | 'plausible' | 'unreadable' | Doubt {
-  if (running.every(({ state }) => state === 'running')) return 'unreadable'
-  const revision = Math.max(...running.flatMap(({ revision }) => revision ?? []))
-  if (sources.some((source) => verifiedRevisionOf(source) > revision)) return 'lacksWrites'
-  const found = new Set(running.map(({ foundPuts }) => foundPuts))
-  if (found.has('last')) return 'verified'
-  if (found.has('missing')) return 'lacksWrites'
-  if (found.has('earlier')) return 'plausible'
-  if (found.has('unreadable')) return 'unreadable'
-  return found.has('none') ? 'unverified' : 'plausible'
+): FoundPuts {
+  const revisions = running.flatMap(({ revision }) => revision ?? [])
+  const isBehind = sources.some((source) => verifiedRevisionOf(source) > Math.max(...revisions))
+  if (revisions.length > 0 && isBehind) return { kind: 'missing' }
+  const results = running.flatMap(({ foundPuts }) => foundPuts ?? [])
+  if (sources.some((it) => it.kind === 'backup' && it.hasDiverged))
+    results.push({ kind: 'missing' })
+  const [strongest] = evidenceOrder.flatMap((kind) => results.filter((it) => it.kind === kind))
+  return strongest ?? { kind: 'plausible' }
 }
+
+const evidenceOrder = ['last', 'missing', 'absentKey', 'plausible', 'unreadable'] as const
 
 export const isRunning = ({ state }: Pick<MemberSituation, 'state'>): boolean =>
   state === 'serving' || state === 'running'

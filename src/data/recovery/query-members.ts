@@ -8,6 +8,7 @@ import {
   type StatusQueryDeps,
 } from '../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../connection/diagnosis/diagnosis.js'
+import { errorMessage } from '../../platform/error-message.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { MemberRecord } from '../../storage/schema.js'
@@ -15,7 +16,7 @@ import { findPuts } from './find-puts.js'
 import { isRunning, type MemberSituation } from './plan.js'
 import type { ReadMembers } from './read-members.js'
 
-type StoredCluster = Pick<ReadMembers, 'members' | 'local' | 'clusterId' | 'ownSample'>
+type StoredCluster = Pick<ReadMembers, 'members' | 'local' | 'clusterId' | 'ownWrites'>
 
 export interface QueriedCluster {
   readonly members: readonly Omit<MemberSituation, 'data'>[]
@@ -62,11 +63,16 @@ export async function queryCluster(
     const view = [...givenViews, ...advertised].find(
       (it) => it.result?.status.header?.member_id === `${record.id}` && isSuccessor(it, stored),
     )
-    if (view === undefined) return { record, state: stateWithoutStatus(advertised) }
+    if (view === undefined) {
+      const state = stateWithoutStatus(advertised)
+      if (state !== 'running') return { record, state }
+      const problem = errorMessage(advertised.find(({ error }) => isRejection(error))?.error)
+      return { record, state, foundPuts: { kind: 'unreadable', problem } }
+    }
     const revision = Number(view.result?.status.header?.revision ?? 0)
     if (!hasLeader(view)) return { record, state: 'leaderless', revision }
     const { endpoint } = view
-    const found = await findPuts(stored.ownSample, endpoint, depsOf(endpoint))
+    const found = await findPuts(stored.ownWrites, endpoint, depsOf(endpoint))
     // A restored cluster has only the writes of its snapshot, unless the put shows otherwise.
     const id = view.result?.status.header?.cluster_id
     const isRestored = stored.clusterId !== undefined && id !== `${stored.clusterId}`
@@ -74,7 +80,7 @@ export async function queryCluster(
       record,
       state: 'serving',
       revision,
-      foundPuts: isRestored && found !== 'last' ? 'missing' : found,
+      foundPuts: isRestored && found.kind !== 'last' ? { kind: 'missing' } : found,
     }
   }
   const described = await Promise.all(members.map(describe))
@@ -132,10 +138,11 @@ function stateWithoutStatus(views: readonly EndpointView[]): MemberSituation['st
   if (views.some(({ result }) => result !== undefined)) return 'separate'
   const errors = views.map(({ error }) => error)
   if (errors.some((it) => it instanceof LoginTimeoutError && !it.hasLeader)) return 'leaderless'
-  const isRejection = (error: unknown): boolean =>
-    error instanceof EtcdError || error instanceof LoginTimeoutError || isTlsFailure(error)
   return errors.some(isRejection) ? 'running' : 'stopped'
 }
+
+const isRejection = (error: unknown): boolean =>
+  error instanceof EtcdError || error instanceof LoginTimeoutError || isTlsFailure(error)
 
 function isTlsFailure(error: unknown): boolean {
   const problem = findPermanentProblem(error)

@@ -68,6 +68,7 @@ export async function readBackupSources(
         snapshotPath: snapshot && !/^s3:/i.test(path) ? join(path, snapshot.file) : undefined,
         highestRevision: highestRevisionOf(chain),
         relation: relationOf(candidate),
+        hasDiverged: candidate === candidates[0] && candidate.agrees === false,
       }
     })
 }

@@ -7,6 +7,7 @@ import { assessSalvage, type SalvageAssessment, type SalvageDeps } from '../salv
 import { haveOtherHistories, type SampledPut } from '../salvage/sample.js'
 import { SnapshotError } from '../snapshot/errors.js'
 import { isEmptyDataDir } from '../snapshot/wal/member-records.js'
+import type { OwnWrites } from './find-puts.js'
 import {
   isComparable,
   isComplete,
@@ -34,8 +35,12 @@ export interface ReadMembers {
   readonly local: MemberRecord | undefined
   readonly clusterId: bigint | undefined
   readonly sources: readonly MemberSource[]
-  /** Some committed puts of the first directory, in order. */
-  readonly ownSample: readonly SampledPut[]
+  /** The newest writes of the first directory. */
+  readonly ownWrites: OwnWrites
+  /** The names of the copies that have files, but from which no key could be read. */
+  readonly unreadable: readonly string[]
+  /** The names of the copies whose WAL is lost. */
+  readonly withoutWal: readonly string[]
   /** Some committed puts of all directories. */
   readonly sample: readonly SampledPut[]
   /** The directory with the newest log. It is undefined if none has a log. */
@@ -58,6 +63,7 @@ export async function readMembers(
   const readings = [first]
   for (const copy of copies) {
     if (await isEmptyCopy(copy, deps)) continue
+    await requireWal(copy, deps)
     const reading = await read(copy, deps)
     checkSameCluster(reading, readings)
     readings.push(reading)
@@ -91,12 +97,19 @@ export async function readMembers(
     withAttributes(member, lists.flat()),
   )
   const newestLog = newest.assessment.log.lastIndex > 0 ? newest : undefined
+  const { sample, newestKeys } = first.assessment
+  const copiesWhere = (test: (assessment: SalvageAssessment) => boolean): string[] =>
+    usable
+      .slice(1)
+      .flatMap(({ name, path, assessment }) => (test(assessment) ? (name ?? path) : []))
   return {
     members,
     local: ownerOf(first),
     clusterId,
     sources: toSources(usable),
-    ownSample: first.assessment.sample,
+    ownWrites: { lastPut: sample.at(-1), newestKeys },
+    unreadable: copiesWhere(({ hasData }) => !hasData),
+    withoutWal: copiesWhere(({ log }) => log.memberId === undefined && log.lastIndex === 0),
     sample: usable.flatMap(({ assessment }) => assessment.sample),
     newestLog,
   }
@@ -158,6 +171,16 @@ async function isEmptyCopy({ name, path: dir }: MemberDirectory, { files }: Salv
     )
   }
   return isEmptyDataDir(dir, files)
+}
+
+/** The WAL of a member with --wal-dir is easily forgotten, and has its newest writes. */
+async function requireWal({ name, path: dir }: MemberDirectory, { files }: SalvageDeps) {
+  const walDir = path.join(dir, 'member', 'wal')
+  if (await files.exists(walDir)) return
+  throw new WrongDirectoryError(
+    `${walDir} is missing; if ${name} runs with --wal-dir, copy its WAL there, ` +
+      'and if its WAL is lost, create that directory empty',
+  )
 }
 
 function checkSameCluster(

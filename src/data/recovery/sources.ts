@@ -50,6 +50,8 @@ export interface BackupSource {
    *     unknown        it may be of another cluster, or of another history
    */
   readonly relation: 'sameHistory' | 'otherHistory' | 'unknown'
+  /** Whether it is the newest history, and has other writes than the members. */
+  readonly hasDiverged: boolean
 }
 
 export type RecoverySource = MemberSource | BackupSource

@@ -24,7 +24,7 @@ import { gatherEvidence } from './gather-evidence.js'
 import type { MemberCluster } from './log/cluster.js'
 import { recoverFile, recoverMember } from './recover.js'
 import { isExact, type SalvageReport } from './report.js'
-import { type SampledPut, samplePuts } from './sample.js'
+import { findNewestKeys, type SampledPut, type StoredKey, samplePuts } from './sample.js'
 import { readStoredMembers } from './settings/stored-members.js'
 import { checkPaths, type SalvageSource } from './source-paths.js'
 import { makeRestorable, writeRecovery } from './write-snapshot.js'
@@ -78,6 +78,7 @@ export interface SalvageAssessment
   readonly appliedIndex: number
   /** Some of the puts that are known to be committed, in order. */
   readonly sample: readonly SampledPut[]
+  readonly newestKeys: readonly StoredKey[]
   readonly log: {
     readonly clusterId: bigint | undefined
     readonly memberId: bigint | undefined
@@ -98,10 +99,12 @@ export async function assessSalvage(
   return withRecovery(job, { ...deps, files: cancelable(deps) }, async (result) => {
     const { recovery, cluster, uncommittedCount } = result
     const { revision, keyCount, losses, appliedIndex } = recovery
-    const sample = await samplePuts(recovery, revision - uncommittedCount, result.evidence.store)
+    const committedRevision = revision - uncommittedCount
+    const sample = await samplePuts(recovery, committedRevision, result.evidence.store)
+    const newestKeys = await findNewestKeys(recovery, committedRevision, result.evidence.store)
     const { clusterId, memberId, lastTerm, log } = result.evidence.survey
     const position = { clusterId, memberId, lastTerm, lastIndex: log.lastIndex, uncommittedCount }
-    const state = { revision, keyCount, losses, appliedIndex, sample }
+    const state = { revision, keyCount, losses, appliedIndex, sample, newestKeys }
     return { ...state, cluster, hasData: hasData(recovery), log: position }
   })
 }

@@ -56,7 +56,7 @@ describe('the plan', () => {
 
   test('does not replace a member that has committed writes which the others lack', () => {
     const others = [2, 3].map((number) => member(number, 'serving', { revision: 40 }))
-    expect(plan(others)).toMatchObject({ kind: 'restoreCluster', doubt: 'lacksWrites' })
+    expect(plan(others)).toMatchObject({ kind: 'restoreCluster', doubt: { kind: 'missing' } })
     expect(plan(others, [files('m1', 100, [], { uncommittedCount: 60 })]).kind).toBe(
       'replaceMember',
     )
@@ -64,17 +64,22 @@ describe('the plan', () => {
   })
 
   test.for([
-    ['last', 'unreadable', { kind: 'replaceMember', isVerified: true }],
-    ['earlier', 'none', { kind: 'replaceMember', isVerified: false }],
-    [undefined, undefined, { kind: 'replaceMember', isVerified: false }],
-    ['missing', 'none', { kind: 'restoreCluster', doubt: 'lacksWrites' }],
-    ['none', 'none', { kind: 'restoreCluster', doubt: 'unverified' }],
-    ['unreadable', 'none', { kind: 'queryAgain' }],
+    ['last', 'missing', { kind: 'replaceMember', isVerified: true }],
+    ['plausible', 'unreadable', { kind: 'replaceMember', isVerified: false }],
+    ['missing', 'absentKey', { kind: 'restoreCluster', doubt: { kind: 'missing' } }],
+    ['absentKey', 'plausible', { kind: 'restoreCluster', doubt: { kind: 'absentKey' } }],
+    ['unreadable', 'unreadable', { kind: 'queryAgain' }],
   ] as const)('depends on the puts that the others have: %s and %s', ([m2, m3, expected]) => {
-    const others = [m2, m3].map((foundPuts, index) =>
-      member(index + 2, 'serving', { revision: 500, foundPuts }),
+    const others = [m2, m3].map((kind, index) =>
+      member(index + 2, 'serving', { revision: 500, foundPuts: { kind } }),
     )
     expect(plan(others)).toMatchObject(expected)
+  })
+
+  test('doubts a quorum whose backup has other writes than this member', () => {
+    const others = [2, 3].map((number) => member(number, 'serving', { revision: 500 }))
+    const sources = [backup(500, { relation: 'otherHistory', hasDiverged: true }), files('m1', 100)]
+    expect(plan(others, sources)).toMatchObject({ doubt: { kind: 'missing' } })
   })
 
   test('compares the data of a learner', () => {
@@ -94,14 +99,18 @@ describe('the plan', () => {
   })
 
   test('does not prefer a backup that may have the history of an empty cluster', () => {
-    const others = [2, 3].map((n) => member(n, 'serving', { revision: 500, foundPuts: 'missing' }))
+    const others = [2, 3].map((n) =>
+      member(n, 'serving', { revision: 500, foundPuts: { kind: 'missing' } }),
+    )
     expect(plan(others, [backup(500), files('m1', 100)])).toMatchObject({
       sources: [{ source: { name: 'm1' } }, { lostRevisions: undefined }],
     })
   })
 
   test('prefers an earlier history of a backup whose newest one is that of an empty cluster', () => {
-    const others = [2, 3].map((n) => member(n, 'serving', { revision: 500, foundPuts: 'missing' }))
+    const others = [2, 3].map((n) =>
+      member(n, 'serving', { revision: 500, foundPuts: { kind: 'missing' } }),
+    )
     const sources = [backup(500, { relation: 'otherHistory' }), backup(120), files('m1', 100)]
     expect(plan(others, sources)).toMatchObject({
       sources: [120, 100, 500].map((revision) => ({ source: { revision } })),
@@ -109,7 +118,9 @@ describe('the plan', () => {
   })
 
   test('decides nothing if the others refuse this client', () => {
-    expect(plan([member(2, 'running'), member(3, 'running')]).kind).toBe('queryAgain')
+    const foundPuts = { kind: 'unreadable', problem: 'denied' }
+    const others = [2, 3].map((number) => member(number, 'running', { foundPuts }))
+    expect(plan(others)).toEqual({ kind: 'queryAgain', problem: 'denied' })
   })
 
   test('restores nothing while the data of a member has not been compared', () => {

@@ -76,20 +76,23 @@ async function checkOtherMembers(
   const isPlanned = integrity.some(({ remedy }) => remedy !== undefined)
   if (isPlanned || !(isRequested || hasClusterFlag(ctx))) return []
   const { plan, steps } = await planMemberRecovery(ctx, paths)
-  const failure = { step: 'members', result: 'failure', remedy: steps } as const
+  const failure = (problem: string, seen: string): FileFinding[] => [
+    { step: 'members', result: 'failure', problem, seen, remedy: steps },
+  ]
   if (plan.kind === 'replaceMember') {
     const seen = 'the other members have a quorum, so nothing needs a recovery; start this member'
-    return isRequested ? [okFileFinding('members', seen)] : []
+    return [okFileFinding('members', seen)]
   }
-  const doubt = plan.kind === 'queryAgain' ? 'unverified' : plan.doubt
-  if (doubt === 'lacksWrites') {
-    const seen = 'the running members lack writes of this member; do not start it with these files'
-    return [{ ...failure, problem: 'otherHistory', seen }]
+  if (plan.kind === 'queryAgain')
+    return failure('notCompared', 'this member could not be compared with the running ones')
+  if (plan.doubt !== undefined) {
+    const seen = 'the running members may have another history, so do not start this one yet'
+    return failure('otherHistory', seen)
   }
-  if (isRequested)
-    return [{ ...failure, problem: 'noQuorum', seen: 'the cluster needs a recovery' }]
-  const seen = 'whether the running members have the writes of this member could not be verified'
-  return doubt === undefined ? [] : [{ ...okFileFinding('members', seen), isIncomplete: true }]
+  if (isRequested) return failure('noQuorum', 'the cluster needs a recovery')
+  const seen = 'no quorum of other members responds, so this member was not compared with them'
+  const hasOthers = plan.kind === 'collectMembers'
+  return hasOthers ? [{ ...okFileFinding('members', seen), isIncomplete: true }] : []
 }
 
 /** The environment and the current context do not count, so that a check of files stays offline. */

@@ -19,6 +19,7 @@ import {
   formatSuggestedCommand,
   type SuggestedArg,
 } from '../../framework/hints/suggested-command.js'
+import { displayText } from '../../output/display-text.js'
 import { dirArgs, formatRestores, hasSeparateWal } from '../snapshot/restore-steps.js'
 import { formatRanges } from '../snapshot/revision-ranges.js'
 import type { CheckedPaths } from './checked-paths.js'
@@ -29,7 +30,10 @@ interface PlanFacts extends Pick<QueriedCluster, 'hasGivenEndpoint' | 'hasLiveEn
   readonly situation: RecoverySituation
   /** Where the snapshot is saved. */
   readonly outputDir: string
-  readonly backupProblem: string | undefined
+  /** Lines about the sources that could not be used. */
+  readonly problems: readonly string[]
+  /** The names of the other members whose WAL is lost. */
+  readonly withoutWal: readonly string[]
 }
 
 type PlanOf<Kind> = Extract<RecoveryPlan, { kind: Kind }>
@@ -39,7 +43,7 @@ export function formatPlan(plan: RecoveryPlan, facts: PlanFacts): string {
     case 'replaceMember':
       return formatReplacement(plan, facts).join('\n')
     case 'queryAgain':
-      return formatQuery(facts).join('\n')
+      return formatQuery(plan, facts).join('\n')
     case 'collectMembers':
       return formatCollection(plan, facts).join('\n')
     case 'restoreCluster':
@@ -55,8 +59,10 @@ function formatReplacement(plan: PlanOf<'replaceMember'>, facts: PlanFacts): str
   const running = runningOf(facts)
   return [
     `the cluster runs on ${listMembers(running)}${isVerified ? ', so no write is lost' : ''}`,
-    `replace this member${member ? '' : ', with NAME set to its name'}; ` +
-      'the command keeps its old files, and prints how to start it:',
+    member?.name === '' && member.peerUrls.length > 0
+      ? 'this member has not started since it was added; start it as printed then, or add it again:'
+      : `replace this member${member ? '' : ', with NAME set to its name'}; ` +
+        'the command keeps its old files, and prints how to start it:',
     `  ${formatAtRunning(replaceArgs(member, facts.paths), facts)}`,
   ]
 }
@@ -70,12 +76,11 @@ export const replaceArgs = (
   ...dirArgs(path.resolve(dataDir), walDir && path.resolve(walDir)),
 ]
 
-function formatQuery(facts: PlanFacts): string[] {
+function formatQuery({ problem }: PlanOf<'queryAgain'>, facts: PlanFacts): string[] {
   const running = runningOf(facts)
   return [
-    `${listMembers(running)} respond, but their keys could not be read, so the cluster may have ` +
-      'started again without its data',
-    'run this command again, with --user or with --cacert, --cert and --key if they are needed:',
+    `${listMembers(running)} respond, but their keys could not be read (${problem})`,
+    'correct or add --user, or --cacert, --cert and --key, if that is the cause, and then run:',
     `  ${formatAtRunning(doctorArgs(facts.paths), facts)}`,
   ]
 }
@@ -92,21 +97,18 @@ export const doctorArgs = ({
   ...lost.flatMap((name) => ['--lost', name]),
 ]
 
-const doubtTexts: Record<Doubt, string> = {
-  lacksWrites:
-    'may lack writes that this member has, because it was restored, or has started again ' +
-    'without its data',
-  unverified:
-    'no write of this member was found there; the cluster has either overwritten and compacted ' +
-    'them, or started again without its data',
-}
+const describeDoubt = (doubt: Doubt): string =>
+  doubt.kind === 'missing'
+    ? 'may lack writes that this member has, because it was restored, or has lost data'
+    : `lacks or has created again ${doubt.count} of this member's newest keys, such as ` +
+      `${displayText(doubt.key)}; either clients have deleted them, or the cluster has lost data`
 
 /** Only the operator can know which of two histories is the right one. */
 function formatDoubt(doubt: Doubt | undefined, facts: PlanFacts): string[] {
   if (doubt === undefined) return []
   const running = runningOf(facts)
   return [
-    `the cluster runs on ${listMembers(running)}, but ${doubtTexts[doubt]}`,
+    `the cluster runs on ${listMembers(running)}, but ${describeDoubt(doubt)}`,
     'if the running cluster has the right keys, replace this member:',
     `  ${formatAtRunning(replaceArgs(facts.situation.local, facts.paths), facts)}`,
     'otherwise, follow these steps, which discard what the cluster has written since',
@@ -165,7 +167,7 @@ const describeState = ({ record, state }: RecoverySituation['members'][number]):
 
 function formatRestore(plan: PlanOf<'restoreCluster'>, facts: PlanFacts): string[] {
   const { sources, cluster, doubt } = plan
-  const { ctx, paths, situation, outputDir, backupProblem } = facts
+  const { ctx, paths, situation, outputDir, problems, withoutWal } = facts
   const [best] = sources
   const target = path.join(outputDir, `recovery-${stampOf(situation)}.db`)
   const file = best ? target : { variable: 'SNAPSHOT' }
@@ -179,9 +181,7 @@ function formatRestore(plan: PlanOf<'restoreCluster'>, facts: PlanFacts): string
     ...formatDoubt(doubt, facts),
     ...(situation.members.length === 0 ? unknownClusterLines : []),
     describeChoice(sources),
-    ...[...sources.map(describeSource), ...(backupProblem ? [backupProblem] : [])].map(
-      (line) => `- ${line}`,
-    ),
+    ...[...sources.map(describeSource), ...problems].map((line) => `- ${line}`),
     ...numbered([
       [`stop etcd on ${members ? listMembers(stopped) : all}, so that it is not restarted`],
       best ? formatSave(best.source, target, ctx) : ['set SNAPSHOT to a snapshot of this cluster'],
@@ -189,7 +189,7 @@ function formatRestore(plan: PlanOf<'restoreCluster'>, facts: PlanFacts): string
         isAlone
           ? 'restore it, which keeps the old files:'
           : 'copy the file to every member, and restore each from it, which keeps the old files',
-        ...formatRestores({ file, cluster, local }, ctx),
+        ...formatRestores({ file, cluster, local, withoutWal }, ctx),
       ],
       [`start etcd on ${all}, with the usual flags`],
       ...(canCheck

@@ -71,7 +71,11 @@ export async function planMemberRecovery(
     situation,
     ...endpoints,
     outputDir: await chooseOutputDir(ctx, paths),
-    backupProblem: backup.problem,
+    problems: [
+      ...stored.unreadable.map((name) => `the files of ${name}: no key could be read from them`),
+      ...(backup.problem === undefined ? [] : [backup.problem]),
+    ],
+    withoutWal: stored.withoutWal,
   })
   return { plan, steps }
 }

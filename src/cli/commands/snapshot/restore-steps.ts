@@ -19,10 +19,13 @@ interface Restore {
   readonly file: SuggestedArg
   readonly cluster: NewCluster
   readonly local: LocalMember | undefined
+  /** The names of the other members for which the operator has confirmed that the WAL is lost. */
+  readonly withoutWal?: readonly string[]
 }
 
 /** Returns lines that say where each command runs, each followed by its indented command. */
-export function formatRestores({ file, cluster, local }: Restore, ctx: ClusterSettings): string[] {
+export function formatRestores(restore: Restore, ctx: ClusterSettings): string[] {
+  const { file, cluster, local, withoutWal = [] } = restore
   const { members, token, startRevision } = cluster
   const isInBucket = typeof file === 'string' && /^s3:/i.test(file)
   const format = (source: SuggestedArg, args: readonly SuggestedArg[]): string => {
@@ -52,7 +55,9 @@ export function formatRestores({ file, cluster, local }: Restore, ctx: ClusterSe
     const args = memberArgs(member, members)
     if (local === undefined || member.id !== local.id) {
       const where = `on ${member.name}, with ${variables} set as in its etcd flags:`
-      return [where, format(copy, [...otherDirs, ...args])]
+      const confirmsLoss = !hasWalDir && withoutWal.includes(member.name)
+      const lostWal = ['--wal-dir', { variable: 'DATA_DIR', between: ['', '/member/wal'] }]
+      return [where, format(copy, [...otherDirs, ...(confirmsLoss ? lostWal : []), ...args])]
     }
     const walDir = local.walDir && path.resolve(local.walDir)
     const command = format(file, [...dirArgs(path.resolve(local.path), walDir), ...args])

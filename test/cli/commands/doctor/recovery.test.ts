@@ -1,10 +1,10 @@
 // Tests the recovery that `doctor --from` plans from the directories of several members.
 // test/simulation/recovery/ follows such plans on a real etcd.
-import { mkdir, rm } from 'node:fs/promises'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { createMember, grant, type Member, put, puts } from '../../../data/salvage/member.js'
+import { createMember, del, grant, type Member, put, puts } from '../../../data/salvage/member.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { lastLine, run } from '../../framework/run.js'
 
@@ -101,6 +101,7 @@ const putAt = (revision: number) => ({
 })
 
 const lastPut = putAt(9)
+const updated = { ...putAt(400), create_revision: '9' }
 
 /** Returns connections to members with a leader, whose range requests get these responses. */
 const serving =
@@ -131,9 +132,19 @@ test.for([
     ['compacted', [{ mod_revision: '4' }]],
     'but may lack writes',
   ],
-  ['an earlier put after a compaction', ['compacted', [], [putAt(2)]], 'runs on m2 and m3\n'],
-  ['no such key after a compaction', ['compacted'], 'no write of this member was found there'],
-  ['lost their responses', ['lost'], 'their keys could not be read'],
+  ['overwritten it and compacted', ['compacted', [updated], [putAt(8)]], 'runs on m2 and m3\n'],
+  [
+    'only an earlier key after a compaction',
+    ['compacted', [], [putAt(8)]],
+    'newest keys, such as k9',
+  ],
+  [
+    'created that key at another revision',
+    ['compacted', [{ ...updated, create_revision: '40' }], [putAt(8)]],
+    'newest keys, such as k9',
+  ],
+  ['lost the keys', ['compacted', [{ ...updated, create_revision: '2' }]], 'such as k8'],
+  ['lost their responses', ['lost'], 'keys could not be read (etcdserver: request timed out'],
 ] as const)('the running members have %s', async ([, responses, expected]) => {
   const { dir } = await damaged(9)
   const { stdout } = await run(['doctor', '--from', dir], { connection: serving(responses) })
@@ -151,6 +162,37 @@ test.for([
   expect(`${stdout}`.includes('restore the cluster from the files of m1')).toBe(code === 1)
   const env = { ETCDCTL_ENDPOINTS: '127.0.0.1:2' }
   expect(await run(args, { ...options, env })).toMatchObject({ code: 0, dialled: [] })
+})
+
+test.for([
+  ['was deleted', [put('lock', ''), del('lock')]],
+  ['has a lease', [grant(7), put('lock', '', '7')]],
+] as const)('a newer key that %s need not be in the cluster', async ([, requests]) => {
+  const { dir } = await createMember([...puts(9), ...requests], { voters: 3 })
+  const args = ['doctor', '--from', dir, '--endpoints=127.0.0.1:2']
+  const { code, stdout } = await run(args, { connection: serving(['compacted', [lastPut]]) })
+  expect([code, `${stdout}`]).toEqual([0, expect.stringContaining('start this member')])
+})
+
+test.for([
+  ['otherHistory', ['compacted']],
+  ['notCompared', ['lost']],
+] as const)('an intact member that is not verified fails with %s', async ([problem, responses]) => {
+  const args = ['doctor', '--from', (await voter(0, 9)).dir, '--endpoints=127.0.0.1:2', '-w=json']
+  const { code, stdout } = await run(args, { connection: serving(responses) })
+  expect([code, `${stdout}`]).toEqual([1, expect.stringContaining(`"${problem}"`)])
+})
+
+test('a copy without its WAL is refused until the loss is confirmed', async () => {
+  const [member, other] = [await voter(0, 9), await voter(1, 20)]
+  for (const file of [other.db, `${other.dir}/member/wal`]) await rm(file, { recursive: true })
+  await writeFile(other.db, 'damaged')
+  const flags = [copy('m2', other), '--lost=m3']
+  expect(lastLine(await runDoctor(member, ...flags))).toContain('if m2 runs with --wal-dir')
+  await mkdir(`${other.dir}/member/wal`)
+  const { steps } = await runDoctor(member, ...flags)
+  expect(steps).toContain('the files of m2: no key could be read')
+  expect(steps).toMatch(/--wal-dir \S*DATA_DIR\S*\/member\/wal\S* --name m2/)
 })
 
 test('a command for the running members does not name only the failed one', async () => {
