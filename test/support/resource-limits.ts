@@ -223,7 +223,10 @@ async function exhaustDisk(subject: Subject, dir: string): Promise<void> {
   await writeFile(filler, Buffer.alloc(0.8 * diskBytes))
   const fill = () =>
     appendFile(filler, Buffer.alloc(diskBytes)).catch((error) => assert(isDiskFullError(error)))
-  const isFull = async () => (await subject.healthReason()) === 'DISK FULL'
+  const isReported = async () => (await subject.healthReason()) === 'DISK FULL'
+  // A checkpoint may report the full disk while the WAL still has space.
+  const isFull = async () =>
+    (await isReported()) && subject.server.log.some((line) => line.includes('left for the WAL'))
   // The last block of the WAL may still hold the records of an election, so the server is restarted
   // until it does not.
   for (let writers = concurrentWrites; !(await isFull()); writers = 1) {
@@ -242,7 +245,7 @@ async function exhaustDisk(subject: Subject, dir: string): Promise<void> {
   assert.equal(refusal, 'etcdserver: no space left on the disk of this member')
   await subject.checkCommands(/the disk of .* is full/)
   await rm(filler)
-  await eventually('the disk has space', async () => !(await isFull()) || undefined)
+  await eventually('the disk has space', async () => !(await isReported()) || undefined)
 }
 
 /** Opens connections until the server refuses one, and returns a function that closes them. */
