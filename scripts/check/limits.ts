@@ -43,6 +43,7 @@ const scenariosByName = {
     scenarios.startWithTooSmallHeap({ heapMb: 64, keyBytes: 1000 }),
   'remedy for a heap full of short keys': () => scenarios.followMemoryRemedy(10),
   'remedy for a heap full of long keys': () => scenarios.followMemoryRemedy(10_000),
+  'large calls that wait in the JSON gateway': scenarios.holdLargeGatewayCalls,
   'full database disk beside a separate WAL': scenarios.fillDatabaseDisk,
 }
 for (const [name, run] of runsScenarios ? Object.entries(scenariosByName) : []) {

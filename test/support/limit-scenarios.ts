@@ -128,3 +128,16 @@ export async function fillDatabaseDisk(): Promise<void> {
   await rm(filler)
   await eventually('writes are accepted', put)
 }
+
+/** Gateway calls that wait, here for a lock, do not keep their JSON on the heap. */
+export async function holdLargeGatewayCalls(): Promise<void> {
+  await using temporary = await createTemporaryDir()
+  await using server = await start(`${temporary.dir}/data`, 64)
+  await using client = new TokenClient(server.port)
+  for (let ID = 1; ID <= 100; ID++) {
+    await client.call('LeaseGrant', { ID: String(ID), TTL: '9000' })
+    const body = JSON.stringify({ name: 'bG9jaw==', lease: ID, unknownField: 'x'.repeat(1e6) })
+    fetch(`http://${server.endpoint}/v3/lock/lock`, { method: 'POST', body }).catch(() => {})
+    await eventually('the call waits', async () => (await countKeys(server)) === ID || undefined)
+  }
+}

@@ -129,8 +129,8 @@ function encodeRequest({ method, messageBytesMax }: CallContext, value: Json = n
 async function runUnary(context: CallContext): Promise<void> {
   const { method, call, values, respond } = context
   const { path, schema, handler } = method
-  const { value } = await values.next()
-  const request = encodeRequest(context, value)
+  // A variable here would keep the parsed JSON on the heap for as long as the call waits.
+  const request = await values.next().then(({ value }) => encodeRequest(context, value))
   if (handler.kind !== 'unary') throw new Error(`${path} is not unary`)
   await respond(decodeToJson(schema.response, await handler.handle(request, call)))
 }
