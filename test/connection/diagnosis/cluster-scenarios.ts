@@ -322,6 +322,11 @@ export const clusterScenarios: readonly Scenario[] = [
         await eventually('a write', () =>
           withMember({ endpoint }, ({ kv }) => kv.put({ key: Buffer.from('again') })),
         )
+        // The database file is written after the log, and the disk counts as full until then.
+        await eventually('a status without errors', async () => {
+          const { errors } = await withMember({ endpoint }, (it) => it.maintenance.status())
+          return errors.length === 0 || undefined
+        })
         return undefined
       }
       return { flags: endpointFlags(endpoint), fixManually: byHand }
