@@ -289,6 +289,11 @@ export interface KeepAliveOptions {
    * determines when the lease counts as lost, instead of `ttlSeconds`. Each renewal extends it.
    */
   life?: LeaseExpiry | undefined
+  /**
+   * How long the server has to confirm the lease after the wall clock has jumped past its TTL, as
+   * it does when the machine sleeps. It does not apply with `life`. Default: one second.
+   */
+  confirmationTimeoutMs?: number | undefined
   /** Called with the error of each renewal that failed and will be retried. */
   onError?: ((error: unknown) => void) | undefined
 }

@@ -7,82 +7,133 @@
 //     |--------------|---------------------|-------------------------> time
 //     |<----- 10 s that the client relies on ----->|
 //                    |<------- 10 s that the server counts ------>|
+//
+// The monotonic clock stops while the machine sleeps, and the wall clock can be set. A forward jump
+// of the wall clock may therefore be time that the server has counted, and only the server knows.
+//
+//   the TTL has passed              the lease is
+//   by neither clock                held
+//   only if forward jumps count     unconfirmed: held again after a renewal that was sent since the
+//                                   jump, and over one second after the jump was detected
+//   by the monotonic clock          over
 import type { Clock, Timer } from '../platform/clock.js'
+import { ClockJumps, type ClockReading, readClocks } from './clock-jumps.js'
 
-/**
- * A reading of both the monotonic and the wall clock. Both are needed because the monotonic clock
- * stops while the machine sleeps.
- */
-export interface ClockReading {
-  readonly now: number
-  readonly wall: number
+const defaultConfirmationTimeoutMs = 1000
+
+interface LeaseExpiryOptions {
+  /** When the request that started the TTL was sent. Default: now. */
+  readonly sentAt?: ClockReading
+  /** How long after a jump the lease may be unconfirmed. */
+  readonly confirmationTimeoutMs?: number | undefined
 }
-
-export const readClocks = (clock: Clock): ClockReading => ({ now: clock.now(), wall: clock.wall() })
 
 export class LeaseExpiry {
   readonly #clock: Clock
+  readonly #jumps: ClockJumps
+  readonly #confirmationTimeoutMs: number
   readonly #expiredController = new AbortController()
+  readonly #unsubscribe: () => void
+  /** The callbacks of `confirm` that wait for the next renewal or the end. */
+  readonly #waiters: (() => void)[] = []
   #ttlStart: ClockReading
   #ttlMs: number
   #timer: Timer | undefined
 
-  constructor(clock: Clock, ttlMs: number, from: ClockReading = readClocks(clock)) {
+  constructor(clock: Clock, ttlMs: number, options: LeaseExpiryOptions = {}) {
     this.#clock = clock
-    this.#ttlStart = from
+    this.#jumps = ClockJumps.of(clock)
+    this.#confirmationTimeoutMs = options.confirmationTimeoutMs ?? defaultConfirmationTimeoutMs
+    this.#ttlStart = options.sentAt ?? readClocks(clock)
     this.#ttlMs = ttlMs
+    this.#unsubscribe = this.#jumps.subscribe(() => this.#check())
     this.#scheduleTimer()
   }
 
   /**
-   * Aborted when the lease may have expired. It depends on a timer, which can fire late, so
-   * `isOver` may detect the expiry earlier.
+   * Aborted when the lease is over. It depends on a timer, which can fire late, so `isOver` may
+   * detect that earlier.
    */
   get signal(): AbortSignal {
     return this.#expiredController.signal
   }
 
-  /**
-   * Whether the lease may have expired. It reads the clock instead of relying on the timer, because
-   * other callbacks can run before the timer after the process was suspended.
-   */
-  get isOver(): boolean {
-    if (this.hasTtlElapsed) this.end()
-    return this.#expiredController.signal.aborted
+  /** The `Clock.now()` at which the TTL passes by the monotonic clock. */
+  get expiresAtMs(): number {
+    return this.#ttlStart.now + this.#ttlMs
   }
 
-  /** Whether a full TTL has passed without a renewal. A lease can be over before that. */
+  /**
+   * Whether the lease has been given up for good. It reads the clock instead of relying on the
+   * timer, because other callbacks can run before the timer after the process was suspended.
+   */
+  get isOver(): boolean {
+    if (this.#remainingMs() <= 0) this.end()
+    return this.signal.aborted
+  }
+
+  /** Whether the lease has expired if the machine slept, and no renewal has ruled that out yet. */
+  get isUnconfirmed(): boolean {
+    return this.hasTtlElapsed && !this.isOver
+  }
+
+  /** Whether a full TTL may have passed without a renewal. A lease can be over before that. */
   get hasTtlElapsed(): boolean {
-    return this.#remainingMs() <= 0
+    const reading = this.#jumps.read()
+    return reading.now >= this.#earliestExpiryMs(reading)
+  }
+
+  /** Waits while the lease is unconfirmed, and resolves with whether it is held. */
+  async confirm(): Promise<boolean> {
+    while (this.isUnconfirmed) await new Promise<void>((wake) => this.#waiters.push(wake))
+    return !this.isOver
   }
 
   /**
    * Extends the lease after a successful renewal that was sent at `sentAt`. It has no effect once
-   * the lease has expired.
+   * the lease is over.
    */
   renew(ttlMs: number, sentAt: ClockReading): void {
     if (this.isOver) return
     this.#ttlStart = sentAt
     this.#ttlMs = ttlMs
     this.#scheduleTimer()
+    this.#wakeWaiters()
   }
 
   /** Treats the lease as expired from now on, and aborts `signal`. */
   end(): void {
     this.#timer?.cancel()
+    this.#unsubscribe()
     this.#expiredController.abort()
+    this.#wakeWaiters()
+  }
+
+  /** Returns the `Clock.now()` at which the TTL passes if every forward jump was a sleep. */
+  #earliestExpiryMs({ jumpedMs }: ClockReading): number {
+    return this.expiresAtMs - (jumpedMs - this.#ttlStart.jumpedMs)
   }
 
   #remainingMs(): number {
-    const { now, wall } = readClocks(this.#clock)
-    return this.#ttlMs - Math.max(now - this.#ttlStart.now, wall - this.#ttlStart.wall)
+    const reading = this.#jumps.read()
+    const confirmByMs = this.#jumps.lastForwardAtMs + this.#confirmationTimeoutMs
+    const earliestMs = this.#earliestExpiryMs(reading)
+    // Without a jump since the renewal, there is nothing to confirm.
+    const endMs = earliestMs < this.expiresAtMs ? Math.max(earliestMs, confirmByMs) : earliestMs
+    return Math.min(endMs, this.expiresAtMs) - reading.now
+  }
+
+  #check(): void {
+    if (!this.isOver) this.#scheduleTimer()
   }
 
   #scheduleTimer(): void {
     this.#timer?.cancel()
-    this.#timer = this.#clock.after(Math.max(0, this.#remainingMs()), () => {
-      if (!this.isOver) this.#scheduleTimer()
-    })
+    this.#timer = this.#clock.after(Math.max(0, this.#remainingMs()), () => this.#check())
+  }
+
+  #wakeWaiters(): void {
+    for (const wake of this.#waiters.splice(0)) wake()
   }
 }
 

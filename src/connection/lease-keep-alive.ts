@@ -1,8 +1,8 @@
 // This module keeps leases alive. It renews a lease immediately and then every third of its TTL, on
 // the shared streams of a `RenewalQueue`. A renewal that gets no response in time is retried on
-// another member, if there is one. The lease counts as lost when a response has no TTL left, or
-// when the last successful renewal was sent a full TTL ago, since the server may then have expired
-// it. For example, with a TTL of 60 s:
+// another member, if there is one. A jump of the wall clock causes a renewal at once, because the
+// machine may have slept. The lease counts as lost when a response has no TTL left, or when its
+// `LeaseExpiry` is over. For example, with a TTL of 60 s:
 //
 //   time   event
 //    0 s   a renewal succeeds
@@ -13,9 +13,11 @@ import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../protocol/etcd/
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions, Calls } from './calls.js'
+import { ClockJumps, type ClockReading } from './clock-jumps.js'
 import type { KeepAliveOptions } from './connection.js'
 import { isTokenInvalid } from './errors.js'
 import { LeaseExpiry } from './lease-expiry.js'
+import { LinkedAbortController } from './linked-abort.js'
 import {
   isRenewalDenied,
   keepAlivePath,
@@ -75,27 +77,44 @@ export class LeaseKeeper {
    */
   async *keepAlive(
     leaseId: string,
-    { signal, ttlSeconds, life, onError }: Omit<KeepAliveOptions, 'once' | 'deadlineMs'>,
+    options: Omit<KeepAliveOptions, 'once' | 'deadlineMs'>,
   ): AsyncGenerator<LeaseKeepAliveResponse, void, undefined> {
+    const { signal, ttlSeconds, life, confirmationTimeoutMs, onError } = options
     const { calls, dialTimeoutMs } = this.#deps
     const { clock } = calls
     // The check may take longer than the timeout of the first response, so it comes first.
     if (life === undefined) await checkToken(calls, signal)
     const firstResponseMs = dialTimeoutMs > 0 ? dialTimeoutMs + 1000 : defaultFirstResponseMs
     let ttlMs = ttlSeconds === undefined ? firstResponseMs : ttlSeconds * 1000
-    const expiry = life ?? new LeaseExpiry(clock, ttlMs)
+    const expiry = life ?? new LeaseExpiry(clock, ttlMs, { confirmationTimeoutMs })
     const controller = calls.createController(expiry.signal, signal)
     const stopSignal = controller.signal
     let queue = this.#queue
     let earliestRetryAtMs = clock.now() + retryIntervalMs(ttlMs)
     let tokenError: unknown
+    const jumps = ClockJumps.of(clock)
+    /** Cancels the current request or the delay after it, so that the next renewal is sent. */
+    let round: AbortController | undefined
+    /** When the renewal that has no response yet was requested. */
+    let pendingSince: ClockReading | undefined
+    const unsubscribe = jumps.subscribe(() => {
+      // A pending renewal is replaced only if its response may not confirm the lease.
+      const isOutdated = pendingSince?.jumpedMs !== jumps.read().jumpedMs && expiry.isUnconfirmed
+      if (pendingSince === undefined || isOutdated) round?.abort()
+    })
     this.#leaseCount++
     try {
       while (!expiry.isOver && !stopSignal.aborted) {
         let nextAtMs: number
+        round?.abort()
+        round = new LinkedAbortController(stopSignal)
+        const start = jumps.read()
         try {
-          const options = { signal: stopSignal, timeoutMs: renewalTimeoutMs(ttlMs) }
-          const { response, sentAt } = await queue.renew(leaseId, options)
+          const renewal = { signal: round.signal, timeoutMs: renewalTimeoutMs(ttlMs) }
+          pendingSince = start
+          const { response, sentAt } = await queue.renew(leaseId, renewal).finally(() => {
+            pendingSince = undefined
+          })
           tokenError = undefined
           ttlMs = Number(response.TTL) * 1000
           if (ttlMs <= 0) return
@@ -105,9 +124,9 @@ export class LeaseKeeper {
           // Schedule from the time of the request, so that a slow consumer does not delay the next
           // renewal.
           nextAtMs = sentAt.now + ttlMs / 3
-          yield response
+          if (!expiry.isUnconfirmed) yield response
         } catch (error) {
-          if (stopSignal.aborted) break
+          if (round.signal.aborted) continue
           // Retry after any RPC error (no leader, no server, an invalid token), since it may clear
           // before the lease expires.
           if (!(error instanceof RpcError)) throw error
@@ -119,10 +138,12 @@ export class LeaseKeeper {
           earliestRetryAtMs = nextAtMs + retryIntervalMs(ttlMs)
         }
         const delayMs = nextAtMs - clock.now()
-        if (delayMs > 0) await pause({ clock }, delayMs, { signal: stopSignal }).catch(() => {})
+        if (delayMs > 0 && jumps.read().jumpCount === start.jumpCount)
+          await pause({ clock }, delayMs, { signal: round.signal }).catch(() => {})
       }
       if (tokenError !== undefined && expiry.hasTtlElapsed) throw tokenError
     } finally {
+      unsubscribe()
       expiry.end()
       controller.abort()
       if (--this.#leaseCount === 0) {

@@ -13,7 +13,7 @@ import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../protocol/etcd/
 import { etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallStream, Calls } from './calls.js'
-import { type ClockReading, readClocks } from './lease-expiry.js'
+import { type ClockReading, readClocks } from './clock-jumps.js'
 
 export const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
 

@@ -1,9 +1,10 @@
 // Tests how long a lease is considered alive, using fake clocks. One of the clocks never fires its
 // timers, which simulates a pause of the whole process.
 import { describe, expect, test } from 'vitest'
+import { readClocks } from '../../src/connection/clock-jumps.js'
 import { openSession } from '../../src/connection/concurrency/session.js'
 import type { Connection } from '../../src/connection/connect.js'
-import { LeaseExpiry, readClocks } from '../../src/connection/lease-expiry.js'
+import { LeaseExpiry } from '../../src/connection/lease-expiry.js'
 import { LeaseKeepAliveResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { allAbilities } from '../support/all-abilities.js'
 import { createManualClock } from '../support/manual-clock.js'
@@ -45,11 +46,43 @@ describe('a lease', () => {
     expect(life.isOver).toBe(true)
   })
 
-  test('expires by the wall clock while the machine sleeps and the monotonic clock is stopped', () => {
+  test('is unconfirmed for one second after the wall clock has jumped past its TTL', () => {
     const { clock, time } = stoppedTimers()
     const life = new LeaseExpiry(clock, 10_000)
     time.wall = 10_000
-    expect(life.isOver).toBe(true)
+    expect([life.isUnconfirmed, life.isOver]).toEqual([true, false])
+    Object.assign(time, { now: 999, wall: 10_999 })
+    expect([life.isUnconfirmed, life.isOver]).toEqual([true, false])
+    Object.assign(time, { now: 1000, wall: 11_000 })
+    expect([life.isUnconfirmed, life.isOver]).toEqual([false, true])
+  })
+
+  test('is confirmed only by a renewal that was sent after the jump', () => {
+    const { clock, time } = stoppedTimers()
+    const life = new LeaseExpiry(clock, 10_000)
+    const beforeJump = readClocks(clock)
+    time.wall = 60_000
+    life.renew(10_000, beforeJump)
+    expect(life.isUnconfirmed).toBe(true)
+    life.renew(10_000, readClocks(clock))
+    expect([life.isUnconfirmed, life.isOver]).toEqual([false, false])
+  })
+
+  test('counts a sleep that follows a step backward', () => {
+    const { clock, time } = stoppedTimers()
+    const life = new LeaseExpiry(clock, 10_000)
+    time.wall = -3_600_000
+    expect(life.hasTtlElapsed).toBe(false)
+    time.wall += 10_000
+    expect(life.isUnconfirmed).toBe(true)
+  })
+
+  test('shares one timer with all others to detect jumps, and the last one stops it', () => {
+    const clock = createManualClock()
+    const lives = Array.from({ length: 100 }, () => new LeaseExpiry(clock, 10_000))
+    expect(clock.pending().filter((ms) => ms < 10_000)).toHaveLength(1)
+    for (const life of lives) life.end()
+    expect(clock.pending()).toEqual([])
   })
 })
 

@@ -162,7 +162,10 @@ async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOpt
   const reportError = createSessionErrorReporter(ctx)
   const onError = (error: unknown) => reportError(error, 'renewal')
   let pendingCount = 0
-  for await (const response of connection.keepAlive(leaseId, { signal: ctx.signal, onError })) {
+  // No work depends on this command, so giving up after a jump of the clock could only do harm. As
+  // in etcdctl, it ends when the server has no lease, or has not responded for a TTL.
+  const options = { signal: ctx.signal, onError, confirmationTimeoutMs: Number.POSITIVE_INFINITY }
+  for await (const response of connection.keepAlive(leaseId, options)) {
     // Renewal must not wait for a slow reader of standard output, so lines are dropped while the
     // queue is full. Write errors are ignored here: if the output is closed, `ctx.signal` ends the
     // loop and the CLI's entry point reports the reason.

@@ -214,6 +214,7 @@ async function holdLock(ctx: CommandContext, lockState: LockState): Promise<void
   await unlockOnFailure(ctx, lockState, async () => {
     const response = await connection.kv.range({ key: mutex.key })
     if (response.kvs.length === 0) throw new CommandError('lock lost on init')
+    if (!(await session.confirm())) throw sessionExpiredError()
     await ctx.print({ kind: 'get', response })
   })
   await waitForAbort(interrupts.signal, session.lost)
@@ -231,7 +232,8 @@ async function runLocked(
   using loss = watchForLoss(session, ctx.clock)
   if (loss.isDetected) throw sessionExpiredError()
   const exitStatus = await supervise(ctx, command, env, { termination: loss.detected })
-  if (loss.isDetected) throw sessionExpiredError()
+  // If the machine slept, the command may have finished without the lock.
+  if (loss.isDetected || !(await session.confirm())) throw sessionExpiredError()
   const unlockPromise = mutex.unlock(ctx.startCommandTimeout()())
   const failure = describeChildFailure(exitStatus)
   if (failure === undefined) {

@@ -93,7 +93,7 @@ export async function joinAndWait(
   const { name, session } = candidate
   const entry = await joinQueue(connection, candidate, { signal, isLongLived: true })
   const first = entry.isFirst ? entry : await waitUntilFirst(connection, { name, entry }, signal)
-  return session.lost.aborted ? undefined : first
+  return (await session.confirm(signal)) ? first : undefined
 }
 
 /** Leaves the queue. Does nothing if the key does not exist. */
@@ -248,7 +248,9 @@ async function joinAndWaitWithin(
   const { clock } = connection
   const joinOptions = { signal, isLongLived: true, deadlineMs: limit.joinTimeoutMs }
   const entry = await joinQueue(connection, candidate, joinOptions)
-  if (entry.isFirst) return entry
+  const confirm = async (first: QueueEntry | undefined) =>
+    (await candidate.session.confirm(signal)) ? first : undefined
+  if (entry.isFirst) return confirm(entry)
   if (clock.now() < limit.endMs) {
     const waiting = waitUntilFirst(connection, { name: candidate.name, entry }, signal)
     const ms = limit.endMs - clock.now()
@@ -257,7 +259,7 @@ async function joinAndWaitWithin(
       { clock, ms },
     )
     // After the process was suspended, a response can be handled before the overdue timer.
-    if (result !== undefined && clock.now() <= limit.endMs) return result.first
+    if (result !== undefined && clock.now() <= limit.endMs) return confirm(result.first)
   }
   throw new LockTimeout('mutex: locked by another session')
 }

@@ -88,7 +88,7 @@ export class KeyRegistration implements Registration {
   }
 
   get isThere(): boolean {
-    return this.#isRegistered && this.#session?.lost.aborted === false
+    return this.#isRegistered && this.#session?.isHeld === true
   }
 
   async start(call: CallOptions): Promise<void> {
@@ -122,7 +122,7 @@ export class KeyRegistration implements Registration {
   async set(value: Buffer, call: CallOptions = {}): Promise<void> {
     this.#value = value
     const session = this.#session
-    if (session === undefined || !this.isThere) return
+    if (session === undefined || !this.#isRegistered || session.lost.aborted) return
     const { leaseId: lease } = session
     // Update only our own key, because another client may have overwritten it.
     const computeValue = (stored: KeyValue | undefined) =>
@@ -167,7 +167,7 @@ export class KeyRegistration implements Registration {
     const write = { key: this.#options.key, computeValue, isRepeatable: true }
     const { header, isWritten, previous } = await compareAndSwap(this.#connection, write, call)
     for (const leaseId of this.#leaseIds) if (leaseId !== lease) this.#leaseIds.delete(leaseId)
-    this.#setRegistered(!isOwnedByOther)
+    this.#setRegistered(!isOwnedByOther && (await session.confirm()))
     // `set` may have been called during the write.
     if (value !== this.#value) await this.set(this.#value, call)
     if (isWritten) return this.#afterWrite(value, header)
@@ -211,13 +211,14 @@ export class KeyRegistration implements Registration {
   }
 
   /** Resolves when the key may have been deleted: directly, with its lease, or by a restore. */
-  async #waitUntilLost({ lost, leaseId }: Session, state: KeyRead): Promise<void> {
-    const stop = new LinkedAbortController(this.#abortController.signal, lost)
+  async #waitUntilLost(session: Session, state: KeyRead): Promise<void> {
+    const stop = new LinkedAbortController(this.#abortController.signal, session.lost)
     try {
       for await (const { events } of eventsAfter(this.#connection, state, stop.signal)) {
         const last = events.at(-1)
         const isDeleted = last?.type === Event_EventType.DELETE
-        this.#setRegistered(!isDeleted && last?.kv?.lease === leaseId)
+        const isOurs = !isDeleted && last?.kv?.lease === session.leaseId
+        this.#setRegistered(isOurs && (this.#isRegistered || (await session.confirm())))
         if (isDeleted) return
       }
     } finally {

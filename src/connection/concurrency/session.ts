@@ -2,20 +2,34 @@
 // lease are deleted when the session is lost, so a lock or leadership that they represent passes to
 // the next client automatically.
 
-import type { Clock } from '../../platform/clock.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
+import { readClocks } from '../clock-jumps.js'
 import type { Connection } from '../connection.js'
-import { type ClockReading, LeaseExpiry, readClocks, withUpdateOnRead } from '../lease-expiry.js'
+import { LeaseExpiry, withUpdateOnRead } from '../lease-expiry.js'
+import { waitAtMost } from '../retry.js'
 
 export interface Session {
   readonly leaseId: string
   /**
-   * Aborted with an EtcdError when the lease may have expired; all work under it must then stop.
+   * Aborted with an EtcdError when the lease has been given up; all work under it must then stop.
    * `aborted` is accurate even before any timer has run, for example after the process was
-   * suspended.
+   * suspended. It is still false while the lease is unconfirmed, so call `confirm` before
+   * reporting that anything is held.
    */
   readonly lost: AbortSignal
+  /**
+   * The form of `lost` for the users of the library, who take `aborted === false` as proof that the
+   * lease is held. Reading it gives up an unconfirmed lease, because an abort cannot be undone.
+   */
+  readonly publicLost: AbortSignal
+  /** Whether the lease is certain to be alive, unless it was revoked. */
+  readonly isHeld: boolean
+  /**
+   * Waits while the lease is unconfirmed, which is for about a second at most, and resolves with
+   * whether it is held. Throws a ContextError if the signal ends that wait.
+   */
+  confirm(signal?: AbortSignal): Promise<boolean>
   /**
    * Stops renewing the lease without revoking it. As in the Go client, the lease remains until its
    * TTL expires.
@@ -44,24 +58,6 @@ export type SessionErrorListener = (error: unknown, task: SessionTask) => void
 /** The default session TTL of etcd's Go client. */
 export const defaultSessionTtlSeconds = 60
 
-class SessionExpiry extends LeaseExpiry {
-  #expiresAtMs: number
-
-  constructor(clock: Clock, ttlMs: number, sentAt: ClockReading) {
-    super(clock, ttlMs, sentAt)
-    this.#expiresAtMs = sentAt.now + ttlMs
-  }
-
-  get expiresAtMs(): number {
-    return this.#expiresAtMs
-  }
-
-  override renew(ttlMs: number, sentAt: ClockReading): void {
-    super.renew(ttlMs, sentAt)
-    if (!this.isOver) this.#expiresAtMs = sentAt.now + ttlMs
-  }
-}
-
 /** Grants a lease and starts keeping it alive. */
 export async function openSession(
   {
@@ -78,14 +74,26 @@ export async function openSession(
   // The check comes second because etcd's response has then settled it. kine stores no leases.
   await abilities.require('leases', grantOptions)
   const ttlMs = Number(TTL) * 1000
-  const expiry = new SessionExpiry(clock, ttlMs, sentAt)
+  const expiry = new LeaseExpiry(clock, ttlMs, { sentAt })
   const lostController = new AbortController()
+  const publicController = new AbortController()
   const closeController = new AbortController()
   /** The last failure since the last successful renewal. */
   let renewalError: unknown
+  let lostReason: unknown
+  const lose = (reason: unknown): void => {
+    // A listener may read either signal, which calls this function again.
+    lostReason ??= reason
+    lostController.abort(lostReason)
+    publicController.abort(lostReason)
+  }
   const checkExpiry = (): void => {
-    if (expiry.isOver && !closeController.signal.aborted)
-      lostController.abort(leaseLostError(leaseId, expiry, renewalError))
+    if (!expiry.isOver || closeController.signal.aborted) return
+    lose(leaseLostError(leaseId, { expiry, nowMs: clock.now() }, renewalError))
+  }
+  const endUnlessHeld = (): void => {
+    if (expiry.hasTtlElapsed) expiry.end()
+    checkExpiry()
   }
   expiry.signal.addEventListener('abort', checkExpiry)
   const runKeepAlive = async (): Promise<void> => {
@@ -117,13 +125,22 @@ export async function openSession(
     },
     onError,
     lost: withUpdateOnRead(lostController, checkExpiry),
+    publicLost: withUpdateOnRead(publicController, endUnlessHeld),
+    get isHeld() {
+      return !expiry.hasTtlElapsed && !expiry.isOver
+    },
+    async confirm(signal) {
+      if (expiry.isUnconfirmed) await waitAtMost(expiry.confirm(), { clock, ms: undefined, signal })
+      return !expiry.isOver
+    },
     async close() {
-      checkExpiry()
+      // No renewal can confirm the lease after this, so its work may have been unprotected.
+      endUnlessHeld()
       closeController.abort()
       await keepAliveLoop
     },
     abandon(reason) {
-      if (reason !== undefined) lostController.abort(reason)
+      if (reason !== undefined) lose(reason)
       expiry.end()
     },
   }
@@ -145,11 +162,17 @@ export async function revokeLease(
   }
 }
 
-const leaseLostError = (id: string, { hasTtlElapsed }: LeaseExpiry, cause: unknown): EtcdError => {
+function leaseLostError(
+  id: string,
+  { expiry, nowMs }: { expiry: LeaseExpiry; nowMs: number },
+  cause: unknown,
+): EtcdError {
   const hexId = BigInt.asUintN(64, BigInt(id)).toString(16)
-  const reason = hasTtlElapsed
-    ? 'not renewed in time'
-    : 'it was revoked, the cluster was restored without it, or the client was closed'
+  const { hasTtlElapsed, expiresAtMs } = expiry
+  let reason = 'it was revoked, the cluster was restored without it, or the client was closed'
+  if (nowMs >= expiresAtMs) reason = 'not renewed in time'
+  else if (hasTtlElapsed)
+    reason = 'not renewed in time after the machine slept or its clock was set'
   const hasCause = hasTtlElapsed && cause !== undefined
   const message = `lease ${hexId} is lost: ${reason}`
   return new EtcdError('leaseNotFound', { message, ...(hasCause && { cause }) })

@@ -68,7 +68,7 @@ export async function openLease(
   )
   return {
     id: leaseIdToHex(session.leaseId),
-    lost: session.lost,
+    lost: session.publicLost,
     revoke: end,
     [Symbol.asyncDispose]: createDisposer(link, end),
   }

@@ -144,7 +144,8 @@ export async function tryLock(
       void releaseInBackground(link, heldSession.end)
       throw error
     })
-  if (acquired.entry.isFirst && !heldSession.session.lost.aborted) return createLock(link, acquired)
+  if (acquired.entry.isFirst && (await heldSession.session.confirm()))
+    return createLock(link, acquired)
   await heldSession.end()
   return undefined
 }
@@ -314,7 +315,7 @@ function createLock(link: ClientLink, acquired: AcquiredClaim): Lock {
   return {
     key,
     revision,
-    lost: session.lost,
+    lost: session.publicLost,
     release,
     [Symbol.asyncDispose]: createDisposer(link, release),
   }
