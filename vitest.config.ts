@@ -106,6 +106,8 @@ export default defineConfig(({ mode }) => ({
     execArgv: workerFlags,
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
+    // The default of `expect.poll` is one second, which a stall of the machine can exceed.
+    expect: { poll: { timeout: timeoutMs / 2 } },
     sequence: { sequencer: LongestFirst },
   },
 }))

@@ -57,7 +57,7 @@ describe('etcd3', () => {
   })
 
   test('keeps a lease alive, and loses its keys when it is revoked', async () => {
-    const lease = client.lease(2)
+    const lease = client.lease(60)
     await lease.put('leased').value('v')
     const id = await lease.grant()
     expect(await client.get('leased').string()).toBe('v')
@@ -91,11 +91,11 @@ describe('etcd3', () => {
   })
 
   test('grants a lock to one holder at a time, and to the next after its release', async () => {
-    const first = client.lock('resource').ttl(5)
+    const first = client.lock('resource').ttl(60)
     await first.acquire()
-    await expect(client.lock('resource').ttl(5).acquire()).rejects.toThrow(/Failed to acquire/)
+    await expect(client.lock('resource').ttl(60).acquire()).rejects.toThrow(/Failed to acquire/)
     await first.release()
-    const next = client.lock('resource').ttl(5)
+    const next = client.lock('resource').ttl(60)
     await next.acquire()
     await next.release()
   })

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parseLockOptions } from '../../../src/cli/commands/lock.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { listProcesses } from '../../../src/platform/process-list.js'
+import { AdvancingClock } from '../../../src/sdk/test-server/clock.js'
 import { etcdctl } from '../../conformance/tools.js'
 import { eventually } from '../../support/cluster.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
@@ -336,7 +337,7 @@ function lockTests(startServer: () => Promise<RunningServer>): void {
   test('a lost lease also ends the processes that the command started', async () => {
     const file = path.join(dir, `${name}.pid`)
     const lock = liveRun(
-      ['lock', name, '--ttl=2', ...sh(`sleep 600 & echo $! >${file}; wait`)],
+      ['lock', name, '--ttl=600', ...sh(`sleep 600 & echo $! >${file}; wait`)],
       env,
     )
     const pid = await eventually('the command runs', async () => {
@@ -349,7 +350,7 @@ function lockTests(startServer: () => Promise<RunningServer>): void {
   })
 
   test('without a command, exits when the lease is lost', async () => {
-    const lock = liveRun(['lock', name, '--ttl=2'], env)
+    const lock = liveRun(['lock', name, '--ttl=600'], env)
     await lock.waitForOutput(/\n\n/)
     await tsctl('lease', 'revoke', leaseIdOf(await keys()))
     expect(await lock.code).toBe(1)
@@ -381,9 +382,13 @@ function lockTests(startServer: () => Promise<RunningServer>): void {
     const holder = liveRun(['lock', name], env)
     await holder.waitForOutput(/\n\n/)
     const [held] = await keys()
-    const waiter = liveRun(['lock', name, '--ttl=2'], env)
+    const clock = new AdvancingClock(systemClock)
+    const waiter = liveRun(['lock', name, '--ttl=600'], env, { clock })
     await waitForKeyCount(2)
     await tsctl('lease', 'revoke', leaseIdOf((await keys()).filter((key) => key !== held)))
+    // The waiter learns of the loss from its next renewal, which is due after a third of the TTL.
+    clock.shift(200_000)
+    clock.runDueTimers()
     expect(await waiter.code).toBe(1)
     expect(waiter.stderr()).toBe('Error: mutex: session is expired\n')
     holder.interrupt()
@@ -399,7 +404,7 @@ function lockTests(startServer: () => Promise<RunningServer>): void {
   ])('terminates the command %s when the lease is lost', async (_how, trap) => {
     const readyFile = path.join(dir, name)
     const script = `${trap} echo $$ > ${readyFile}; while :; do sleep 0.02; done`
-    const lock = liveRun(['lock', name, '--ttl=2', ...sh(script)], env)
+    const lock = liveRun(['lock', name, '--ttl=600', ...sh(script)], env)
     const pid = await waitForPid(readyFile)
     await tsctl('lease', 'revoke', leaseIdOf(await keys()))
     expect(await lock.code).toBe(1)
@@ -414,9 +419,12 @@ function lockTests(startServer: () => Promise<RunningServer>): void {
     const readyFile = path.join(dir, name)
     const script = `echo $$ > ${readyFile}; while :; do sleep 0.02; done`
     const proxyEnv = { ...env, ETCDCTL_ENDPOINTS: `127.0.0.1:${proxy.port}` }
-    const lock = liveRun(['lock', name, '--ttl=2', ...sh(script)], proxyEnv)
+    const clock = new AdvancingClock(systemClock)
+    const lock = liveRun(['lock', name, '--ttl=600', ...sh(script)], proxyEnv, { clock })
     const pid = await waitForPid(readyFile)
     proxy.refuse()
+    clock.shift(600_000)
+    clock.runDueTimers()
     expect(await lock.code).toBe(1)
     // The notice of the outage is due at about the time when the lease expires.
     expect(lock.stderr()).toMatch(/^(the cluster is unavailable.*\n)?Error: session expired\n$/)

@@ -9,6 +9,9 @@ import { allowSlowTests } from '../../support/timeouts.js'
 
 allowSlowTests()
 
+/** A renewal is due after a third of this time. The rest outlasts a stall of the machine. */
+const ttlSeconds = 15
+
 describe('a cluster of bundled servers', () => defineTests('tsctl'))
 describeWithEtcd('a cluster of real etcd servers', () => defineTests('etcd'))
 
@@ -18,23 +21,34 @@ function defineTests(program: Program): void {
     await using etcd = new Etcd({ endpoints: cluster.endpoints, timeout: '60s' })
     // Make enough calls to use every member.
     for (let at = 0; at < 30; at++) await etcd.put('a', '1')
-    await using lease = await etcd.lease('4s')
-    await using heldLock = await etcd.lock('job', { ttl: '4s' })
+    await using lease = await etcd.lease(`${ttlSeconds}s`)
+    await using heldLock = await etcd.lock('job', { ttl: `${ttlSeconds}s` })
     const leader = await waitForLeader(cluster.members)
     const frozen = cluster.members.find((member) => member !== leader)
     frozen?.suspend()
     try {
-      // The loop runs longer than the TTL, so a lease that is not renewed would expire.
-      for (const startMs = performance.now(); performance.now() - startMs < 5000; ) {
+      const frozenAtMs = performance.now()
+      while (!(await areLeasesRenewedSince(etcd, frozenAtMs))) {
         expect(await etcd.get('a')).toBe('1')
         expect(await etcd.put('a', '1', { retry: true })).toBe(true)
+        expect([lease.lost.aborted, heldLock.lost.aborted]).toEqual([false, false])
       }
-      expect([lease.lost.aborted, heldLock.lost.aborted]).toEqual([false, false])
-      const next = etcd.lock('job')
+      const next = etcd.lock('job', { ttl: '10m' })
       await heldLock.release()
       await (await next).release()
     } finally {
       frozen?.resume()
     }
   })
+}
+
+/** Returns whether both leases have more time left than a renewal before `sinceMs` could give. */
+async function areLeasesRenewedSince(etcd: Etcd, sinceMs: number): Promise<boolean> {
+  const { lease } = await etcd.services()
+  const { leases } = await lease.leaseLeases()
+  expect(leases).toHaveLength(2)
+  const elapsedSeconds = (performance.now() - sinceMs) / 1000
+  const responses = await Promise.all(leases.map(({ ID }) => lease.leaseTimeToLive({ ID })))
+  // The extra second excludes the first renewal, which may have been in flight at `sinceMs`.
+  return responses.every(({ TTL }) => Number(TTL) > ttlSeconds - elapsedSeconds + 1)
 }
