@@ -95,6 +95,7 @@ export default defineConfig(({ mode }) => ({
       'test/support/aws-isolation.mjs',
       'test/support/seed.ts',
       'test/support/fast-equality.ts',
+      'test/support/secret-equality.ts',
     ],
     pool: 'forks',
     // Without isolation, a worker reuses the modules that it has loaded. Each test must close what

@@ -4,6 +4,7 @@
 
 import type { Clock } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
+import type { Secret } from '../platform/secret.js'
 import { apiVersion } from '../protocol/etcd/version.js'
 import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
 import { closingError } from '../protocol/grpc/status.js'
@@ -56,7 +57,7 @@ export interface CallDeps {
   /** Receives each result of `Calls.convertError`. */
   onError?: ((error: unknown) => void) | undefined
   /** An existing auth token, for a connection without a user. */
-  token: string | undefined
+  token: Secret | undefined
   /** Creates the login of the user. Undefined if there is no user. */
   createLogin: ((transport: Pick<LoginDeps, 'send' | 'getDisconnectCount'>) => Login) | undefined
 }
@@ -119,7 +120,7 @@ export interface Calls {
   /** Logs in before any call needs it. Does nothing if there is no user, or already a token. */
   login(options: Pick<CallOptions, 'deadlineMs'>): Promise<void>
   /** Returns the token that calls send, if there is one. */
-  getToken(): string | undefined
+  getToken(): Secret | undefined
   /**
    * Throws the status for an invalid token if the server leaves requests with `CallDeps.token`
    * unanswered. Calls without a deadline do this first, because they would wait forever.
@@ -171,12 +172,12 @@ const simpleTokenPattern = /^[^.]*\.\d+$/
 
 /** With `needsLeader`, a member that has no leader rejects the call or ends the stream. */
 function createMetadata(
-  token: string | undefined,
+  token: Secret | undefined,
   { needsLeader }: { needsLeader: boolean },
 ): Readonly<Record<string, string>> {
   return {
     'client-api-version': apiVersion,
-    ...(token !== undefined && { token }),
+    ...(token !== undefined && { token: token.reveal() }),
     ...(needsLeader && { hasleader: 'true' }),
   }
 }
@@ -333,7 +334,7 @@ class Caller implements Calls {
     }
   }
 
-  getToken(): string | undefined {
+  getToken(): Secret | undefined {
     return (this.#login?.state.token ?? this.#fixedToken).text
   }
 
@@ -354,7 +355,7 @@ class Caller implements Calls {
   /** A token is checked again after a lost connection, because of a possible restore. */
   #needsTokenCheck(): boolean {
     const { channel, token } = this.#deps
-    if (token === undefined || !simpleTokenPattern.test(token)) return false
+    if (token === undefined || !simpleTokenPattern.test(token.reveal())) return false
     return this.#tokenCheckedAt !== channel?.disconnectCount
   }
 

@@ -39,7 +39,7 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
     random: deps.random,
     signal: deps.signal,
     onError: deps.onError,
-    token: options.token || undefined,
+    token: options.token,
     createLogin,
   })
   const { guard, calls } = await applyGuard(unguardedCalls, options)
@@ -62,7 +62,7 @@ async function loadLogin(
   { clock, sharedLogin: shared = {} }: ConnectDeps,
 ): Promise<CallDeps['createLogin']> {
   // An empty password counts as none: etcdctl then continues unauthenticated.
-  if (token || !user?.name || !user.password) return undefined
+  if (token || !user?.name || user.password.isEmpty) return undefined
   const { Login } = await import('./login.js')
   return (transport) => new Login({ ...transport, user, clock, shared })
 }

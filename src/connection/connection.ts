@@ -4,6 +4,7 @@
 import type { LookupFunction } from 'node:net'
 import type { Clock } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
+import type { Secret } from '../platform/secret.js'
 import type {
   DeepPartial,
   LeaseKeepAliveResponse,
@@ -66,9 +67,9 @@ export interface ConnectOptions {
   /** The maximum size of a response. 0 selects the default of 2,147,483,647 bytes. */
   maxReceiveBytes: number
   tls: TlsSettings
-  user?: { name: string; password: string } | undefined
+  user?: { name: string; password: Secret } | undefined
   /** An existing auth token. If it is set, `user` is ignored. */
-  token?: string | undefined
+  token?: Secret | undefined
   /**
    * Restrictions that the client enforces before sending a request: read-only access and protected
    * keys.
@@ -192,7 +193,7 @@ export interface Connection {
    * The token that calls send. It is undefined before the login, and if authentication is disabled.
    * @internal
    */
-  readonly token: string | undefined
+  readonly token: Secret | undefined
   /**
    * Throws the error for an invalid token if the server leaves the requests with
    * `ConnectOptions.token` unanswered. Calls without a deadline do this by themselves.

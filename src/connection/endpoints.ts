@@ -11,6 +11,8 @@
 // The first endpoint decides on TLS for all of them. There is no default port. An invalid endpoint
 // is not an error here, because the others may work, and etcdctl does not fail before the first
 // call either.
+
+import { withoutUserInfo } from '../platform/user-info.js'
 import type { Address } from '../protocol/grpc/client/channel.js'
 import type { TlsSettings } from './connection.js'
 import { ConnectionError } from './errors.js'
@@ -24,7 +26,7 @@ export interface ParsedEndpoints {
 
 /** Parses a list of endpoints. Throws a ConnectionError if the list is empty. */
 export function parseEndpoints(texts: readonly string[], tls: TlsSettings): ParsedEndpoints {
-  const [first, ...others] = texts.map((text) => parseEndpoint(text.trim()))
+  const [first, ...others] = texts.map((text) => parseEndpoint(withoutUserInfo(text.trim())))
   if (first === undefined) throw new ConnectionError('etcdclient: no available endpoints')
   const addresses: Address[] = []
   const problems: string[] = []
@@ -83,11 +85,8 @@ function parseEndpoint(text: string): ParsedEndpoint {
   }
 }
 
-/** Extracts `host:port` from `//user@host:port/path?query`. */
-function extractHostPort(rest: string): string {
-  const [host = ''] = rest.replace(/^\/\//, '').split(/[/?#]/, 1)
-  return host.slice(host.lastIndexOf('@') + 1)
-}
+/** Extracts `host:port` from `//host:port/path?query`. */
+const extractHostPort = (rest: string): string => /^(?:\/\/)?([^/?#]*)/.exec(rest)?.[1] ?? ''
 
 function parseHostPort(text: string, endpoint: string): Address | string {
   const match = /^(?:\[([^\]]*)\]|([^:]*)):([0-9]+)$/.exec(text)

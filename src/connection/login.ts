@@ -16,6 +16,7 @@
 // treats a failure as a failed attempt of its own. A login therefore has the deadline and the
 // retries of the call that needs it.
 import type { Clock } from '../platform/clock.js'
+import { Secret } from '../platform/secret.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
@@ -25,9 +26,9 @@ import { attemptTimeoutMs, waitAtMost } from './retry.js'
 
 export interface User {
   name: string
-  password: string
+  password: Secret
   /** Fetches the password again, after a login has failed with one that was valid before. */
-  refreshPassword?(): Promise<string>
+  refreshPassword?(): Promise<Secret>
 }
 
 /**
@@ -36,7 +37,7 @@ export interface User {
  */
 export interface Token {
   /** Undefined if authentication is not enabled; calls are then sent without a token. */
-  readonly text: string | undefined
+  readonly text: Secret | undefined
 }
 
 interface Attempt {
@@ -93,7 +94,7 @@ export class Login {
   #lastAttempt: Attempt | undefined
   #failureCount = 0
   /** The last password that was accepted, also if another connection logged in with it. */
-  #password: string | undefined
+  #password: Secret | undefined
 
   constructor(deps: LoginDeps) {
     this.#deps = deps
@@ -182,13 +183,16 @@ export class Login {
     }
   }
 
-  async #authenticate(password: string, options: AttemptOptions): Promise<Token> {
+  async #authenticate(password: Secret, options: AttemptOptions): Promise<Token> {
     const { user, send } = this.#deps
-    const request = AuthenticateRequest.encode({ name: user.name, password }).finish()
+    const request = AuthenticateRequest.encode({
+      name: user.name,
+      password: password.reveal(),
+    }).finish()
     try {
       const response = await send('/etcdserverpb.Auth/Authenticate', request, options)
       this.#password = password
-      return { text: AuthenticateResponse.decode(response).token }
+      return { text: new Secret(AuthenticateResponse.decode(response).token) }
     } catch (error) {
       const code = error instanceof RpcError ? etcdErrorCode(error.details) : undefined
       // kine has no users, so it is like a cluster whose authentication is off.

@@ -4,6 +4,7 @@
 // applied that index. With a token from another cluster, or from before a restore, a call that has
 // no deadline may therefore wait forever.
 import type { Clock } from '../platform/clock.js'
+import type { Secret } from '../platform/secret.js'
 import { RangeRequest } from '../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import type { Channel } from '../protocol/grpc/client/channel.js'
@@ -22,12 +23,12 @@ interface TokenCheckDeps {
  * false if the server is unavailable.
  * @throws RpcError for an invalid token, if the server responds only to requests without it
  */
-export async function respondsToToken(token: string, deps: TokenCheckDeps): Promise<boolean> {
-  if ((await probe({ token }, deps)) === 'response') return true
+export async function respondsToToken(token: Secret, deps: TokenCheckDeps): Promise<boolean> {
+  if ((await probe({ token: token.reveal() }, deps)) === 'response') return true
   // A member without a leader may be behind, so that it does not know a valid token yet.
   if ((await probe({ hasleader: 'true' }, deps)) !== 'response') return false
   // The server may have become available only after the first request.
-  const outcome = await probe({ token }, deps)
+  const outcome = await probe({ token: token.reveal() }, deps)
   if (outcome !== 'timeout') return outcome === 'response'
   throw new RpcError(Status.unauthenticated, 'etcdserver: invalid auth token')
 }

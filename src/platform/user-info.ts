@@ -18,6 +18,8 @@ export function withoutUserInfo(url: string): string {
   if (!url.includes('@') || isSocket(url)) return url
   const [scheme = ''] = schemePattern.exec(url) ?? []
   const parts = url.slice(scheme.length).split('@')
+  // Without a scheme or a password, the text may be a misspelt `NAME@14:05`.
+  if (!scheme.includes(':') && !parts[0]?.includes(':')) return url
   for (let index = parts.length - 1; index >= 0; index--) {
     const rest = parts.slice(index).join('@')
     if (startsWithHostPort(rest)) return scheme + rest

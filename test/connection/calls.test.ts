@@ -5,6 +5,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { expect, test } from 'vitest'
 import { connect } from '../../src/connection/connect.js'
 import { systemRandom } from '../../src/platform/random.js'
+import { Secret } from '../../src/platform/secret.js'
 import {
   AuthenticateResponse,
   LeaseGrantResponse,
@@ -275,7 +276,7 @@ test('connections of one user share a login, and log in again only where the tok
   await using first = await member('a')
   await using second = await member('a')
   await using other = await member('b')
-  const user = { name: 'root', password: 'secret' }
+  const user = { name: 'root', password: new Secret('secret') }
   const sharedLogin = {}
   const putAt = async ({ endpoint }: typeof first): Promise<void> => {
     await using connection = await connected(endpoint, { user }, { sharedLogin })
@@ -300,7 +301,7 @@ test('an expired token is renewed once for all connections of its user', async (
       },
     },
   })
-  const user = { name: 'root', password: 'secret' }
+  const user = { name: 'root', password: new Secret('secret') }
   const sharedLogin = {}
   await using first = await connected(server.endpoint, { user }, { sharedLogin })
   await using second = await connected(server.endpoint, { user }, { sharedLogin })
@@ -315,7 +316,7 @@ test('a new connection does not reuse an old shared login', async () => {
     unary: { 'Auth/Authenticate': () => tokenResponse('token') },
   })
   const clock = createManualClock()
-  const user = { name: 'root', password: 'secret' }
+  const user = { name: 'root', password: new Secret('secret') }
   const sharedLogin = {}
   const options = { ...defaults, endpoints: [server.endpoint], user }
   for (const elapsedMs of [0, 1000, 10_000]) {
@@ -336,7 +337,7 @@ test('a shared login that one member rejects is retried on another member', asyn
       'KV/Range': respondInOrder(empty),
     },
   })
-  const user = { name: 'root', password: 'secret' }
+  const user = { name: 'root', password: new Secret('secret') }
   const sharedLogin = {}
   const [failed, connection] = await Promise.all([
     failure(connected(learner.endpoint, { user }, { sharedLogin })),
@@ -357,7 +358,7 @@ test('a login that hangs on one member does not block other connections', async 
       'KV/Range': respondInOrder(empty),
     },
   })
-  const user = { name: 'root', password: 'secret' }
+  const user = { name: 'root', password: new Secret('secret') }
   const sharedLogin = {}
   const controller = new AbortController()
   const clock = createManualClock()

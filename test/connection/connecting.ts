@@ -1,13 +1,9 @@
 // This module opens connections for tests. They use the default values of the flags, except for a
 // long dial timeout that lets a busy machine log in.
-import {
-  type ConnectDeps,
-  type Connection,
-  type ConnectOptions,
-  connect,
-} from '../../src/connection/connect.js'
+import { type ConnectDeps, type Connection, connect } from '../../src/connection/connect.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemRandom } from '../../src/platform/random.js'
+import { type ConnectOptions, withSecrets } from '../../src/sdk/client/connect.js'
 import { createManualClock, type ManualClock } from '../support/manual-clock.js'
 
 export const defaults: Omit<ConnectOptions, 'endpoints'> = {
@@ -28,7 +24,7 @@ export async function connected(
   deps: Partial<ConnectDeps> = {},
 ): Promise<Disposable<Connection>> {
   const connection = await connect(
-    { ...defaults, endpoints: typeof endpoints === 'string' ? [endpoints] : endpoints, ...options },
+    withSecrets({ ...defaults, endpoints: [endpoints].flat(), ...options }),
     { clock: systemClock, random: systemRandom, ...deps },
   )
   return Object.assign(connection, { [Symbol.asyncDispose]: () => connection.close() })
@@ -41,7 +37,7 @@ export async function onManualClock(
 ): Promise<{ connection: Disposable<Connection>; clock: ManualClock }> {
   const clock = createManualClock()
   const connection = await connect(
-    { ...defaults, endpoints: [endpoint], ...options },
+    withSecrets({ ...defaults, endpoints: [endpoint], ...options }),
     { clock, random: systemRandom },
   )
   const closing = { [Symbol.asyncDispose]: () => connection.close() }

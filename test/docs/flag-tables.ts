@@ -5,9 +5,9 @@ import { allSettings } from '../../src/cli/commands/server/setting.js'
 import { envVariableName, globalFlags } from '../../src/cli/framework/flags/global-flags.js'
 
 export function globalFlagsSection(): string {
-  const rows = globalFlags.map(({ name, short, defaultText, description, isSecret }) => {
+  const rows = globalFlags.map(({ name, short, defaultText, description }) => {
     const flags = `${short === undefined ? '' : `-${short}, `}--${name}`
-    return formatRow({ flags, description, defaultText: isSecret ? '' : defaultText })
+    return formatRow({ flags, description, defaultText })
   })
   return `## Flags of every command
 

@@ -1,3 +1,4 @@
+// Tests that a secret does not appear in any printed form.
 import { inspect } from 'node:util'
 import { expect, test } from 'vitest'
 import { Secret } from '../../src/platform/secret.js'

@@ -7,12 +7,13 @@ const file = new URL('../../fixtures/released/mirror-62ee7a82.jsonl', import.met
 const [following = '', stopped = '', promoted = ''] = readFileSync(file, 'utf8').split('\n')
 
 /** Rebuilds both clusters as they were recorded. Only the identity of the source differs. */
-async function startWithPosition(recorded: string) {
+async function startWithPosition(recorded: string, userInfo = '') {
   const servers = await startMirroredServers()
   const { source, destination } = servers
   const { header } = await source.put('/app/a')
   const clusterId = BigInt(header?.cluster_id ?? 0).toString(16)
-  const identity = { source: source.url, clusterId, appliedIndexOffset: undefined }
+  const url = source.url.replace('://', `://${userInfo}`)
+  const identity = { source: url, clusterId, appliedIndexOffset: undefined }
   const position = { ...JSON.parse(recorded), ...identity }
   for (let revision = 2; revision < position.writeRevision; revision++) await destination.put('/x')
   await destination.put('/app/a')
@@ -25,6 +26,23 @@ test('an agent resumes from a released position', async () => {
   await follow('/app')
   await source.put('/app/b')
   await destination.waitForKey('/app/b')
+  expect(await mirror('promote /app')).toMatch(/^0 2 keys are identical/)
+})
+
+test('a position whose source URL has a password works, and loses the password', async () => {
+  const { source, destination, follow, mirror } = await startWithPosition(following, 'root:Zq9@')
+  const readPosition = async () => {
+    const { kvs } = await destination.connection.kv.range({
+      key: Buffer.from('/.tsctl/mirror//app'),
+    })
+    return `${kvs[0]?.value}`
+  }
+  expect(await readPosition()).toContain('Zq9')
+  expect(await mirror('status -w json')).toMatch(/^0 (?!.*Zq9)/s)
+  await follow('/app')
+  await source.put('/app/b')
+  await destination.waitForKey('/app/b')
+  expect(await readPosition()).toContain(`"source":"${source.url}"`)
   expect(await mirror('promote /app')).toMatch(/^0 2 keys are identical/)
 })
 

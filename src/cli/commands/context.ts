@@ -3,6 +3,7 @@
 
 import path from 'node:path'
 import { parseS3Location } from '../../data/s3/location.js'
+import { listWithoutUserInfo } from '../../platform/user-info.js'
 import type { ArgsDeclaration } from '../framework/arguments/parse.js'
 import {
   type CommandContext,
@@ -14,8 +15,8 @@ import {
 import { type ContextFields, updateContextsFile } from '../framework/contexts/edit.js'
 import { type Contexts, readContexts } from '../framework/contexts/file.js'
 import { locateContextsFile } from '../framework/contexts/location.js'
-import { envVariableName, type Setting, type Settings } from '../framework/flags/global-flags.js'
-import { formatMaskedValue } from '../framework/flags/settings.js'
+import type { Settings } from '../framework/flags/global-flags.js'
+import { describeOrigin, formatSetting } from '../framework/flags/settings.js'
 import { formatSuggestedCommand } from '../framework/hints/suggested-command.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
 import type { Column } from '../output/column.js'
@@ -182,8 +183,7 @@ function describeOverride(env: Environment, defaultName: string | undefined): st
     (name) => env[name],
   )
   if (variable === undefined) return undefined
-  // A URL may have a password before its host.
-  const setting = `${variable}=${env[variable]?.replace(/[^/,]*@/g, '')}`
+  const setting = `${variable}=${listWithoutUserInfo(env[variable] ?? '')}`
   const isContext = variable === 'TSCTL_CONTEXT'
   if (defaultName === undefined) return isContext ? `${setting} still selects a context` : undefined
   if (isContext && env[variable] === defaultName) return undefined
@@ -232,9 +232,7 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
     { setting: 'name', value: contextName },
     ...ctx.settings.all.flatMap(({ flag }) => {
       const value = context.values[flag.key]
-      return value === undefined
-        ? []
-        : [{ setting: flag.name, value: formatMaskedValue(flag, value) }]
+      return value === undefined ? [] : [{ setting: flag.name, value: formatSetting(flag, value) }]
     }),
     ...buildContextOnlyRows(context),
   ]
@@ -269,19 +267,11 @@ function buildContextOnlyRows({
 function buildEffectiveRows({ settings }: CommandContext): ShowRow[] {
   const { all, guardContext: context } = settings
   const contextLabel = `context ${context?.name}`
-  const describeOrigin = ({ flag, origin }: Setting): string => {
-    if (origin === 'context') return contextLabel
-    if (origin === 'variable') return envVariableName(flag.name)
-    return origin === 'flag' ? `--${flag.name}` : 'default'
-  }
-  const rows = all.map((setting) => {
-    const { flag, value } = setting
-    return {
-      setting: flag.name,
-      value: formatMaskedValue(flag, value),
-      source: describeOrigin(setting),
-    }
-  })
+  const rows = all.map(({ flag, value }) => ({
+    setting: flag.name,
+    value: formatSetting(flag, value),
+    source: describeOrigin(flag.key, settings),
+  }))
   const backupLocation = settings.context?.backupLocation
   const extraRows = context ? buildContextOnlyRows({ ...context, ...settings, backupLocation }) : []
   return [...rows, ...extraRows.map((row) => ({ ...row, source: contextLabel }))]

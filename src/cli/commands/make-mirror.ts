@@ -10,6 +10,8 @@ import { isCausedBySlowReader } from '../../connection/watch/slow-reader.js'
 import { splitIntoTransactions } from '../../data/keyspace/plans/apply.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { formatMoment } from '../../data/keyspace/sources/source-spec.js'
+import { Secret } from '../../platform/secret.js'
+import { withoutUserInfo } from '../../platform/user-info.js'
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
 import { parseInt64, parseUint64 } from '../framework/arguments/flag-values.js'
@@ -23,6 +25,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { parseSourceFlag } from '../framework/flags/source-flag.js'
+import { UserArg } from '../framework/flags/user-arg.js'
 import { reportOutages } from '../framework/hints/waiting-notice.js'
 import { openDestination } from '../framework/sources/destination.js'
 
@@ -48,7 +51,7 @@ export interface MakeMirrorOptions {
    * The destination credentials, interpreted like --user and --password. A missing password is
    * prompted for.
    */
-  credentials: { user: string; password: string }
+  credentials: { user: UserArg; password: Secret }
 }
 
 const declareFlags = (command: ArgsDeclaration) =>
@@ -112,8 +115,8 @@ export function parseMakeMirrorOptions(
       fromRevision: rev > 1n ? rev : 0n,
       opsMax: Number(maxTxnOps),
     },
-    destination: { endpoints: [endpoint], tls: parseDestinationTls(flags) },
-    credentials: { user: flags.destUser, password: flags.destPassword },
+    destination: { endpoints: [withoutUserInfo(endpoint)], tls: parseDestinationTls(flags) },
+    credentials: { user: new UserArg(flags.destUser), password: new Secret(flags.destPassword) },
   }
 }
 
@@ -139,7 +142,7 @@ async function connectToDestination(
 ): Promise<Connection> {
   const { endpoints, tls } = destination
   const [name = ''] = endpoints
-  const hasFlags = credentials.user !== '' || (tls?.cert ?? tls?.cacert) !== undefined
+  const hasFlags = !credentials.user.isEmpty || (tls?.cert ?? tls?.cacert) !== undefined
   const spec = name.includes('@') ? parseSourceFlag(name) : ({ kind: 'path', path: name } as const)
   // etcdctl reads any other text as an endpoint, and reports an invalid one in its own way.
   const isOwnSyntax =

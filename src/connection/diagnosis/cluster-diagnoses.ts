@@ -44,6 +44,14 @@ export const clusterDiagnoses = {
         'if it is lost, stop a member and set a new password with `user passwd --data-dir`',
       ),
     ),
+    twoPasswords: variant(
+      'authFailed',
+      permanent(
+        '{userSource} and {passwordSource} both give a password, so all of {userSource} was ' +
+          "sent as the user's name",
+        'remove {passwordSource}, or give only the name in {userSource}',
+      ),
+    ),
     userEmpty: permanent(
       'this cluster requires a user',
       'log in with {userFlag}NAME (type the password at the prompt, or set ETCDCTL_PASSWORD)',

@@ -4,6 +4,7 @@
 // Invariant: in the state `following`, the destination prefix equals the source prefix at
 // `revision`, apart from skipped keys and keys that another client wrote.
 import { OperatingError } from '../../platform/operating-error.js'
+import { listWithoutUserInfo } from '../../platform/user-info.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import type { Mirror } from './mirror.js'
 
@@ -127,5 +128,9 @@ export function parsePosition({ key, value }: { key: Buffer; value: Buffer }): P
     if (!isValid(Reflect.get(fields, name))) throw invalid(`"${name}" is missing or invalid`)
   }
   // Every field has been validated.
-  return fields as Position
+  const position = fields as Position
+  // Earlier versions stored the URLs of the source with their user info.
+  const source = listWithoutUserInfo(position.source)
+  if (source === position.source) return position
+  return { ...position, source, reason: position.reason?.split(position.source).join(source) }
 }

@@ -3,7 +3,6 @@
 
 export type {
   Connection,
-  ConnectOptions,
   TlsSettings,
   Watch,
   WatchCreate,
@@ -15,7 +14,7 @@ export type { CacheChange } from './cache-subscribers.js'
 export type { CallReport } from './call-report.js'
 export type { Change } from './change.js'
 export type { Changes, WatchSettings } from './changes.js'
-export { type ClientOptions, connect } from './connect.js'
+export { type ClientOptions, type ConnectOptions, connect } from './connect.js'
 export type { Duration } from './duration.js'
 export type { Data, Entry } from './entry.js'
 export { TimeoutError } from './errors.js'

@@ -3,7 +3,11 @@
 // anything that `Etcd` does not offer.
 
 import { connect as connectWith } from '../../connection/connect.js'
-import type { ConnectDeps, Connection, ConnectOptions } from '../../connection/connection.js'
+import type {
+  ConnectDeps,
+  Connection,
+  ConnectOptions as InternalOptions,
+} from '../../connection/connection.js'
 import {
   type CallAttempt,
   type Channel,
@@ -12,8 +16,16 @@ import {
 import { systemClock } from '../../platform/clock.js'
 import { systemEnvironment } from '../../platform/environment.js'
 import { systemRandom } from '../../platform/random.js'
+import { Secret } from '../../platform/secret.js'
 import { CallReport } from './call-report.js'
 import { warnOnError } from './callbacks.js'
+
+/** All settings of a connection. */
+export interface ConnectOptions extends Omit<InternalOptions, 'user' | 'token'> {
+  user?: { name: string; password: string } | undefined
+  /** An existing auth token. If it is set, `user` is ignored. */
+  token?: string | undefined
+}
 
 /** Options for `connect()`. Only `endpoints` is required. */
 export type ClientOptions = Pick<ConnectOptions, 'endpoints'> &
@@ -49,8 +61,15 @@ export async function openConnection(
   const wrapChannel = onCall && ((channel: Channel) => withCallReports(channel, onCall))
   const system = { clock: systemClock, random: systemRandom, env: systemEnvironment }
   const deps = { ...system, ...clientDeps, signal, wrapChannel }
-  return connectWith({ ...defaults, ...options }, deps)
+  return connectWith(withSecrets({ ...defaults, ...options }), deps)
 }
+
+/** @internal Converts the password and the token to a form that cannot be printed. */
+export const withSecrets = ({ user, token, ...options }: ConnectOptions): InternalOptions => ({
+  ...options,
+  user: user && { name: user.name, password: new Secret(user.password ?? '') },
+  token: token ? new Secret(token) : undefined,
+})
 
 const withCallReports = (channel: Channel, onCall: (call: CallReport) => void): Channel =>
   createObservedChannel(channel, {

@@ -12,6 +12,7 @@ import { observeLeaders } from '../../connection/concurrency/election.js'
 import type { Connection, TlsSettings } from '../../connection/connection.js'
 import { parseEndpoints } from '../../connection/endpoints.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
+import { listWithoutUserInfo, withoutUserInfo } from '../../platform/user-info.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Cache, type CacheSettings, openCache } from './cache.js'
@@ -426,7 +427,10 @@ const readRequestFields = ({ revision, serializable }: GetSettings) => ({
 
 function createLink(options: EtcdOptions): ClientLink {
   const { endpoints = defaultEndpoint, user, password, tls = {}, timeout, onCall } = options
-  const list = typeof endpoints === 'string' ? endpoints.split(',') : [...endpoints]
+  const list =
+    typeof endpoints === 'string'
+      ? listWithoutUserInfo(endpoints).split(',')
+      : endpoints.map(withoutUserInfo)
   const { ca, ...rest } = tls
   const settings: TlsSettings = {
     ...rest,

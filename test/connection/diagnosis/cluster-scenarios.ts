@@ -191,6 +191,15 @@ export const clusterScenarios: readonly Scenario[] = [
     setUp: withUser(startBundled, ['--user=root:'], { fill: { '--user': 'root:pw' } }),
   },
   {
+    name: 'a password in --user and another in --password',
+    get: 'twoPasswords',
+    code: 2,
+    doctor: 'authFailed',
+    setUp: withUser(startBundled, ['--user=root:pw', '--password=other'], {
+      fill: { '--password': '' },
+    }),
+  },
+  {
     name: 'an invalid token',
     get: 'invalidAuthToken',
     doctor: 'invalidAuthToken',

@@ -8,6 +8,7 @@ import { expect, test } from 'vitest'
 import { type CallReport, Etcd, type Transacting } from '../../../src/sdk/client/client.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { connected } from '../../connection/connecting.js'
+import { eventually } from '../../support/cluster.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
 import { tlsFixture } from '../../support/tls-fixture.js'
 import { onBothServers } from './on-both-servers.js'
@@ -82,11 +83,25 @@ onBothServers((on) => {
     expect(await on.etcd.get('gone')).toBeUndefined()
   })
 
-  test('a registered key is written again after an outage or a deletion', async () => {
+  test('a registered key is written again after an outage that outlasts its lease', async () => {
     await using proxy = await startCuttingProxy({
       target: { host: '127.0.0.1', port: on.server.port },
     })
-    await using proxiedClient = new Etcd(`127.0.0.1:${proxy.port}`)
+    await using proxiedClient = new Etcd({ endpoints: `127.0.0.1:${proxy.port}`, timeout: '60s' })
+    const notifications: boolean[] = []
+    const settings = { ttl: '3s', onChange: (isThere: boolean) => notifications.push(isThere) }
+    await using registration = await proxiedClient.register('workers/2', 'here', settings)
+    // A busy machine may lose so short a lease at any other time too, so nothing is counted.
+    proxy.refuse()
+    await eventually('the expiry', async () => !(await on.etcd.get('workers/2')) || undefined)
+    expect(registration.isThere).toBe(false)
+    await eventually('a notification', async () => notifications.at(-1) === false || undefined)
+    proxy.resume()
+    await eventually('a notification', async () => notifications.at(-1) || undefined)
+    expect(await eventually('the key', () => on.etcd.get('workers/2'))).toBe('here')
+  })
+
+  test('a registered key is written again after a deletion', async () => {
     const notifications: boolean[] = []
     /**
      * Waits for the `onChange` notifications, which arrive once the registration has observed the
@@ -96,8 +111,8 @@ onBothServers((on) => {
       while (notifications.length < all.length) await new Promise(setImmediate)
       expect(notifications.splice(0)).toEqual(all)
     }
-    const settings = { ttl: '1s', onChange: (isThere: boolean) => notifications.push(isThere) }
-    const ownRegistration = await proxiedClient.register('workers/1', 'here', settings)
+    const settings = { ttl: '10m', onChange: (isThere: boolean) => notifications.push(isThere) }
+    const ownRegistration = await on.etcd.register('workers/1', 'here', settings)
     expect([ownRegistration.isThere, await on.etcd.get('workers/1')]).toEqual([true, 'here'])
     const changes = on.etcd.watchKey('workers/1')
     await changes.ready()
@@ -107,13 +122,6 @@ onBothServers((on) => {
 
     await on.etcd.delete('workers/1')
     expect([await next(), await next()]).toMatchObject([{ type: 'delete' }, { value: 'busy' }])
-    await expectNotifications(false, true)
-
-    proxy.refuse()
-    expect(await next()).toMatchObject({ type: 'delete' })
-    expect(ownRegistration.isThere).toBe(false)
-    proxy.resume()
-    expect(await next()).toMatchObject({ value: 'busy' })
     await expectNotifications(false, true)
 
     // A later registration owns the key until it is released.

@@ -13,7 +13,7 @@ export async function printToken(ctx: CommandContext): Promise<void> {
   // The token of an earlier run is ignored, because it cannot be exchanged for a new one.
   const settings = settingsWithoutToken(ctx.settings, ctx.env)
   const { options, context } = settings
-  if (options.user === '')
+  if (options.user.isEmpty)
     throw new UsageError('auth token needs a user: pass --user, or set ETCDCTL_USER')
   const { token, userName, abilities } = await logIn(ctx, settings)
   if (userName === undefined) {
@@ -32,7 +32,7 @@ export async function printToken(ctx: CommandContext): Promise<void> {
         ),
     )
   }
-  await ctx.write(`${token}\n`)
+  await ctx.write(`${token.reveal()}\n`)
 }
 
 async function logIn(ctx: CommandContext, settings: Settings): Promise<Connection> {

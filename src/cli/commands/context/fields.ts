@@ -2,6 +2,7 @@
 // fields that `context set` saves.
 
 import path from 'node:path'
+import { Secret } from '../../../platform/secret.js'
 import { parseLocalPath } from '../../framework/arguments/flag-values.js'
 import { absoluteEndpoint } from '../../framework/cluster/absolute-endpoint.js'
 import type { Environment } from '../../framework/command.js'
@@ -9,6 +10,7 @@ import type { ContextFields } from '../../framework/contexts/edit.js'
 import { contextFlags } from '../../framework/contexts/file.js'
 import type { GlobalFlag } from '../../framework/flags/global-flags.js'
 import { formatFlagValue, parseEnvVariable } from '../../framework/flags/settings.js'
+import { UserArg } from '../../framework/flags/user-arg.js'
 
 /** The names of the flags that were set explicitly, and the values of all flags. */
 export interface ExplicitFlags {
@@ -42,7 +44,7 @@ const fieldName = (name: string): string =>
 function toFieldValue(flag: GlobalFlag, value: unknown): string | readonly string[] | undefined {
   if (flag.key === 'endpoints' && Array.isArray(value)) return value.map(absoluteEndpoint)
   if (Array.isArray(value)) return value.map(String)
-  const text = formatFlagValue(flag, value)
+  const text = value instanceof Secret ? value.reveal() : formatFlagValue(flag, value)
   if (text === '') return undefined
   const isFile = flag.key === 'cert' || flag.key === 'key' || flag.key === 'cacert'
   return isFile ? path.resolve(parseLocalPath(text)) : text
@@ -60,7 +62,7 @@ function replaceCredentials(fields: ContextFields): ContextFields {
   if (typeof user !== 'string') {
     return password === undefined ? fields : { ...fields, passwordCommand: undefined }
   }
-  const colon = password === undefined ? user.indexOf(':') : -1
-  const splitUser = colon < 0 ? {} : { user: user.slice(0, colon), password: user.slice(colon + 1) }
+  const { name, password: ownPassword } = new UserArg(user)
+  const splitUser = !password && ownPassword && { user: name, password: ownPassword.reveal() }
   return { ...clearedCredentials, authJwtToken: undefined, ...fields, ...splitUser }
 }

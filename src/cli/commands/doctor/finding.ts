@@ -92,7 +92,7 @@ export function withRemedy({ observation, ...finding }: Finding, ctx: CommandCon
   const refined = withLoginCause(observation, ctx)
   const detailed = withCommandFacts(withProxyNote(refined, ctx.env), ctx)
   const { remedy } = diagnose(detailed, quoteForLocalShell)
-  const { symptom: problem, cause: seen } = diagnose(refined)
+  const { symptom, variantOf: problem = symptom, cause: seen } = diagnose(refined)
   return refined === observation ? { ...finding, remedy } : { ...finding, problem, seen, remedy }
 }
 

@@ -52,7 +52,8 @@ export async function tryReadClusters(
   try {
     const source = await contextForCluster(ctx, { context })
     const { options, passwordCommand } = source.settings
-    if (/^[^:]+$/.test(options.user) && !options.password && !passwordCommand) return undefined
+    const hasPassword = options.user.password || !options.password.isEmpty || passwordCommand
+    if (!options.user.isEmpty && !hasPassword) return undefined
     const deps = { call: target.destination.call, random: ctx.random }
     return await readClusters((await openMirror(source, { ...target, ...deps })).mirror)
   } catch {

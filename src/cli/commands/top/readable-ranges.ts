@@ -7,7 +7,7 @@ import {
   type KeyDirectory,
 } from '../../../data/keyspace/key-directory.js'
 import { buildPermittedKeys } from '../../../storage/auth/permission-range.js'
-import { userNameOf } from '../../framework/cluster/connect-options.js'
+import { loginNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 
 export interface ReadableRanges {
@@ -25,7 +25,7 @@ export async function findReadableRanges(
   try {
     const { auth } = await ctx.connect()
     const callOptions = ctx.startCommandTimeout()
-    const name = userNameOf(ctx.globals)
+    const name = loginNameOf(ctx.globals)
     const { roles } = await auth.userGet({ name }, callOptions())
     const grants = await Promise.all(roles.map((role) => auth.roleGet({ role }, callOptions())))
     const { read } = buildPermittedKeys(grants.flatMap(({ perm }) => perm))

@@ -1,15 +1,15 @@
 // This module finds out as which user of the cluster a command runs.
 
 import type { CommandContext } from '../command.js'
-import { userNameOf } from './connect-options.js'
+import { loginNameOf } from './connect-options.js'
 
 /** Returns the name of the user who runs the command, if the global flags show it. */
 export function findCaller(
   { globals }: CommandContext,
   certificateUser: string | undefined,
 ): string | undefined {
-  if (globals.authJwtToken !== '') return undefined
-  return globals.user === '' ? certificateUser : userNameOf(globals)
+  if (!globals.authJwtToken.isEmpty) return undefined
+  return globals.user.isEmpty ? certificateUser : loginNameOf(globals)
 }
 
 /** Returns the common name in the client certificate, which etcd takes as the user's name. */

@@ -1,6 +1,7 @@
 // This module converts the global flags to `ConnectOptions`. It may have to prompt for a password
 // or look up the endpoints in DNS; all other options are copied from the flags.
 import type { ConnectOptions, TlsSettings } from '../../../connection/connect.js'
+import { Secret } from '../../../platform/secret.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
 import type { DiscoveryDeps } from './discovery.js'
 
@@ -17,7 +18,7 @@ export async function resolveConnectOptions(
 ): Promise<ConnectOptions> {
   const usesDiscovery = globals.discoverySrv !== ''
   const endpoints = usesDiscovery ? await discoverLazily(globals, deps) : globals.endpoints
-  const user = globals.authJwtToken === '' ? await resolveCredentials(globals, deps) : undefined
+  const user = globals.authJwtToken.isEmpty ? await resolveCredentials(globals, deps) : undefined
   return {
     endpoints,
     givesUp: true,
@@ -28,7 +29,7 @@ export async function resolveConnectOptions(
     maxReceiveBytes: globals.maxRecvBytes,
     tls: tlsSettingsFromFlags(globals),
     user,
-    token: globals.authJwtToken === '' ? undefined : globals.authJwtToken,
+    token: globals.authJwtToken.isEmpty ? undefined : globals.authJwtToken,
   }
 }
 
@@ -59,25 +60,31 @@ async function discoverLazily(
  * --user or the password is empty, because etcdctl does not authenticate in that case.
  */
 export async function resolveCredentials(
-  { user, password }: Pick<GlobalOptions, 'user' | 'password'>,
+  { user, password }: UserOptions,
   deps: Pick<ConnectOptionsDeps, 'password'>,
   prompt = 'Password: ',
 ): Promise<ConnectOptions['user']> {
-  if (user === '') return undefined
-  const credentials = password === '' ? splitUser(user) : { name: user, password }
-  const name = credentials.name
-  const secret = credentials.password ?? (await deps.password(prompt))
-  return secret === '' ? undefined : { name, password: secret }
+  if (user.isEmpty) return undefined
+  const name = loginNameOf({ user, password })
+  const secret = password.isEmpty
+    ? (user.password ?? new Secret(await deps.password(prompt)))
+    : password
+  return secret.isEmpty ? undefined : { name, password: secret }
 }
 
-/** Returns the name in --user, which may contain a colon if --password is also given. */
-export function userNameOf({ user, password }: Pick<GlobalOptions, 'user' | 'password'>): string {
-  return password === '' ? splitUser(user).name : user
-}
+type UserOptions = Pick<GlobalOptions, 'user' | 'password'>
 
-/** Splits `name:password` at the first colon. Without a colon, `password` is undefined. */
-function splitUser(user: string): { name: string; password: string | undefined } {
-  const colon = user.indexOf(':')
-  if (colon < 0) return { name: user, password: undefined }
-  return { name: user.slice(0, colon), password: user.slice(colon + 1) }
-}
+/**
+ * Returns the name with which the user logs in. As in etcdctl, that is all of --user if a password
+ * is given apart. Do not print it: the user may have meant `NAME:PASSWORD`.
+ */
+export const loginNameOf = ({ user, password }: UserOptions): string =>
+  password.isEmpty ? user.name : user.reveal()
+
+/** Returns the user's name for messages. */
+export const userNameOf = ({ user, password }: UserOptions): string =>
+  password.isEmpty ? user.name : `${user}`
+
+/** Returns whether --user has a password, or a colon in the name, and a password is given apart. */
+export const hasTwoPasswords = ({ user, password }: UserOptions): boolean =>
+  user.password !== undefined && !password.isEmpty

@@ -10,7 +10,7 @@ export function flagsOfFirstCluster(
   const ownAddresses = own.endpoints.map(addressOf)
   if (endpoints.every((endpoint) => ownAddresses.includes(addressOf(endpoint)))) return []
   // A token is valid only in the cluster that issued it, so a user logs in to the other cluster.
-  return own.user === '' ? ['tlsServerName'] : ['tlsServerName', 'authJwtToken']
+  return own.user.isEmpty ? ['tlsServerName'] : ['tlsServerName', 'authJwtToken']
 }
 
 const addressOf = (endpoint: string): string => endpoint.replace(/^https?:\/\/|\/$/g, '')

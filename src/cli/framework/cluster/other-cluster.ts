@@ -7,6 +7,7 @@
 import { spawn } from 'node:child_process'
 import type { ConnectOptions } from '../../../connection/connect.js'
 import type { GuardRules } from '../../../connection/guard.js'
+import { noSecret, Secret } from '../../../platform/secret.js'
 import {
   type CommandContext,
   CommandError,
@@ -21,6 +22,7 @@ import {
   resolveSettings,
   type SettingsInput,
 } from '../flags/settings.js'
+import { UserArg } from '../flags/user-arg.js'
 import {
   type ConnectOptionsDeps,
   resolveConnectOptions,
@@ -39,7 +41,9 @@ export async function contextConnectOptions(
   deps: ContextDeps & { env: Environment },
 ): Promise<ConnectOptions> {
   const { options, guardContext } = settings
-  const authJwtToken = options.authJwtToken || (await findIssuedToken(settings, deps.env))
+  const authJwtToken = options.authJwtToken.isEmpty
+    ? await findIssuedToken(settings, deps.env)
+    : options.authJwtToken
   const readPassword = passwordSource(settings, deps)
   let isFromCommand = false
   const password = (prompt: string): Promise<string> => {
@@ -48,7 +52,7 @@ export async function contextConnectOptions(
   }
   const resolved = await resolveConnectOptions({ ...options, authJwtToken }, { ...deps, password })
   const { user } = resolved
-  const refreshPassword = () => readPassword('')
+  const refreshPassword = async () => new Secret(await readPassword(''))
   const baseOptions =
     user && isFromCommand ? { ...resolved, user: { ...user, refreshPassword } } : resolved
   const guard = guardContext && guardWithWarning(guardContext, deps.warning)
@@ -68,13 +72,13 @@ const passwordSource =
       ? password(prompt)
       : runPasswordCommand(passwordCommand, { context: context?.name ?? '', env })
 
-/** Returns ETCDCTL_AUTH_JWT_TOKEN if `auth token` issued it for these settings, or else ''. */
-async function findIssuedToken({ all, options }: Settings, env: Environment): Promise<string> {
-  const token = env.ETCDCTL_AUTH_JWT_TOKEN
+/** Returns ETCDCTL_AUTH_JWT_TOKEN if `auth token` issued it for these settings. */
+async function findIssuedToken({ all, options }: Settings, env: Environment): Promise<Secret> {
+  const token = new Secret(env.ETCDCTL_AUTH_JWT_TOKEN ?? '')
   const isCleared = all.some(({ flag, origin }) => flag.key === 'authJwtToken' && origin === 'flag')
-  if (!token || isCleared) return ''
+  if (token.isEmpty || isCleared) return noSecret
   const { isTokenOnRecord } = await import('../contexts/issued-tokens.js')
-  return isTokenOnRecord({ token, options }, env) ? token : ''
+  return isTokenOnRecord({ token, options }, env) ? token : noSecret
 }
 
 /**
@@ -113,28 +117,28 @@ export async function secondClusterSettings(
   const clearedKeys = flagsOfFirstCluster(settings.options, cluster.endpoints)
   const options = {
     ...settings.options,
-    ...Object.fromEntries(clearedKeys.map((key) => [key, ''])),
+    ...Object.fromEntries(clearedKeys.map((key) => [key, key === 'authJwtToken' ? noSecret : ''])),
     ...access,
     endpoints: cluster.endpoints,
     discoverySrv: '',
   }
   const all = settings.all.map((setting): Setting => {
     const { flag } = setting
+    const value = options[flag.key]
     // A suggested command must override the variable, which is still set when it is pasted.
     if (clearedKeys.includes(flag.key))
-      return { flag, value: '', origin: parseEnvVariable(flag, input.env) ? 'flag' : 'default' }
+      return { flag, value, origin: parseEnvVariable(flag, input.env) ? 'flag' : 'default' }
     if (!(flag.key in access)) return setting
-    const value = options[flag.key]
-    return { flag, value, origin: value === flag.default ? 'default' : 'flag' }
+    return { flag, value, origin: `${value}` === `${flag.default}` ? 'default' : 'flag' }
   })
   return { ...settings, all, options }
 }
 
-/** Returns the global options that correspond to the --dest- flags, without the password. */
+/** Returns the global options that correspond to the --dest- flags. */
 const accessOptions = ({ tls, user }: Pick<ConnectOptions, 'tls' | 'user'>) => ({
-  user: user?.name ?? '',
-  password: '',
-  authJwtToken: '',
+  user: new UserArg(user?.name ?? ''),
+  password: user?.password ?? noSecret,
+  authJwtToken: noSecret,
   cert: tls.cert,
   key: tls.key,
   cacert: tls.cacert,

@@ -33,7 +33,7 @@ export function createClusterOptions(
     const options = await (guardContext === undefined
       ? resolveConnectOptions(globals, connectDeps)
       : (await loadContextSupport()).contextConnectOptions(settings(), { ...connectDeps, env }))
-    isPasswordMissing = globals.user !== '' && (options.user ?? options.token) === undefined
+    isPasswordMissing = !globals.user.isEmpty && (options.user ?? options.token) === undefined
     return options
   })
 
@@ -48,7 +48,7 @@ export function createClusterOptions(
     const other = await settingsOf(cluster)
     // If no context is in use, both clusters have the same user, whose password is read only once.
     const { context, options: globals } = settings()
-    if ('endpoints' in cluster && context === undefined && globals.authJwtToken === '') {
+    if ('endpoints' in cluster && context === undefined && globals.authJwtToken.isEmpty) {
       const tls = tlsSettingsFromFlags(other.options)
       return { ...(await resolveCurrent()), ...cluster, tls, guard: undefined }
     }

@@ -22,9 +22,11 @@ import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { urlSchemeOf } from '../../../platform/url-scheme.js'
+import { listWithoutUserInfo } from '../../../platform/user-info.js'
 import { parseBool, ValueError } from '../arguments/flag-values.js'
 import { argToBytes, UsageError } from '../command.js'
 import { type ClusterContext, type GlobalFlag, globalFlags } from '../flags/global-flags.js'
+import { UserArg } from '../flags/user-arg.js'
 import { formatSuggestedCommand } from '../hints/suggested-command.js'
 import type { ContextsDocument } from './document.js'
 import type { ContextsLocation } from './location.js'
@@ -241,6 +243,7 @@ class ContextParser {
 
   #parseFlagValue(flag: GlobalFlag, value: unknown): unknown {
     if (flag.isBoolean) return parseBooleanField(value)
+    if (flag.key === 'endpoints') return parseEndpointList(value)
     if (flag.placeholder === 'strings') return parseStringList(value)
     const text = parseString(value)
     const isFile = flag.key === 'cert' || flag.key === 'key' || flag.key === 'cacert'
@@ -274,6 +277,9 @@ function parseStringList(value: unknown): readonly string[] {
     .map((text) => text.trim())
 }
 
+const parseEndpointList = (value: unknown): readonly string[] =>
+  parseStringList(listWithoutUserInfo(parseStringList(value).join(',')))
+
 function parseBooleanField(value: unknown): boolean {
   try {
     return parseBool(parseString(value))
@@ -285,9 +291,8 @@ function parseBooleanField(value: unknown): boolean {
 /** Splits `user: root:secret` into user and password, as for --user. */
 function withSplitUser(values: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const { user, password } = values
-  const colon = typeof user === 'string' && password === undefined ? user.indexOf(':') : -1
-  if (typeof user !== 'string' || colon < 0) return values
-  return { ...values, user: user.slice(0, colon), password: user.slice(colon + 1) }
+  if (!(user instanceof UserArg) || password !== undefined || !user.password) return values
+  return { ...values, user: new UserArg(user.name), password: user.password }
 }
 
 interface ProtectedList {

@@ -7,14 +7,15 @@
 import { createHash } from 'node:crypto'
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { userNameOf } from '../cluster/connect-options.js'
+import type { Secret } from '../../../platform/secret.js'
+import { loginNameOf } from '../cluster/connect-options.js'
 import type { Environment } from '../command.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
 import { fileExists } from './existing.js'
 import { stateDirectory } from './location.js'
 
 interface IssuedToken {
-  readonly token: string
+  readonly token: Secret
   /** The settings with which the user has logged in. */
   readonly options: GlobalOptions
 }
@@ -25,7 +26,8 @@ const recordAgeMaxMs = 7 * 24 * 60 * 60 * 1000
 function recordPath({ token, options }: IssuedToken, env: Environment): string | undefined {
   const { endpoints, discoverySrv, discoverySrvName, tlsServerName } = options
   const cluster = [endpoints, discoverySrv, discoverySrvName, tlsServerName]
-  const hash = createHash('sha256').update(JSON.stringify([cluster, userNameOf(options), token]))
+  const record = JSON.stringify([cluster, loginNameOf(options), token.reveal()])
+  const hash = createHash('sha256').update(record)
   const folder = stateDirectory(env)
   return folder && path.join(folder, 'tokens', hash.digest('hex'))
 }

@@ -7,6 +7,8 @@
 // --table-style onward do not exist in etcdctl.
 
 import type { GuardRules } from '../../../connection/guard.js'
+import { noSecret, Secret } from '../../../platform/secret.js'
+import { listWithoutUserInfo, withoutUserInfo } from '../../../platform/user-info.js'
 import { formatNames } from '../../output/result.js'
 import {
   parseBool,
@@ -17,6 +19,7 @@ import {
   parseSafeInt,
 } from '../arguments/flag-values.js'
 import type { Flag } from '../arguments/parse.js'
+import { UserArg } from './user-arg.js'
 
 /**
  * The effective values of the global flags, after applying the command line, the environment, the
@@ -61,9 +64,9 @@ export interface GlobalOptions {
   readonly cacert: string | undefined
   /** The name for SNI and for verifying the certificate. If it is empty, the host is used. */
   readonly tlsServerName: string
-  readonly user: string
-  readonly password: string
-  readonly authJwtToken: string
+  readonly user: UserArg
+  readonly password: Secret
+  readonly authJwtToken: Secret
   readonly discoverySrv: string
   readonly discoverySrvName: string
   /** The URL of the S3 server. If it is empty, the AWS environment variables and defaults apply. */
@@ -87,8 +90,6 @@ export interface GlobalFlag extends Flag {
   readonly defaultText: string
   readonly description: string
   readonly default: GlobalOptions[GlobalFlagKey]
-  /** Whether the value is masked in output such as that of --debug. */
-  readonly isSecret: boolean
 }
 
 function booleanFlag(
@@ -99,7 +100,7 @@ function booleanFlag(
 ): GlobalFlag {
   const kind = { isBoolean: true, parse: parseBool, placeholder: undefined }
   const texts = { defaultText: String(defaultValue), description }
-  return { name, key, short: undefined, ...kind, ...texts, default: defaultValue, isSecret: false }
+  return { name, key, short: undefined, ...kind, ...texts, default: defaultValue }
 }
 
 function valueFlag(
@@ -107,12 +108,12 @@ function valueFlag(
   key: GlobalFlagKey,
   kind: { placeholder: string; parse: Flag['parse']; defaultText: string; default: unknown },
   description: string,
-  { short, isSecret = false }: { short?: string; isSecret?: boolean } = {},
+  { short }: { short?: string } = {},
 ): GlobalFlag {
   // The cast assumes that the default has the type of the flag's key; a test checks this for every
   // flag.
   const value = kind.default as GlobalOptions[GlobalFlagKey]
-  return { name, key, short, isBoolean: false, ...kind, description, default: value, isSecret }
+  return { name, key, short, isBoolean: false, ...kind, description, default: value }
 }
 
 const stringKind = (defaultText = '') => ({
@@ -123,6 +124,14 @@ const stringKind = (defaultText = '') => ({
 })
 
 const fileKind = { ...stringKind(), parse: parseLocalPath, default: undefined }
+
+const secretKind = { ...stringKind(), parse: (arg: string) => new Secret(arg), default: noSecret }
+
+const userKind = {
+  ...stringKind(),
+  parse: (arg: string) => new UserArg(arg),
+  default: new UserArg(''),
+}
 
 const durationKind = (defaultSeconds: number) => ({
   placeholder: 'duration',
@@ -145,6 +154,11 @@ const listKind = (defaultText = '') => ({
   default: defaultText === '' ? [] : [defaultText],
 })
 
+const endpointsKind = {
+  ...listKind('127.0.0.1:2379'),
+  parse: (arg: string, previous: unknown) => listKind().parse(listWithoutUserInfo(arg), previous),
+}
+
 const enumKind = (choices: readonly string[]) => ({
   placeholder: 'string',
   parse: parseChoice(choices),
@@ -159,12 +173,7 @@ const optionalEnumKind = (choices: readonly string[]) => ({
 })
 
 export const globalFlags: readonly GlobalFlag[] = [
-  valueFlag(
-    'endpoints',
-    'endpoints',
-    listKind('127.0.0.1:2379'),
-    'comma-separated list of cluster endpoints',
-  ),
+  valueFlag('endpoints', 'endpoints', endpointsKind, 'comma-separated list of cluster endpoints'),
   valueFlag(
     'write-out',
     'writeOut',
@@ -229,26 +238,15 @@ export const globalFlags: readonly GlobalFlag[] = [
   valueFlag(
     'user',
     'user',
-    stringKind(),
+    userKind,
     'name or name:password; prompts for the password if it is omitted',
   ),
-  valueFlag(
-    'password',
-    'password',
-    stringKind(),
-    'password; if set, --user is only the user name',
-    {
-      isSecret: true,
-    },
-  ),
+  valueFlag('password', 'password', secretKind, 'password; if set, --user is only the user name'),
   valueFlag(
     'auth-jwt-token',
     'authJwtToken',
-    stringKind(),
+    secretKind,
     'token to use instead of user and password',
-    {
-      isSecret: true,
-    },
   ),
   valueFlag(
     'discovery-srv',
@@ -288,7 +286,7 @@ export const globalFlags: readonly GlobalFlag[] = [
   valueFlag(
     's3-endpoint',
     's3Endpoint',
-    stringKind(),
+    { ...stringKind(), parse: withoutUserInfo },
     'S3-compatible server for s3:// URLs, if not AWS',
   ),
   booleanFlag(

@@ -34,6 +34,7 @@ import {
   type SettingOrigin,
   type Settings,
 } from './global-flags.js'
+import { UserArg } from './user-arg.js'
 
 /** One layer of settings. `value` returns undefined if the layer does not set the flag. */
 interface SettingsLayer {
@@ -67,13 +68,11 @@ export function resolveSettings(
     value({ name, key }) {
       if (!parsed.explicitFlags.has(name)) return undefined
       const value = parsed.values[key]
+      if (!(value instanceof UserArg) || isEnvForOtherCluster) return value
+      if (hasValue(parsed.values.password) || env.ETCDCTL_PASSWORD) return value
       // A suggested command has `--user NAME`, which must keep the password of `NAME:PASSWORD`.
-      const isUserOfEnv =
-        key === 'user' &&
-        !isEnvForOtherCluster &&
-        !(parsed.values.password || env.ETCDCTL_PASSWORD) &&
-        /^([^:]+):/.exec(env.ETCDCTL_USER ?? '')?.[1] === value
-      return isUserOfEnv ? env.ETCDCTL_USER : value
+      const userOfEnv = new UserArg(env.ETCDCTL_USER ?? '')
+      return !value.isEmpty && userOfEnv.name === value.reveal() ? userOfEnv : value
     },
   }
   const variables: SettingsLayer = {
@@ -125,6 +124,9 @@ export function settingsWithoutToken(settings: Settings, env: Environment): Sett
   )
 }
 
+/** Returns whether the value of a flag is set and not empty. */
+export const hasValue = (value: unknown): boolean => value !== undefined && `${value}` !== ''
+
 const contextLayer = ({ values }: ClusterContext): SettingsLayer => ({
   origin: 'context',
   value: ({ key }) => values[key],
@@ -146,7 +148,7 @@ const identityKeys: ReadonlySet<GlobalFlagKey> = new Set(['user', 'password', 'a
  */
 function mergeWithContext(layers: readonly SettingsLayer[], context: ClusterContext): Settings {
   const userFlags = globalFlags.filter(({ key }) => key === 'user' || key === 'authJwtToken')
-  const namesUser = layers.map((layer) => userFlags.some((flag) => !!layer.value(flag)))
+  const namesUser = layers.map((layer) => userFlags.some((flag) => hasValue(layer.value(flag))))
   const filteredLayers = layers.map((layer, index) => {
     const isOverridden = namesUser[index] === true && index !== namesUser.indexOf(true)
     return isOverridden ? withoutKeys(layer, identityKeys) : layer
@@ -198,7 +200,7 @@ export function formatDebugSettings(
   env: Environment,
 ): string {
   const lines = globalFlags
-    .map((flag) => `${envVariableName(flag.name)}=${formatMaskedValue(flag, options[flag.key])}`)
+    .map((flag) => `${envVariableName(flag.name)}=${formatSetting(flag, options[flag.key])}`)
     .sort()
   if (context !== undefined) lines.push(`using context ${context.name}`)
   const knownVariables = new Set([
@@ -218,15 +220,21 @@ export function formatDebugSettings(
   return lines.map((line) => `${line}\n`).join('')
 }
 
-/** Formats a flag's value for display, with secrets masked. */
-export function formatMaskedValue(flag: GlobalFlag, value: unknown): string {
-  if (flag.isSecret) return value === '' ? '' : '***'
-  if (flag.key === 'user') return String(value).replace(/:.*/s, ':***')
+/** Names the flag, the variable or the context that a setting comes from. */
+export function describeOrigin(key: GlobalFlagKey, { all, guardContext }: Settings): string {
+  const setting = all.find(({ flag }) => flag.key === key)
+  if (setting?.origin === 'context') return `context ${guardContext?.name}`
+  if (setting?.origin === 'variable') return envVariableName(setting.flag.name)
+  return setting?.origin === 'flag' ? `--${setting.flag.name}` : 'default'
+}
+
+/** Formats a flag's value for display. */
+export function formatSetting(flag: GlobalFlag, value: unknown): string {
   const text = formatFlagValue(flag, value)
   return Array.isArray(value) ? `[${text}]` : text
 }
 
-/** Formats a value in the syntax that the flag accepts. Secrets are not masked. */
+/** Formats a value in the syntax that the flag accepts, unless it is a secret. */
 export function formatFlagValue(flag: GlobalFlag, value: unknown): string {
   if (flag.placeholder === 'duration')
     return formatGoDuration(BigInt(Math.round(Number(value) * 1e6)))

@@ -26,9 +26,10 @@ import { clusterOf } from '../../../platform/operating-error.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { findCaller, readCertificateUser } from '../cluster/caller.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
-import { tlsSettingsFromFlags, userNameOf } from '../cluster/connect-options.js'
+import { hasTwoPasswords, tlsSettingsFromFlags, userNameOf } from '../cluster/connect-options.js'
 import type { CommandContext } from '../command.js'
 import { CommandExit } from '../command.js'
+import { describeOrigin } from '../flags/settings.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
 import { explainForSecondCluster } from './second-cluster.js'
 import {
@@ -107,7 +108,7 @@ async function findSymptoms(error: unknown, ctx: CommandContext): Promise<Observ
 
 /** A member does not respond to a token that it cannot know yet, so the call times out. */
 async function diagnoseToken(ctx: CommandContext, facts: Observation['facts']) {
-  if (ctx.globals.authJwtToken === '' && !ctx.env.ETCDCTL_AUTH_JWT_TOKEN) return []
+  if (ctx.globals.authJwtToken.isEmpty && !ctx.env.ETCDCTL_AUTH_JWT_TOKEN) return []
   const connection = await ctx.connect().catch(() => undefined)
   try {
     await connection?.checkToken({ timeoutMs: probeTimeoutMs })
@@ -138,11 +139,19 @@ function formatLines(symptoms: readonly Observation[], ctx: CommandContext): str
     .join('')
 }
 
-/** The cluster reports a missing user, also if only the password of a named user is missing. */
-export const withLoginCause = (observation: Observation, ctx: CommandContext): Observation =>
-  observation.symptom === 'userEmpty' && ctx.isPasswordMissing()
-    ? { ...observation, symptom: 'passwordMissing' }
-    : observation
+/** Replaces a failed login with its cause, if that lies in how the password was given. */
+export function withLoginCause(observation: Observation, ctx: CommandContext): Observation {
+  const { symptom, facts } = observation
+  if (symptom === 'userEmpty' && ctx.isPasswordMissing())
+    return { ...observation, symptom: 'passwordMissing' }
+  if (symptom !== 'authFailed' || !hasTwoPasswords(ctx.globals)) return observation
+  const sourceOf = (key: 'user' | 'password'): string => {
+    const { origin } = ctx.settings.all.find(({ flag }) => flag.key === key) ?? {}
+    return `${origin === 'context' ? `the ${key} of ` : ''}${describeOrigin(key, ctx.settings)}`
+  }
+  const sources = { userSource: sourceOf('user'), passwordSource: sourceOf('password') }
+  return { symptom: 'twoPasswords', facts: { ...facts, ...sources } }
+}
 
 /** Probes the cluster to add details that the error itself does not contain. */
 async function addDetails(

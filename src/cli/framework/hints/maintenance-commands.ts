@@ -76,7 +76,7 @@ export async function lacksRootRole({
 }: Omit<RemedyDeps, 'members'>): Promise<boolean> {
   const callOptions = { deadlineMs: timeoutMs }
   try {
-    if (ctx.globals.authJwtToken !== '') {
+    if (!ctx.globals.authJwtToken.isEmpty) {
       await auth.roleList(callOptions)
       return false
     }

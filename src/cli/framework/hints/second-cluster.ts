@@ -9,6 +9,8 @@ import { formatSuggestedCommand } from './suggested-command.js'
 
 const destinationFlags = {
   userFlag: '--dest-user=',
+  userSource: '--dest-user',
+  passwordSource: '--dest-password',
   cacertFlag: '--dest-cacert=',
   certFlag: '--dest-cert=',
   keyFlag: '--dest-key=',

@@ -9,11 +9,13 @@
 // write restrictions still apply. A suggested command never contains a password.
 
 import path from 'node:path'
+import { noSecret } from '../../../platform/secret.js'
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
 import type { CommandContext } from '../command.js'
 import type { GlobalFlag, GlobalFlagKey, Setting } from '../flags/global-flags.js'
-import { parseEnvVariable } from '../flags/settings.js'
+import { hasValue, parseEnvVariable } from '../flags/settings.js'
+import { UserArg } from '../flags/user-arg.js'
 import { type Shell, shellQuote } from './shell-quote.js'
 
 /** The part of a command's context that a suggested command repeats. */
@@ -78,13 +80,12 @@ function formatArg(arg: SuggestedArg): string {
  * environment belong to the current user, so they are overridden with empty values.
  */
 export function settingsAsUser(user: string, { settings, env }: ClusterSettings): ClusterSettings {
-  const currentUser = settings.all.find(({ flag }) => flag.key === 'user')?.value
-  const isOtherUser = user !== '' && user !== String(currentUser).replace(/:.*/s, '')
+  const isOtherUser = user !== '' && user !== settings.options.user.name
   const all = settings.all.map((setting): Setting => {
     const { flag } = setting
-    if (flag.key === 'user') return { flag, value: user, origin: 'flag' }
+    if (flag.key === 'user') return { flag, value: new UserArg(user), origin: 'flag' }
     const isForeign = isOtherUser && secretKeys.includes(flag.key) && parseEnvVariable(flag, env)
-    return isForeign ? { flag, value: '', origin: 'flag' } : setting
+    return isForeign ? { flag, value: noSecret, origin: 'flag' } : setting
   })
   return { settings: { ...settings, all }, env }
 }
@@ -151,14 +152,14 @@ function clusterArgs(
   const repeatedValue = ({ flag, value, origin }: Setting): unknown =>
     origin === 'flag' || origin === 'variable' ? value : target && parseEnvVariable(flag, env)
   const userSetting = all.find(({ flag }) => flag.key === 'user')
-  const user = String((userSetting && repeatedValue(userSetting)) ?? '')
+  const user = new UserArg(`${(userSetting && repeatedValue(userSetting)) ?? ''}`)
   const clearedKeys = target ? flagsOfFirstCluster({ ...options, user }, target.endpoints) : []
   const connectionArgs = all.flatMap((setting) => {
     const { flag, value, origin } = setting
     // The variable is still set when the command is pasted, so an empty flag overrides it.
     if (clearedKeys.includes(flag.key))
       return parseEnvVariable(flag, env) ? [`--${flag.name}=`] : []
-    const isClearedSecret = secretKeys.includes(flag.key) && origin === 'flag' && value === ''
+    const isClearedSecret = secretKeys.includes(flag.key) && origin === 'flag' && !hasValue(value)
     if (isClearedSecret) return [`--${flag.name}=`]
     if (!keys.includes(flag.key)) return []
     const effectiveValue = repeatedValue(setting)
@@ -185,8 +186,8 @@ function bucketArgs({ settings }: Pick<CommandContext, 'settings'>): readonly st
 
 function flagArgs({ name, key, isBoolean }: GlobalFlag, value: unknown): readonly string[] {
   if (isBoolean) return [value === true ? `--${name}` : `--${name}=${value}`]
+  if (value instanceof UserArg) return value.isEmpty ? [] : [`--${name}`, value.name]
   const text = String(value)
-  if (key === 'user') return text === '' ? [] : [`--${name}`, text.replace(/:.*/s, '')]
   if (text === '') return [`--${name}=`]
   // Make paths absolute, because the command may be pasted in another directory.
   return [`--${name}`, fileKeys.includes(key) ? path.resolve(text) : text]

@@ -3,6 +3,7 @@
 // page: a description, examples and notes for scripts. The connection and output flags that all
 // commands share are not listed; the last line refers to `tsctl options` for them.
 import { Command, type Option } from 'commander'
+import { Secret } from '../../../platform/secret.js'
 import { shorthandOf } from '../arguments/parse.js'
 import {
   type CommandEntry,
@@ -173,6 +174,7 @@ const noPagerRow: FlagRow = {
 
 /** Formats a default value. Returns undefined for empty, zero and false, which are not shown. */
 function formatDefault(value: unknown): string | undefined {
+  if (value instanceof Secret) return undefined
   if (typeof value === 'string') return value === '' ? undefined : goQuote(value)
   if (Array.isArray(value)) return value.length === 0 ? undefined : `[${value.join(',')}]`
   const isZeroValue = value === undefined || value === false || value === 0 || value === 0n

@@ -14,10 +14,11 @@ export function contextBackupSpec(
   const path = context?.backupLocation
   if (path === undefined) return undefined
   const { user, password, dialTimeoutMs, commandTimeoutMs } = options
-  const hasPassword = user.includes(':') || password !== '' || passwordCommand !== undefined
+  const hasPassword =
+    user.password !== undefined || !password.isEmpty || passwordCommand !== undefined
   async function connect() {
     // A script that reads only the backup does not expect a prompt in its output.
-    if (user !== '' && !hasPassword && !ctx.isInteractive) {
+    if (!user.isEmpty && !hasPassword && !ctx.isInteractive) {
       throw new Error(`there is no terminal to ask for the password of ${user}`)
     }
     return ctx.connect()

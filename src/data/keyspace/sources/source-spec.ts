@@ -11,6 +11,8 @@
 //
 // A context name, and a time without its `@`, are parsed as paths here. The caller, which knows the
 // contexts and the files, converts them to a cluster (`resolveLocation`).
+
+import { listWithoutUserInfo } from '../../../platform/user-info.js'
 import { isAwsWebUrl, parseS3Location } from '../../s3/location.js'
 import type { BackupOwner } from '../backups/backup-identity.js'
 import { isTimeSpec } from './time-spec.js'
@@ -44,7 +46,8 @@ export function parseSourceSpec(text: string): SourceSpec {
   const { location, ...moment } = splitMoment(text)
   if (location === '') return { kind: 'cluster', ...moment }
   const isCluster = isEndpointUrl(location) || (!parseS3Location(location) && isAddress(location))
-  if (isCluster) return { kind: 'cluster', endpoints: location.split(','), ...moment }
+  if (isCluster)
+    return { kind: 'cluster', endpoints: listWithoutUserInfo(location).split(','), ...moment }
   return { kind: 'path', path: location, ...moment }
 }
 

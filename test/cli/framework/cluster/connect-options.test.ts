@@ -1,7 +1,9 @@
 // These tests check the connection options that the CLI derives from its flags: the user, the
 // source of the password, TLS files and discovered endpoints.
 import { describe, expect, test } from 'vitest'
-import { userNameOf } from '../../../../src/cli/framework/cluster/connect-options.js'
+import { loginNameOf, userNameOf } from '../../../../src/cli/framework/cluster/connect-options.js'
+import { UserArg } from '../../../../src/cli/framework/flags/user-arg.js'
+import { noSecret, Secret } from '../../../../src/platform/secret.js'
 import { RangeResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../run.js'
 
@@ -31,7 +33,7 @@ describe('credentials', () => {
   })
 
   test('passes a token through unchanged', async () => {
-    expect((await connectOptionsFor(['--auth-jwt-token=t'])).token).toBe('t')
+    expect((await connectOptionsFor(['--auth-jwt-token=t'])).token).toEqual('t')
     expect((await connectOptionsFor([])).token).toBeUndefined()
   })
 
@@ -119,6 +121,9 @@ describe('DNS SRV discovery', () => {
 })
 
 test('a user name may contain a colon only if the password is given separately', () => {
-  expect(userNameOf({ user: 'team:ann', password: '' })).toBe('team')
-  expect(userNameOf({ user: 'team:ann', password: 'secret' })).toBe('team:ann')
+  const user = new UserArg('team:ann')
+  const namesWith = (password: Secret) =>
+    [loginNameOf, userNameOf].map((of) => of({ user, password }))
+  expect(namesWith(noSecret)).toEqual(['team', 'team'])
+  expect(namesWith(new Secret('secret'))).toEqual(['team:ann', 'team:***'])
 })

@@ -126,7 +126,7 @@ test.each(cases)(
     expect(code).toBe(0)
     expect(all[0]).toMatchObject({ endpoints })
     expect(all[0]?.user).toEqual(expectedUser)
-    expect(all[0]?.token).toBe(token)
+    expect(all[0]?.token).toEqual(token)
   },
 )
 
