@@ -1,5 +1,6 @@
 // This module recognizes a URL where a path is expected. The file system would take `gs://bucket`
 // for a folder named `gs:`, and a backup would silently stay on the local disk.
+import { withoutUserInfo } from './user-info.js'
 
 /** Returns the scheme of `SCHEME://…` in lower case. A single letter is a Windows drive. */
 export const urlSchemeOf = (text: string): string | undefined =>
@@ -8,5 +9,6 @@ export const urlSchemeOf = (text: string): string | undefined =>
 /** Throws RangeError if one of `paths` is a URL. The library supports only local files. */
 export function requireLocalPaths(...paths: readonly (string | undefined)[]): void {
   const url = paths.find((path) => path !== undefined && urlSchemeOf(path) !== undefined)
-  if (url !== undefined) throw new RangeError(`${url} is a URL, but a local path is required`)
+  if (url !== undefined)
+    throw new RangeError(`${withoutUserInfo(url)} is a URL, but a local path is required`)
 }

@@ -2,7 +2,8 @@
 //
 // The SDK's own cache is not used, because it never rereads keys that are stored in a file.
 import type { Clock } from '../../platform/clock.js'
-import type { CredentialSource, Credentials } from './credential-sources.js'
+import type { CredentialSource } from './credential-sources.js'
+import type { Credentials } from './credentials.js'
 import { BucketError } from './errors.js'
 
 /** How long before their expiry credentials are renewed. The AWS tools use the same time. */

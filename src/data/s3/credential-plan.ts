@@ -2,17 +2,10 @@
 // behind the AWS CLI. With the order of the AWS SDK for JavaScript, `aws s3 ls` and tsctl
 // could act as different identities. Nothing here does I/O.
 import querystring from 'node:querystring'
-import { stripComment } from './ini-sections.js'
+import { Secret } from '../../platform/secret.js'
+import { type Credentials, createCredentials } from './credentials.js'
+import { formatFieldValue, stripComment } from './ini-sections.js'
 import type { CliProfiles, Env, Profile } from './profile.js'
-
-export interface Credentials {
-  readonly accessKeyId: string
-  readonly secretAccessKey: string
-  /** The secret with the text that was taken for a comment, if its line in a file has such text. */
-  readonly wholeSecret?: string
-  readonly sessionToken?: string
-  readonly expiration?: Date
-}
 
 export type CredentialPlan =
   | { readonly type: 'keys'; readonly credentials: Credentials }
@@ -35,7 +28,7 @@ type Outcome = CredentialPlan | InvalidPlan
 const invalid = (problem: string): InvalidPlan => ({ type: 'invalid', problem })
 
 /** Formats the escaped name of a profile for a message. */
-const quote = (profile: string): string => `"${querystring.unescape(profile)}"`
+const quote = (profile: string): string => `"${formatFieldValue(querystring.unescape(profile))}"`
 
 /** Returns the keys in the variables, which take precedence over every other source. */
 export function planVariables(env: Env): Outcome | undefined {
@@ -115,11 +108,11 @@ export function hasOtherSource(plan: CredentialPlan, fields: Env, profiles: CliP
 export function planKeys(fields: Env | undefined, incomplete: string): Outcome | undefined {
   const plan = planLiteralKeys(fields, incomplete)
   if (plan?.type !== 'keys') return plan
-  const { secretAccessKey: wholeSecret, sessionToken = '' } = plan.credentials
-  if (`${wholeSecret}${sessionToken}`.includes('\n'))
+  const { secretAccessKey: wholeSecret, sessionToken } = plan.credentials
+  if ([wholeSecret, sessionToken].some((secret) => secret?.reveal().includes('\n')))
     return invalid('an indented line continues the secret access key or the session token')
-  const secretAccessKey = stripComment(wholeSecret)
-  if (secretAccessKey === wholeSecret) return plan
+  const secretAccessKey = new Secret(stripComment(wholeSecret.reveal()))
+  if (secretAccessKey.reveal() === wholeSecret.reveal()) return plan
   return { ...plan, credentials: { ...plan.credentials, secretAccessKey, wholeSecret } }
 }
 
@@ -128,7 +121,7 @@ function planLiteralKeys(fields: Env | undefined, incomplete: string): Outcome |
   if (!accessKeyId) return undefined
   if (!secretAccessKey) return invalid(incomplete)
   const sessionToken = fields?.aws_security_token || fields?.aws_session_token
-  const credentials = { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) }
+  const credentials = createCredentials({ accessKeyId, secretAccessKey, sessionToken })
   return { type: 'keys', credentials }
 }
 
@@ -208,7 +201,7 @@ function planSourceProfile(profile: string, chain: RoleChain): Outcome {
 function planCredentialSource(name: string | undefined, env: Env): Outcome {
   if (name === 'EcsContainer' && isContainer(env)) return { type: 'container' }
   if (name === 'Ec2InstanceMetadata' && !isMetadataDisabled(env)) return { type: 'instance' }
-  return invalid(`the credential_source ${name} is not available`)
+  return invalid(`the credential_source ${formatFieldValue(name ?? '')} is not available`)
 }
 
 export const isMetadataDisabled = (env: Env): boolean =>

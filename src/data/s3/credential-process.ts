@@ -3,7 +3,7 @@
 import path from 'node:path'
 import { captureOutput } from '../../platform/child-process.js'
 import type { Clock } from '../../platform/clock.js'
-import type { Credentials } from './credential-plan.js'
+import { type Credentials, createCredentials } from './credentials.js'
 import type { Env } from './profile.js'
 
 export async function runCredentialProcess(
@@ -11,6 +11,9 @@ export async function runCredentialProcess(
   { env, clock }: { env: Env; clock: Clock },
 ): Promise<Credentials> {
   const args = path.sep === '\\' ? splitWindowsCommand(command) : splitPosixCommand(command)
+  // The errors below name the program, which here would be the value of a variable.
+  if (/^\w+=/.test(args[0] ?? ''))
+    throw new Error('the command sets a variable, which needs a shell')
   const { hasSucceeded, stdout, stderr } = await captureOutput(args, env)
   if (!hasSucceeded) throw new Error(stderr.trim() || `${args[0]} failed without a message`)
   const { Version, AccessKeyId, SecretAccessKey, SessionToken, Expiration } = parseOutput(stdout)
@@ -20,12 +23,12 @@ export async function runCredentialProcess(
   const expiration = Expiration ? new Date(`${Expiration}`) : undefined
   if (expiration !== undefined && expiration.getTime() < clock.wall())
     throw new Error('its credentials have expired')
-  return {
+  return createCredentials({
     accessKeyId: AccessKeyId,
     secretAccessKey: SecretAccessKey,
-    ...(SessionToken ? { sessionToken: `${SessionToken}` } : {}),
-    ...(expiration && { expiration }),
-  }
+    sessionToken: SessionToken ? `${SessionToken}` : undefined,
+    expiration,
+  })
 }
 
 function parseOutput(stdout: string): Record<string, unknown> {

@@ -10,11 +10,16 @@ import { fromInstanceMetadataSource } from '@smithy/credential-provider-imds'
 import { pause } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
 import { OperatingError } from '../../platform/operating-error.js'
-import { type CredentialPlan, type Credentials, isMetadataDisabled } from './credential-plan.js'
+import { Secret } from '../../platform/secret.js'
+import { withoutUserInfo } from '../../platform/user-info.js'
+import { type CredentialPlan, isMetadataDisabled } from './credential-plan.js'
 import { runCredentialProcess } from './credential-process.js'
+import { type Credentials, createCredentials, revealCredentials } from './credentials.js'
 import { isRetryable, noResponseStatus } from './errors.js'
+import { formatFieldValue } from './ini-sections.js'
 import { type Env, type Profile, type ProfileDeps, readFileOfField } from './profile.js'
 import { type RequestHandler, stallCode } from './stall-timeout.js'
+import { hideTokens } from './token-echo.js'
 
 export interface ServiceDeps extends ProfileDeps {
   readonly clock: Clock
@@ -28,14 +33,17 @@ export const serviceTimeoutMs = 60_000
 
 const container = { timeoutMs: 2000, attempts: 3, delayMs: 1000 }
 
-/** A source has failed. The message is its own reason. */
+/**
+ * A source has failed. The message is its own reason. The SDK's error is not kept as the cause,
+ * because --debug would print it with the secrets that `reasonOf` removes.
+ */
 export class FetchError extends OperatingError {
   readonly code = 'credentialFetchFailed'
   /** Whether its service is unreachable or overloaded. */
   readonly isOutage: boolean
 
   constructor(cause: unknown, { isOutage }: { isOutage: boolean }) {
-    super(reasonOf(cause), { cause })
+    super(reasonOf(cause))
     this.isOutage = isOutage
   }
 }
@@ -92,9 +100,11 @@ async function execute(
     case 'webIdentity':
       return assumeRoleWithWebIdentity(plan.fields, deps)
     case 'sso':
-      return fromSSO({ ...sdkFiles, ...clients, profile: plan.profile })()
+      return fromSSO({ ...sdkFiles, ...clients, profile: plan.profile })().then(createCredentials)
     case 'login':
-      return fromLoginCredentials({ ...sdkFiles, ...clients, profile: plan.profile })()
+      return fromLoginCredentials({ ...sdkFiles, ...clients, profile: plan.profile })().then(
+        createCredentials,
+      )
     case 'process':
       return runCredentialProcess(plan.command, deps)
     case 'container':
@@ -102,7 +112,7 @@ async function execute(
     case 'instance':
       return fetchInstanceRole(profile, deps)
     case 'sdkProfile':
-      return fromIni({ ...profile.sdkOptions, ...clients })()
+      return fromIni({ ...profile.sdkOptions, ...clients })().then(createCredentials)
   }
 }
 
@@ -119,7 +129,7 @@ function createStsClient(sts: Sts, { region, requestHandler }: ServiceDeps, sour
   return new sts.STSClient({
     region,
     requestHandler,
-    ...(source && { credentials: { ...source } }),
+    ...(source && { credentials: revealCredentials(source) }),
   })
 }
 
@@ -149,12 +159,12 @@ async function assumeRoleWithWebIdentity(fields: Env, deps: ServiceDeps) {
 function credentialsOf(response: Pick<AssumeRoleResponse, 'Credentials'>): Credentials {
   const { AccessKeyId, SecretAccessKey, SessionToken, Expiration } = response.Credentials ?? {}
   if (!AccessKeyId || !SecretAccessKey) throw new Error('the STS response has no credentials')
-  return {
+  return createCredentials({
     accessKeyId: AccessKeyId,
     secretAccessKey: SecretAccessKey,
-    ...(SessionToken && { sessionToken: SessionToken }),
-    ...(Expiration && { expiration: Expiration }),
-  }
+    sessionToken: SessionToken,
+    expiration: Expiration,
+  })
 }
 
 async function fetchContainerRole(deps: ServiceDeps): Promise<Credentials> {
@@ -163,13 +173,22 @@ async function fetchContainerRole(deps: ServiceDeps): Promise<Credentials> {
   for (let attempt = 1; ; attempt++) {
     const provider = createProvider()
     try {
-      return await provider()
+      return createCredentials(await provider())
     } catch (error) {
-      if (attempt === container.attempts)
-        throw new FetchError(error, { isOutage: isContainerOutage(error) })
+      if (attempt === container.attempts) {
+        // This provider has its own transport, which `withoutTokenEcho` does not wrap.
+        const reason = hideTokens(reasonOf(error), [await readContainerToken(deps)])
+        throw new FetchError(reason, { isOutage: isContainerOutage(error) })
+      }
     }
     await pause(deps, container.delayMs)
   }
+}
+
+async function readContainerToken({ env, files }: ServiceDeps): Promise<Secret> {
+  const file = env.AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE
+  const content = file ? await files.readFile(file).catch(() => '') : undefined
+  return new Secret(`${content ?? env.AWS_CONTAINER_AUTHORIZATION_TOKEN ?? ''}`)
 }
 
 /**
@@ -187,7 +206,9 @@ async function fetchInstanceRole(profile: Profile, { env }: ServiceDeps): Promis
     const variable = `AWS_${field.toUpperCase()}`
     const text = env[variable] || profile.fields?.[field] || '1'
     if (/^[1-9]\d*$/.test(text)) return Number(text)
-    throw new Error(`${variable} or ${field} must be a positive integer, not ${text}`)
+    throw new Error(
+      `${variable} or ${field} must be a positive integer, not ${formatFieldValue(text)}`,
+    )
   }
   const timeout = 1000 * setting('metadata_service_timeout')
   const attempts = setting('metadata_service_num_attempts')
@@ -195,7 +216,7 @@ async function fetchInstanceRole(profile: Profile, { env }: ServiceDeps): Promis
   const options = { profile: profile.sdkOptions.profile, timeout, maxRetries: 0 }
   for (let attempt = 1; ; attempt++) {
     try {
-      return await fromInstanceMetadataSource(options)()
+      return createCredentials(await fromInstanceMetadataSource(options)())
     } catch (error) {
       if (attempt === attempts) throw error
     }
@@ -210,8 +231,15 @@ interface ServiceError {
 
 /** Returns the reason as one line, because it may contain the output of a program. */
 function reasonOf(error: unknown): string {
+  // The parser's message quotes the response, which has the credentials.
+  if (error instanceof SyntaxError) return 'its response is not JSON'
   const text = error instanceof Error ? error.message || error.name : String(error)
-  const message = text.trim().replaceAll(/\s*\n\s*/g, ' ')
+  const message = text
+    // The SDK quotes the command line of a `credential_process`, which may have a secret.
+    .replace(/^Command failed: .*/, 'credential_process exited with an error')
+    .replaceAll(/https?:\/\/\S+/g, withoutUserInfo)
+    .trim()
+    .replaceAll(/\s*\n\s*/g, ' ')
   const { Code = '', Message = '' }: ServiceError = Object(error)
   const details = [Code, Message].filter((detail) => !message.includes(detail))
   return details.length === 0 ? message : `${message} (${details.join(': ')})`

@@ -7,7 +7,6 @@
 import { ownValue } from '../../platform/own-value.js'
 import {
   type CredentialPlan,
-  type Credentials,
   findMissingProfile,
   hasOtherSource,
   type InvalidPlan,
@@ -17,11 +16,10 @@ import {
   planVariables,
 } from './credential-plan.js'
 import { FetchError, fetchCredentials, type ServiceDeps } from './credential-services.js'
+import type { Credentials } from './credentials.js'
 import { BucketError } from './errors.js'
 import { planLegacyKeys } from './legacy-key-files.js'
 import { type Profile, readProfile } from './profile.js'
-
-export type { Credentials }
 
 export interface CredentialSource {
   /**

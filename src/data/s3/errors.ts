@@ -57,9 +57,6 @@ export function ignoreDenial(error: unknown): undefined {
 export const isOutage = (error: unknown): error is BucketError =>
   error instanceof BucketError && error.code === 'EAGAIN' && error.status !== noResponseStatus
 
-/** Hides the user and password in a URL that a message quotes. */
-export const redactUrl = (url: string): string => url.replace(/\/\/.*@/, '//…@')
-
 /** The pseudo HTTP status of a request that received no response. */
 export const noResponseStatus = 0
 

@@ -38,6 +38,10 @@ const freeTextFields = [
 /** The AWS CLI has no comments after a value, but the SDK has, and installations rely on that. */
 export const stripComment = (value: string): string => value.replace(/[ \t]+[#;].*/, '')
 
+/** Formats a value for a message, without its further lines, which may be a misindented secret. */
+export const formatFieldValue = (value: string): string =>
+  value.replace(/\n.*/s, ' (continued by an indented line)')
+
 export function splitSections(
   text: string,
   { isConfigFile }: { isConfigFile: boolean },

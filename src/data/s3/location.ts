@@ -4,6 +4,7 @@
 // expects the bucket in the host name.
 import type { Files } from '../../platform/files.js'
 import { urlSchemeOf } from '../../platform/url-scheme.js'
+import { withoutUserInfo } from '../../platform/user-info.js'
 
 export interface S3Location {
   readonly bucket: string
@@ -63,7 +64,9 @@ function adviceForScheme(scheme: string): string {
  */
 export function parseS3Location(text: string): S3Location | undefined {
   if (isAwsWebUrl(text)) {
-    throw new RangeError(`web addresses are not supported: use s3://BUCKET/NAME, not ${text}`)
+    // The query of a presigned URL has a signature and a session token.
+    const shown = withoutUserInfo(text).replace(/\?.*/s, '')
+    throw new RangeError(`web addresses are not supported: use s3://BUCKET/NAME, not ${shown}`)
   }
   const scheme = urlSchemeOf(text)
   if (scheme !== undefined && scheme !== 's3') {
@@ -72,6 +75,12 @@ export function parseS3Location(text: string): S3Location | undefined {
   // Accept a single slash too, because `path.join()` collapses the two.
   const [, bucket, rest = ''] = /^s3:\/\/?([^/?]*)(.*)$/is.exec(text) ?? []
   if (bucket === undefined) return undefined
+  // Other tools accept `s3://KEY:SECRET@BUCKET`. The secret may contain a slash.
+  if (/^[^@]*:/.test(bucket)) {
+    const advice =
+      'use s3://BUCKET/NAME with --s3-endpoint, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'
+    throw new RangeError(`invalid S3 URL: it cannot have a port or credentials; ${advice}`)
+  }
   // The endpoint ends at an `@`, because a suffix such as `@14:05`, which selects a point in time
   // of a backup, may follow it. The suffix stays part of the object name.
   const [, endpoint] = /\?endpoint=(https?:\/\/[^@]+)/.exec(rest) ?? []

@@ -8,6 +8,7 @@ import { BucketError } from './errors.js'
 import { expandPath } from './expand-path.js'
 import {
   escapeName,
+  formatFieldValue,
   formatSections,
   type Section,
   splitSections,
@@ -79,7 +80,7 @@ export async function readProfile(deps: ProfileDeps): Promise<Profile> {
   }
   const services = sdkFields?.services ? sections[`services.${sdkFields.services}`] : undefined
   if (fields?.services && services === undefined) {
-    const section = quoteName(querystring.unescape(fields.services))
+    const section = quoteName(formatFieldValue(querystring.unescape(fields.services)))
     const problem = `${configFilepath} has no section [services ${section}]`
     throw new BucketError(`${problem}, which the profile "${name}" refers to`, { code: 'EINVAL' })
   }
@@ -130,12 +131,15 @@ const profilesOf = (sections: readonly Section[]): Record<string, Env> =>
   )
 
 /** Reads the file that a field names. If it does not exist, the field may end with a comment. */
-export const readFileOfField = (value: string, files: ProfileDeps['files']): Promise<Buffer> =>
-  files.readFile(value).catch((error: unknown) => {
+export async function readFileOfField(value: string, files: ProfileDeps['files']): Promise<Buffer> {
+  // The error of the file system would quote the further lines.
+  if (value.includes('\n')) throw new Error('the file name has more than one line')
+  return files.readFile(value).catch((error: unknown) => {
     const file = stripComment(value)
     if (file === value) throw error
     return files.readFile(file)
   })
+}
 
 export async function readOptionalFile(file: string, files: ProfileDeps['files']): Promise<string> {
   try {

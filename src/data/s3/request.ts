@@ -7,6 +7,7 @@ import { pause } from '../../connection/retry.js'
 import { backoffMs, withJitter } from '../../platform/backoff.js'
 import { withEnvironmentVariables } from '../../platform/environment.js'
 import { OperatingError } from '../../platform/operating-error.js'
+import { revealCredentials } from './credentials.js'
 import {
   BucketError,
   isExpiredSession,
@@ -82,7 +83,9 @@ function createClient(settings: BucketSettings): S3Client {
       region,
       forcePathStyle: isPathStyle,
       // Without `memoized`, the SDK would keep credentials that have no expiry forever.
-      credentials: Object.assign(() => credentials.get(), { memoized: true }),
+      credentials: Object.assign(() => credentials.get().then(revealCredentials), {
+        memoized: true,
+      }),
       requestHandler: withResponseChecks(requestHandler),
       maxAttempts: 1,
       // Not every server accepts the SDK's CRC checksums. Uploads carry Content-MD5 instead.

@@ -5,10 +5,12 @@ import type { Clock } from '../../platform/clock.js'
 import { setEnvironmentVariables } from '../../platform/environment.js'
 import type { Random } from '../../platform/random.js'
 import { formatSystemError } from '../../platform/system-error.js'
+import { withoutUserInfo } from '../../platform/user-info.js'
 import { CredentialCache } from './credential-cache.js'
 import { serviceTimeoutMs } from './credential-services.js'
 import { chooseCredentialSource } from './credential-sources.js'
-import { BucketError, redactUrl } from './errors.js'
+import { BucketError } from './errors.js'
+import { formatFieldValue } from './ini-sections.js'
 import {
   type Env,
   type Profile,
@@ -72,8 +74,8 @@ export async function loadBucketSettings(
   const profile = await readProfile(deps)
   for (const warning of profile.warnings) warn(warning)
   const fields = profile.fields ?? {}
-  const endpoint = options.endpoint || configuredEndpoint(profile, env)
-  if (endpoint !== undefined) validateEndpoint(endpoint)
+  const endpointText = options.endpoint || configuredEndpoint(profile, env)
+  const endpoint = endpointText === undefined ? undefined : parseEndpoint(endpointText)
   const region = env.AWS_REGION || env.AWS_DEFAULT_REGION || fields.region || 'us-east-1'
   // Self-hosted servers rarely have a host name for each bucket.
   const defaultStyle = endpoint === undefined ? 'virtual' : 'path'
@@ -112,19 +114,19 @@ function configuredEndpoint({ fields, services }: Profile, env: Env): string | u
   )
 }
 
-function validateEndpoint(endpoint: string): void {
+function parseEndpoint(text: string): string {
+  const endpoint = withoutUserInfo(text)
   const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined
-  const hasNoQueryOrLogin = url?.search === '' && url.username === '' && url.password === ''
-  if (/^https?:$/.test(url?.protocol ?? '') && hasNoQueryOrLogin) return
+  if (/^https?:$/.test(url?.protocol ?? '') && url?.search === '') return endpoint
   const problem = 'the S3 endpoint must be a URL such as https://s3.example.com'
-  throw new BucketError(`${problem}, not ${redactUrl(endpoint)}`, { code: 'EINVAL' })
+  throw new BucketError(`${problem}, not ${endpoint}`, { code: 'EINVAL' })
 }
 
 async function readCaBundle(file: string, { files }: SettingsDeps): Promise<Buffer> {
   const invalid = (problem: string): BucketError =>
     new BucketError(`invalid CA bundle for S3 (AWS_CA_BUNDLE): ${problem}`, { code: 'EINVAL' })
   const pem = await readFileOfField(file, files).catch((error: unknown) => {
-    throw invalid(formatSystemError('open', file, error))
+    throw invalid(formatSystemError('open', formatFieldValue(file), error))
   })
   if (!pem.includes('CERTIFICATE-----')) throw invalid(`${file} contains no PEM certificate`)
   return pem

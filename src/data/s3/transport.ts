@@ -7,9 +7,11 @@ import { TLSSocket } from 'node:tls'
 import { NodeHttpHandler } from '@smithy/node-http-handler'
 import { HttpsProxyAgent } from 'https-proxy-agent'
 import { systemClock } from '../../platform/clock.js'
-import { BucketError, redactUrl } from './errors.js'
+import { withoutUserInfo } from '../../platform/user-info.js'
+import { BucketError } from './errors.js'
 import type { Env } from './profile.js'
 import { type RequestHandler, stallError, withStallTimeout } from './stall-timeout.js'
+import { withoutTokenEcho } from './token-echo.js'
 
 interface TransportOptions {
   readonly env: Env
@@ -23,7 +25,7 @@ interface TransportOptions {
 export function createRequestHandler(options: TransportOptions): RequestHandler {
   // A socket moves in real time, whichever clock drives the retries.
   const timeout = { clock: systemClock, timeoutMs: options.stallTimeoutMs }
-  return withStallTimeout(createProxyAwareHandler(options), timeout)
+  return withoutTokenEcho(withStallTimeout(createProxyAwareHandler(options), timeout))
 }
 
 function createProxyAwareHandler({ env, ca, stallTimeoutMs }: TransportOptions): RequestHandler {
@@ -56,7 +58,10 @@ function proxyAgent(
   const url = proxy.includes('://') ? proxy : `http://${proxy}`
   if (!/^https?:/i.test(url) || !URL.canParse(url)) {
     const problem = 'HTTPS_PROXY must be a URL such as http://proxy.example.com:3128'
-    throw new BucketError(`${problem}, not ${redactUrl(url)}`, { code: 'EINVAL' })
+    const shown = withoutUserInfo(url)
+    const isLoginInvalid = /^https?:/i.test(shown) && URL.canParse(shown)
+    const detail = isLoginInvalid ? 'with its user and password percent-encoded' : `not ${shown}`
+    throw new BucketError(`${problem}, ${detail}`, { code: 'EINVAL' })
   }
   const agent = new HttpsProxyAgent(url, options)
   // The constructor applies the options only to the connection to the proxy. The connection inside

@@ -1,7 +1,9 @@
 // Tests when credentials are renewed, on a clock that the test advances.
+
 import { expect, test } from 'vitest'
 import { CredentialCache } from '../../../src/data/s3/credential-cache.js'
 import { BucketError } from '../../../src/data/s3/errors.js'
+import { noSecret } from '../../../src/platform/secret.js'
 import { createManualClock } from '../../support/manual-clock.js'
 
 const minuteMs = 60_000
@@ -13,7 +15,7 @@ function setUp() {
   const fetch = async () => {
     if (source.isDown) throw new BucketError('down', { code: 'EACCES' })
     const expiration = new Date(clock.wall() + 60 * minuteMs)
-    return { accessKeyId: String(++source.count), secretAccessKey: '', expiration }
+    return { accessKeyId: String(++source.count), secretAccessKey: noSecret, expiration }
   }
   const cache = new CredentialCache({ kind: 'service', fetch }, clock)
   const keyAfter = async (minutes: number): Promise<string> => {

@@ -1,5 +1,6 @@
 // Tests each source of credentials with the built program, against mocks on loopback. S3, STS and
 // SSO have a private CA and are reached through a proxy. TSCTL_BINARY selects the executable.
+
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
@@ -10,6 +11,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { openBucket } from '../../../src/data/s3/bucket.js'
+import { revealCredentials } from '../../../src/data/s3/credentials.js'
 import { programArgv } from '../../support/program.js'
 import {
   type ScriptedResponse,
@@ -149,7 +151,11 @@ describe('the built program', () => {
 test('line breaks after the keys in variables are ignored', async () => {
   const env = { AWS_ACCESS_KEY_ID: 'k\n', AWS_SECRET_ACCESS_KEY: 's\r\n', AWS_SESSION_TOKEN: 't\n' }
   const credentials = await (await testSettings({ env })).credentials.get()
-  expect(credentials).toEqual({ accessKeyId: 'k', secretAccessKey: 's', sessionToken: 't' })
+  expect(revealCredentials(credentials)).toEqual({
+    accessKeyId: 'k',
+    secretAccessKey: 's',
+    sessionToken: 't',
+  })
 })
 
 const container = (url: string) => ({ AWS_CONTAINER_CREDENTIALS_FULL_URI: url })

@@ -56,7 +56,7 @@ describe('a request', () => {
     const secretAfter = async (...responses: ScriptedResponse[]): Promise<string> => {
       respondWith(...responses)
       await bucket.write('a', content)
-      return (await settings.credentials.get()).secretAccessKey
+      return (await settings.credentials.get()).secretAccessKey.reveal()
     }
     const mismatch = s3Error(403, 'SignatureDoesNotMatch')
     expect(await secretAfter()).toBe('s')

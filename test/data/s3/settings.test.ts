@@ -3,6 +3,7 @@
 
 import path from 'node:path'
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { revealCredentials } from '../../../src/data/s3/credentials.js'
 import { testSettings } from './test-settings.js'
 
 afterEach(() => void vi.unstubAllEnvs())
@@ -59,7 +60,7 @@ aws_session_token = token ; until May`
     files,
   )
   expect([region, endpoint]).toEqual(['eu-west-1', 'http://shared'])
-  expect(await credentials.get()).toMatchObject({
+  expect(revealCredentials(await credentials.get())).toMatchObject({
     accessKeyId: 'id',
     secretAccessKey: 'a',
     sessionToken: 'token',
@@ -100,7 +101,7 @@ test('environment variables take precedence over the profile', async () => {
   expect(await endpointOf(both)).toBe('http://s3')
   await expect(endpointOf({ AWS_ENDPOINT_URL: 's3.example.com' })).rejects.toThrow('not s3.ex')
   const withPassword = endpointOf({ AWS_ENDPOINT_URL: 'https://me:secret@s3.example.com' })
-  await expect(withPassword).rejects.toThrow(/not https:\/\/…@s3\.example\.com$/)
+  expect(await withPassword).toBe('https://s3.example.com')
   expect((await settingsOf({}, files)).region).toBe('eu-west-1')
   expect((await settingsOf({ AWS_DEFAULT_REGION: 'a', AWS_REGION: 'b' }, files)).region).toBe('b')
   expect((await settingsOf({ AWS_DEFAULT_REGION: 'a' }, files)).region).toBe('a')
@@ -112,7 +113,7 @@ describe('credentials', () => {
 
   test('are read from environment variables', async () => {
     const { credentials } = await settingsOf({ ...keys, AWS_SESSION_TOKEN: 't', AWS_PROFILE: 'p' })
-    expect(await credentials.get()).toMatchObject({
+    expect(revealCredentials(await credentials.get())).toMatchObject({
       accessKeyId,
       secretAccessKey,
       sessionToken: 't',
@@ -135,7 +136,10 @@ describe('credentials', () => {
         { AWS_PROFILE: 'backup', AWS_SHARED_CREDENTIALS_FILE: '/keys' },
         { '/keys': text },
       )
-      expect(await credentials.get()).toMatchObject({ accessKeyId, secretAccessKey })
+      expect(revealCredentials(await credentials.get())).toMatchObject({
+        accessKeyId,
+        secretAccessKey,
+      })
     })
   }
 
@@ -144,12 +148,15 @@ describe('credentials', () => {
       '/home/me/.aws/config': `[profile my backup]\n${profileKeys}`,
     }
     const { credentials } = await settingsOf({ AWS_PROFILE: 'my backup' }, files)
-    expect(await credentials.get()).toMatchObject({ accessKeyId, secretAccessKey })
+    expect(revealCredentials(await credentials.get())).toMatchObject({
+      accessKeyId,
+      secretAccessKey,
+    })
     files['/home/me/.aws/credentials'] = `[my backup]\n${profileKeys}aws_session_token = new\n`
     const renewed = { accessKeyId, secretAccessKey, sessionToken: 'new' }
-    expect(await credentials.get()).toMatchObject(renewed)
+    expect(revealCredentials(await credentials.get())).toMatchObject(renewed)
     for (const file of Object.keys(files)) files[file] = ''
-    expect(await credentials.get()).toMatchObject(renewed)
+    expect(revealCredentials(await credentials.get())).toMatchObject(renewed)
   })
 
   test('that are missing cause an error that lists every source', async () => {

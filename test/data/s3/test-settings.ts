@@ -1,6 +1,7 @@
 // Builds the settings of a bucket for tests.
 import { CredentialCache } from '../../../src/data/s3/credential-cache.js'
-import type { CredentialSource, Credentials } from '../../../src/data/s3/credential-sources.js'
+import type { CredentialSource } from '../../../src/data/s3/credential-sources.js'
+import { createCredentials, type PlainCredentials } from '../../../src/data/s3/credentials.js'
 import { type BucketOptions, loadBucketSettings } from '../../../src/data/s3/settings.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { systemFiles } from '../../../src/platform/files.js'
@@ -24,5 +25,5 @@ export function testSettings(
   return loadBucketSettings({ ...defaults, ...deps, env }, options)
 }
 
-export const credentialsOf = (kind: CredentialSource['kind'], credentials: Credentials) =>
-  new CredentialCache({ kind, fetch: async () => credentials }, systemClock)
+export const credentialsOf = (kind: CredentialSource['kind'], keys: PlainCredentials) =>
+  new CredentialCache({ kind, fetch: async () => createCredentials(keys) }, systemClock)
