@@ -10,7 +10,10 @@ import {
   MaintenanceClient,
 } from 'etcd3/lib/rpc.js'
 import { errorMessage } from '../platform/error-message.js'
+import { Secret } from '../platform/secret.js'
 import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { isValidFieldValue } from '../protocol/grpc/h2/field.js'
 import { createAbilities } from './abilities.js'
 import { type CallDeps, type CallOptions, type Calls, createCalls } from './calls.js'
 import { createChannel, type OpenedChannel } from './channel.js'
@@ -31,6 +34,7 @@ export type * from './connection.js'
  * first call.
  */
 export async function connect(options: ConnectOptions, deps: ConnectDeps): Promise<Connection> {
+  const token = options.token && normalizeToken(options.token)
   const createLogin = await loadLogin(options, deps)
   const channel = await createChannel(options, deps)
   const unguardedCalls = createCalls({
@@ -39,7 +43,7 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
     random: deps.random,
     signal: deps.signal,
     onError: deps.onError,
-    token: options.token,
+    token,
     createLogin,
   })
   const { guard, calls } = await applyGuard(unguardedCalls, options)
@@ -55,6 +59,14 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
     throw error
   }
   return connection
+}
+
+/** Removes the line end that a token from a file has. It must be valid in a header. */
+function normalizeToken(token: Secret): Secret {
+  const text = token.reveal().trim()
+  if (isValidFieldValue(text)) return new Secret(text)
+  const message = 'the auth token has a line break or another character that tokens never contain'
+  throw new EtcdError('invalidAuthToken', { message })
 }
 
 async function loadLogin(

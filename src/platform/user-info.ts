@@ -7,6 +7,8 @@
 /** Matches what precedes the user info. A list item may begin with a space or a quote. */
 const schemePattern = /^[\s"]*(?:[A-Za-z][A-Za-z0-9+.-]*:\/\/)?/
 
+const mask = '***:***@'
+
 const startsWithHostPort = (text: string): boolean =>
   /^(?:\[[^\]@]*\]|[^:/?#@]*):\d+(?:[/?#]|[\s"]*$|@(?![^@]*:\d+(?:[/?#@]|[\s"]*$)))/.test(text)
 
@@ -17,15 +19,17 @@ const startsWithHostPort = (text: string): boolean =>
 export function withoutUserInfo(url: string): string {
   if (!url.includes('@') || isSocket(url)) return url
   const [scheme = ''] = schemePattern.exec(url) ?? []
+  const hasScheme = scheme.includes(':')
   const parts = url.slice(scheme.length).split('@')
+  const [first = ''] = parts
   // Without a scheme or a password, the text may be a misspelt `NAME@14:05`.
-  if (!scheme.includes(':') && !parts[0]?.includes(':')) return url
-  for (let index = parts.length - 1; index >= 0; index--) {
-    const rest = parts.slice(index).join('@')
-    if (startsWithHostPort(rest)) return scheme + rest
-  }
-  const isInPath = /^[^:]*\//.test(parts[0] ?? '')
-  return isInPath ? url : scheme + (parts.at(-1) ?? '')
+  if (!hasScheme && !first.includes(':')) return url
+  const suffixes = parts.map((_, index) => parts.slice(index).join('@'))
+  const hostIndex = suffixes.findLastIndex(startsWithHostPort)
+  const isInPath = hostIndex < 0 && /^[^:]*\//.test(first)
+  if (hostIndex === 0 || isInPath) return url
+  // The text before the `@` may be a misspelt `https://`, so the endpoint must remain invalid.
+  return scheme + (hasScheme ? '' : mask) + suffixes.at(hostIndex)
 }
 
 /** Like `withoutUserInfo`, for URLs that are separated by commas. */
@@ -43,8 +47,13 @@ export function listWithoutUserInfo(list: string): string {
 /** Returns the index of the first of the last items that are no endpoints by themselves. */
 function findUnfinishedUrl(items: readonly string[]): number {
   const isEndpoint = (item: string): boolean =>
-    isSocket(item) || startsWithHostPort(withoutUserInfo(item).replace(schemePattern, ''))
+    isSocket(item) ||
+    startsWithHostPort(withoutUserInfo(item).replace(schemePattern, '').replace(mask, ''))
   return items.findLastIndex(isEndpoint) + 1
 }
+
+/** Removes the user info from an argument of any kind, which an error message is to quote. */
+export const argumentWithoutUserInfo = (text: string): string =>
+  text.includes('://') ? listWithoutUserInfo(text) : text
 
 const isSocket = (url: string): boolean => /^[\s"]*unixs?:/i.test(url)

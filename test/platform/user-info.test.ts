@@ -22,12 +22,16 @@ test.each([
   ['https://', '[::1]:2379/path'],
   ['HTTP://', 'host:2379@42'],
   ['http://', 'host:2379/a@b'],
-  ['', 'host:2379'],
 ])('the user info of %s%s is removed', (scheme, rest) => {
-  if (scheme !== '') expect(withoutUserInfo(`${scheme}root@${rest}`)).toBe(scheme + rest)
+  expect(withoutUserInfo(`${scheme}root@${rest}`)).toBe(scheme + rest)
   for (const password of passwords)
     expect(withoutUserInfo(`${scheme}root:${password}@${rest}`)).toBe(scheme + rest)
 })
+
+test.each(['root:pw', 'https:/root:pw', 'https//root:pw', '***:***'])(
+  '%s@host:2379 does not become an endpoint without TLS',
+  (start) => expect(withoutUserInfo(`${start}@host:2379`)).toBe('***:***@host:2379'),
+)
 
 test('the user info of a URL without a port is removed', () => {
   for (const password of ['pw', 'p@w', 'p/w', 'p#w'])
@@ -50,6 +54,6 @@ test.each([
 test('a password in a list may contain commas', () => {
   for (const password of [...passwords, 'p,w', 'p,,w,', ',p@q,w']) {
     const list = `a:1,http://u:${password}@b:2, u:${password}@c:3,"http://u:${password}@d:4"`
-    expect(listWithoutUserInfo(list)).toBe('a:1,http://b:2, c:3,"http://d:4"')
+    expect(listWithoutUserInfo(list)).toBe('a:1,http://b:2, ***:***@c:3,"http://d:4"')
   }
 })

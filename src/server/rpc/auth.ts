@@ -221,7 +221,9 @@ async function checkPassword({ auth, log }: ServiceDeps, name: string, password:
   if (user !== undefined && (await auth.passwords.matches(password, user.password.toString()))) {
     return revision
   }
-  log.warn('invalid authentication was requested', { user: name })
+  // A client that is given the password twice sends `NAME:PASSWORD` as the name.
+  const loggedName = user === undefined ? name.replace(/:.*/s, ':***') : name
+  log.warn('invalid authentication was requested', { user: loggedName })
   throw new EtcdError('authFailed')
 }
 

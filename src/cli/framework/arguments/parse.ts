@@ -6,6 +6,7 @@
 
 import { Command, type Option } from 'commander'
 import { OperatingError } from '../../../platform/operating-error.js'
+import { argumentWithoutUserInfo } from '../../../platform/user-info.js'
 import type { FailureCode } from '../errors.js'
 import { goQuote } from './argument.js'
 import { parseBool, ValueError } from './flag-values.js'
@@ -85,7 +86,8 @@ export function parseCommandLine(
       if (!(error instanceof ValueError)) throw error
       const flagLabel =
         flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`
-      const message = `invalid argument ${goQuote(text)} for "${flagLabel}" flag`
+      const quoted = goQuote(argumentWithoutUserInfo(text))
+      const message = `invalid argument ${quoted} for "${flagLabel}" flag`
       throw new ParseError(`${message}: ${error.message}`, { cause: error })
     }
     explicitFlags.add(flag.name)

@@ -1,4 +1,6 @@
 // This module declares --metrics-endpoints for the commands that read the members' metrics.
+
+import { listWithoutUserInfo } from '../../../platform/user-info.js'
 import { parseCsvList, ValueError } from '../arguments/flag-values.js'
 
 export const metricsEndpointsFlag = [
@@ -8,7 +10,7 @@ export const metricsEndpointsFlag = [
 ] as const
 
 function parseEndpointList(text: string): readonly string[] {
-  const endpoints = parseCsvList(text).map((endpoint) => endpoint.trim())
+  const endpoints = parseCsvList(listWithoutUserInfo(text)).map((endpoint) => endpoint.trim())
   if (endpoints.length > 0 && !endpoints.includes('')) return endpoints
   throw new ValueError('must be a comma-separated list of URLs, such as http://10.0.0.7:2381')
 }

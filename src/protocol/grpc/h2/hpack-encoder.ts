@@ -118,7 +118,7 @@ export class HpackEncoder {
       !isValidFieldName(name.startsWith(':') ? name.slice(1) : name) ||
       !isValidFieldValue(value)
     ) {
-      throw new TypeError(`invalid header field: ${JSON.stringify([name, value])}`)
+      throw new TypeError(`invalid header field ${JSON.stringify(name)}`)
     }
     const nameIndex = staticNameIndexes.get(name) ?? 0
     const addsToTable = this.#tryAddEntry(name, value)

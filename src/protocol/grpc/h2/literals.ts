@@ -40,7 +40,7 @@ export function encodeFirstHeaders(fields: readonly HeaderField[]): Buffer {
   let offset = 0
   for (const [name, value] of fields) {
     if (!isValidFieldValue(value))
-      throw new TypeError(`invalid header field: ${JSON.stringify([name, value])}`)
+      throw new TypeError(`invalid header field ${JSON.stringify(name)}`)
     // :method and :scheme are in the static table, so they are kept out of the dynamic table, as
     // `HpackEncoder` would do. The first byte of a literal field is 0x40 if the field is added to
     // the dynamic table, and 0 otherwise.

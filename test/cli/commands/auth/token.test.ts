@@ -48,6 +48,17 @@ test.each([
   }
 })
 
+test('a line end after a token is ignored, and one inside it is refused at once', async () => {
+  const env = await exportToken({ ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_USER: 'root:pw' })
+  const token = env.ETCDCTL_AUTH_JWT_TOKEN
+  const withToken = (line: string, text: string) =>
+    tsctl(line, { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_AUTH_JWT_TOKEN: text })
+  expect(await withToken('put k v', `${token}\r\n`)).toMatchObject({ code: 0, stderr: '' })
+  const { code, stderr } = await withToken('watch k --debug', `${token}\n${token}`)
+  expect([code, stderr]).toEqual([1, expect.stringContaining('the auth token has a line break')])
+  expect(stderr).not.toContain(token)
+})
+
 test('a token is sent to no other cluster, and replaces no other user', async () => {
   await using other = await start()
   using contexts = await withContexts(
