@@ -9,6 +9,8 @@ export const budgets = {
   commonCommand: { executable: { atMost: 1 }, onNode: { atMost: 1.5 } },
   otherCommand: { executable: { atMost: 1.45 }, onNode: { atMost: 2.1 } },
   shortTable: { executable: { atMost: 1.6 }, onNode: { atMost: 2.2 } },
+  /** The executable is compared with `etcdctl --user`, which logs in. */
+  getWithToken: { executable: { atMost: 0.35 }, onNode: { atMost: 2.1 } },
   largeGet: { wall: { atMost: 0.3 }, peak: { atMost: 0.3 } },
   watch: { atMost: 0.19 },
   snapshotSave: { wall: { atMost: 0.8 }, peak: { atMost: 2 } },

@@ -1,34 +1,33 @@
 // This benchmark measures the total run time of short commands, which is what a user or a script
 // waits for. It compares tsctl (as the single executable and on Node) with etcdctl, and with a
 // second etcdctl if NEWER_ETCDCTL names one. The programs take turns against one server.
+// It needs hyperfine.
 //
 // Two copies of one executable can differ by 10%, depending on their layout in the page cache, so
 // compare several copies of each build. To profile a command, set BUN_OPTIONS=--cpu-prof-md for the
 // executable, or run it with `node --cpu-prof`.
 import { execFileSync } from 'node:child_process'
-import { once } from 'node:events'
-import { closeSync, copyFileSync, existsSync, openSync, read, writeSync } from 'node:fs'
+import { copyFileSync, existsSync } from 'node:fs'
 import path from 'node:path'
-import { promisify } from 'node:util'
 import { checkout } from '../../test/support/program.js'
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
-import { compareSamples, type Goal } from '../harness/comparison.js'
+import { compareSamples, formatSamples, type Goal } from '../harness/comparison.js'
+import { timeCommandsMs } from '../harness/launcher.js'
 import {
   bareNode,
   clientEnv,
   etcdctl,
-  measureRun,
+  isInstalled,
   type Program,
-  startProgram,
   tsctl,
 } from '../harness/processes.js'
 import { bundledServer, startServer, tlsFlags, withTls } from '../harness/servers.js'
 
-const rounds = 49
+const get = ['get', 'bench/first']
 
 const commonCommands: Readonly<Record<string, readonly string[]>> = {
-  get: ['get', 'bench/first'],
+  get,
   put: ['put', 'bench/second', 'value'],
   'member list': ['member', 'list'],
   del: ['del', 'bench/absent'],
@@ -68,14 +67,22 @@ function copyExecutable(dir: string): Program {
   return { name: 'executable', argv: [copy] }
 }
 
+interface Row {
+  readonly label: string
+  readonly args: readonly string[]
+  /** The arguments of etcdctl, if they differ. */
+  readonly etcdctlArgs?: readonly string[]
+  readonly env: NodeJS.ProcessEnv
+  readonly goals: { readonly executable?: Goal; readonly onNode?: Goal }
+}
+
 export async function benchShortCommands({
   dir,
   server,
   hasEtcd,
   print,
 }: BenchContext): Promise<void> {
-  // Write the output to a file, because a script would capture it.
-  const file = path.join(dir, 'output')
+  if (!isInstalled('hyperfine')) return print('get: SKIPPED, hyperfine is not installed')
   const env = clientEnv(server.port)
   const { NEWER_ETCDCTL: newerEtcdctl } = process.env
   const files = [
@@ -86,85 +93,95 @@ export async function benchShortCommands({
   const executable = existsSync(builtExecutable) ? copyExecutable(dir) : undefined
   if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
   const ours = executable === undefined ? [tsctl] : [executable, tsctl]
-  const allCommands = { ...commonCommands, ...otherCommands, ...tableCommands }
-  const cases = Object.entries(allCommands).map(([label, args]) => ({ label, args, env }))
+
   await using tlsServer = await startServer(withTls(bundledServer))
-  const overTls = {
-    label: 'get, TLS',
-    args: ['get', 'bench/first', ...tlsFlags],
-    env: { ...env, ETCDCTL_ENDPOINTS: `https://127.0.0.1:${tlsServer.tlsPort}` },
-  }
   await using authServer = await startServer(bundledServer)
-  const asUser = {
-    label: 'get --user',
-    args: ['get', 'bench/first', ...userFlags],
-    env: clientEnv(authServer.port),
-  }
-  for (const commandLine of [
-    'user add root:password',
-    'user grant-role root root',
-    'auth enable',
-  ]) {
-    await measureRun(tsctl, commandLine.split(' '), asUser)
-  }
-  for (const { label, args, env } of [...cases, asUser, overTls]) {
-    const samplesByProgram = new Map(
-      [...ours, ...theirs, bareNode].map((program) => [program, [] as number[]]),
-    )
-    for (let i = 0; i < rounds; i++) {
-      for (const [program, samples] of samplesByProgram) {
-        samples.push(await timeCommandMs(program, program === bareNode ? [] : args, { env, file }))
-      }
-    }
-    const printComparison = (subject: Program, baseline: Program, goal?: Goal): void => {
-      const side = (program: Program) => ({
-        name: program.name,
-        samples: samplesByProgram.get(program) ?? [],
-      })
+  const rowsOf = (commands: typeof commonCommands, goals: Row['goals']): Row[] =>
+    Object.entries(commands).map(([label, args]) => ({ label, args, env, goals }))
+  // A token expires after five minutes without use, so its row comes first.
+  const rows = [
+    ...createLoginRows(authServer.port),
+    ...rowsOf(commonCommands, budgets.commonCommand),
+    createContextRow(server.port, path.join(dir, 'config')),
+    createTlsRow(tlsServer.tlsPort),
+    ...rowsOf(otherCommands, budgets.otherCommand),
+    ...rowsOf(tableCommands, budgets.shortTable),
+  ]
+
+  const [launchTimesMs = []] = await timeCommandsMs([['true']], { env, dir })
+  print(
+    `an empty program, which shows the cost of the launcher: ${formatSamples(launchTimesMs, 2, 'ms')}`,
+  )
+  for (const { label, args, etcdctlArgs = args, env, goals } of rows) {
+    const programs = [...ours, ...theirs, bareNode]
+    const commands = [
+      ...ours.map(({ argv }) => [...argv, ...args]),
+      ...theirs.map(({ argv }) => [...argv, ...etcdctlArgs]),
+      bareNode.argv,
+    ]
+    const endsAtFirstOutput = args[0] === 'watch'
+    const samples = await timeCommandsMs(commands, { env, dir, endsAtFirstOutput })
+    const side = (program: Program) => ({
+      name: program.name,
+      samples: samples[programs.indexOf(program)] ?? [],
+    })
+    const printComparison = (subject: Program, baseline: Program, goal?: Goal): void =>
       print(compareSamples(label, side(subject), side(baseline), { digits: 1, unit: 'ms', goal }))
-    }
-    const goals = budgetOf(label)
     if (executable !== undefined)
       for (const baseline of theirs) printComparison(executable, baseline, goals.executable)
     for (const baseline of theirs) printComparison(tsctl, baseline)
-    printComparison(tsctl, bareNode, hasGoalOnNode(label) ? goals.onNode : undefined)
+    printComparison(tsctl, bareNode, goals.onNode)
   }
 }
 
-function budgetOf(label: string): { executable: Goal; onNode: Goal } {
-  if (label in commonCommands) return budgets.commonCommand
-  return label in tableCommands ? budgets.shortTable : budgets.otherCommand
+function runTsctl(commandLine: string, env: NodeJS.ProcessEnv): string {
+  const [node = '', ...args] = [...tsctl.argv, ...commandLine.split(' ')]
+  return execFileSync(node, args, { env, encoding: 'utf8' }).trim()
 }
 
-/** The server's bcrypt and Node's TLS start-up each take longer than `node -e 0`. */
-const hasGoalOnNode = (label: string): boolean => label !== 'get --user' && label !== 'get, TLS'
+/** A login has no goal on Node, because the server's bcrypt takes longer than `node -e 0`. */
+function createLoginRows(port: number): Row[] {
+  const env = clientEnv(port)
+  for (const commandLine of ['user add root:password', 'user grant-role root root', 'auth enable'])
+    runTsctl(commandLine, env)
+  const token = runTsctl(`auth token ${userFlags.join(' ')}`, env)
+  const withLogin = [...get, ...userFlags]
+  return [
+    {
+      label: 'get, a token against a login',
+      args: [...get, `--auth-jwt-token=${token}`],
+      etcdctlArgs: withLogin,
+      env,
+      goals: budgets.getWithToken,
+    },
+    {
+      label: 'get --user',
+      args: withLogin,
+      env,
+      goals: { executable: budgets.otherCommand.executable },
+    },
+  ]
+}
+
+function createContextRow(port: number, configHome: string): Row {
+  const env = { ...clientEnv(port), ETCDCTL_ENDPOINTS: undefined, XDG_CONFIG_HOME: configHome }
+  const endpointsFlag = `--endpoints=127.0.0.1:${port}`
+  runTsctl(`context set bench ${endpointsFlag}`, env)
+  runTsctl('context use bench', env)
+  const etcdctlArgs = [...get, endpointsFlag]
+  return { label: 'get, a context', args: get, etcdctlArgs, env, goals: budgets.commonCommand }
+}
+
+/** TLS has no goal on Node, because Node's TLS start-up takes longer than `node -e 0`. */
+const createTlsRow = (port: number): Row => ({
+  label: 'get, TLS',
+  args: [...get, ...tlsFlags],
+  env: { ...clientEnv(port), ETCDCTL_ENDPOINTS: `https://127.0.0.1:${port}` },
+  goals: { executable: budgets.otherCommand.executable },
+})
 
 /** Returns a label such as `etcdctl 3.4.23`. */
 function versionOf(file: string, env: NodeJS.ProcessEnv): string {
   const text = execFileSync(file, ['version'], { env, encoding: 'utf8' })
   return `etcdctl ${/version: (\S+)/.exec(text)?.[1]}`
 }
-
-async function timeCommandMs(
-  program: Program,
-  args: readonly string[],
-  { env, file }: { env: NodeJS.ProcessEnv; file: string },
-): Promise<number> {
-  if (args[0] !== 'watch') return (await measureRun(program, args, { env, file })).wallMs
-  // Use a FIFO to get a real pipe, as a shell creates. Node's pipes are sockets.
-  const name = `${file}.pipe`
-  if (!existsSync(name)) execFileSync('mkfifo', [name])
-  const pipe = openSync(name, 'r+')
-  const startMs = performance.now()
-  const child = startProgram(program, args, { env, stdout: pipe })
-  const exited = once(child, 'exit').finally(() => writeSync(pipe, '\n'))
-  await readAsync(pipe, { buffer: Buffer.alloc(1024) })
-  const untilEventMs = performance.now() - startMs
-  if (child.exitCode !== null) throw new Error(`${program.name} watch exited unexpectedly`)
-  child.kill('SIGKILL')
-  await exited
-  closeSync(pipe)
-  return untilEventMs
-}
-
-const readAsync = promisify(read)

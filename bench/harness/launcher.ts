@@ -1,0 +1,84 @@
+// This module times short processes with hyperfine. Starting a process from Node takes several
+// milliseconds, which would be added to both sides of a comparison and pull its ratio toward 1.
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, openSync, readFileSync, rmSync } from 'node:fs'
+import path from 'node:path'
+import { shellQuote } from '../../src/cli/framework/hints/shell-quote.js'
+import { runTimeoutMs } from './processes.js'
+
+/** The commands take turns, so that a change in the machine's speed affects all of them. */
+const rounds = 10
+const runsPerRound = 5
+
+export interface LaunchOptions {
+  readonly env: NodeJS.ProcessEnv
+  /** The folder for temporary files. */
+  readonly dir: string
+  /**
+   * Ends a command that would run forever when it first prints. Its output is then a pipe without a
+   * reader. Otherwise it is a file, because a script would capture it.
+   */
+  readonly endsAtFirstOutput?: boolean
+}
+
+/** Returns the wall times of each command line in milliseconds. Throws if a run fails. */
+export async function timeCommandsMs(
+  commands: readonly (readonly string[])[],
+  options: LaunchOptions,
+): Promise<number[][]> {
+  const samples = commands.map((): number[] => [])
+  for (let round = 0; round < rounds; round++) {
+    const results = await runHyperfine(commands, options)
+    for (const [index, { times }] of results.entries())
+      samples[index]?.push(...times.map((seconds) => seconds * 1000))
+  }
+  return samples
+}
+
+interface HyperfineResult {
+  readonly command: string
+  readonly times: readonly number[]
+  readonly exit_codes: readonly number[]
+}
+
+/** 141 is the exit code of a process that SIGPIPE has ended. */
+const closedOutputExitCodes: readonly number[] = [0, 141]
+
+async function runHyperfine(
+  commands: readonly (readonly string[])[],
+  { env, dir, endsAtFirstOutput }: LaunchOptions,
+): Promise<readonly HyperfineResult[]> {
+  const report = path.join(dir, 'hyperfine.json')
+  const output = path.join(dir, 'output')
+  rmSync(output, { force: true })
+  const stdout = endsAtFirstOutput ? openPipeWithoutReader(output) : openSync(output, 'w')
+  const args = [
+    ...['--shell=none', '--style=none', '--output=inherit', '--ignore-failure'],
+    ...[`--runs=${runsPerRound}`, `--export-json=${report}`],
+    ...commands.map((argv) => argv.map((arg) => shellQuote(arg)).join(' ')),
+  ]
+  const child = spawn('hyperfine', args, {
+    env,
+    stdio: ['ignore', stdout, 'ignore'],
+    timeout: runTimeoutMs,
+  })
+  closeSync(stdout)
+  const [code, signal] = await once(child, 'exit')
+  if (code !== 0) throw new Error(`hyperfine exited with ${code ?? signal}`)
+  const results: readonly HyperfineResult[] = JSON.parse(readFileSync(report, 'utf8')).results
+  const allowedCodes = endsAtFirstOutput ? closedOutputExitCodes : [0]
+  for (const { command, exit_codes } of results) {
+    const failure = exit_codes.find((exitCode) => !allowedCodes.includes(exitCode))
+    if (failure !== undefined) throw new Error(`${command} exited with ${failure}`)
+  }
+  return results
+}
+
+function openPipeWithoutReader(file: string): number {
+  execFileSync('mkfifo', [file])
+  const reader = openSync(file, 'r+')
+  const writer = openSync(file, 'w')
+  closeSync(reader)
+  return writer
+}
