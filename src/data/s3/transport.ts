@@ -50,13 +50,24 @@ function createProxyAwareHandler({ env, ca, stallTimeoutMs }: TransportOptions):
   }
 }
 
+/** `HttpsProxyAgent` decodes the login after it has opened a socket, and would leave that open. */
+function isValidUrl(url: string): boolean {
+  try {
+    const { username, password } = new URL(url)
+    decodeURIComponent(`${username}:${password}`)
+    return true
+  } catch {
+    return false
+  }
+}
+
 function proxyAgent(
   proxy: string,
   options: AgentOptions,
   timeoutMs: number,
 ): HttpsProxyAgent<string> {
   const url = proxy.includes('://') ? proxy : `http://${proxy}`
-  if (!/^https?:/i.test(url) || !URL.canParse(url)) {
+  if (!/^https?:/i.test(url) || !isValidUrl(url)) {
     const problem = 'HTTPS_PROXY must be a URL such as http://proxy.example.com:3128'
     const shown = withoutUserInfo(url)
     const isLoginInvalid = /^https?:/i.test(shown) && URL.canParse(shown)

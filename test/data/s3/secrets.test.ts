@@ -84,6 +84,12 @@ const cases: [string, Record<string, string>, string, string][] = [
   ['a continued ca_bundle', {}, `ca_bundle = a${indented}`, 'indented'],
   ['a continued services', {}, `services = a${indented}`, 'indented'],
   [
+    'a proxy password with a percent sign',
+    { ...madeUpKeys, HTTPS_PROXY: `http://me:${mark}%@127.0.0.1:9` },
+    'endpoint_url = https://127.0.0.1:9',
+    'percent-encoded',
+  ],
+  [
     'an invalid proxy',
     { ...madeUpKeys, HTTPS_PROXY: `http://me:${mark}/@127.0.0.1:9` },
     'endpoint_url = https://127.0.0.1:9',

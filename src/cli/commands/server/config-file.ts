@@ -15,8 +15,8 @@
 // section prevents the server from starting, because such a key was probably meant to restrict
 // access.
 
-import { parse } from 'yaml'
-import { errorMessage } from '../../../platform/error-message.js'
+import { parseDocument } from 'yaml'
+import { findSyntaxError } from '../../../data/documents/yaml-errors.js'
 import { UsageError } from '../../framework/command.js'
 import { allSettings, type FlagLookup, type SettingDescription } from './setting.js'
 
@@ -82,13 +82,18 @@ function unknownSecurityKeyError(path: readonly string[]): UsageError {
   )
 }
 
+/** The library's own messages are not used, because they may quote a password. */
 function parseYaml(content: string): unknown {
+  const invalid = (problem: string): UsageError =>
+    new UsageError(`error converting YAML to JSON: ${problem}`, 'failure')
+  // etcd parses YAML 1.1, in which `yes` and `off` are booleans.
+  const document = parseDocument(content, { version: '1.1', uniqueKeys: true, intAsBigInt: true })
+  const problem = findSyntaxError(document, content)
+  if (problem !== undefined) throw invalid(`line ${problem.line}: ${problem.message}`)
   try {
-    // etcd parses YAML 1.1, in which `yes` and `off` are booleans.
-    return parse(content, { version: '1.1', uniqueKeys: true, intAsBigInt: true })
-  } catch (error) {
-    const [line] = errorMessage(error).split('\n')
-    throw new UsageError(`error converting YAML to JSON: ${line}`, 'failure')
+    return document.toJS()
+  } catch {
+    throw invalid('cannot resolve an alias; quote text that starts with *')
   }
 }
 

@@ -17,6 +17,7 @@
 
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
+import { formatFieldName } from '../../../data/documents/document.js'
 import { decodeTextFile, InputError } from '../../../data/documents/file-text.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
@@ -199,7 +200,10 @@ class ContextParser {
     )
     const unknownFields = Object.keys(fields)
       .filter((field) => !knownFields.has(normalizeFieldName(field)))
-      .map((field) => `${field} (line ${this.#document.lineOf(['contexts', this.#name, field])})`)
+      .map((field) => {
+        const line = this.#document.lineOf(['contexts', this.#name, field])
+        return `${formatFieldName(field)} (line ${line})`
+      })
     if (values.endpoints === undefined && values.discoverySrv === undefined) {
       const hint = unknownFields.length > 0 ? `; unknown fields: ${unknownFields.join(', ')}` : ''
       throw this.#fieldError('', `the context ${this.#name} has no endpoints${hint}`)
