@@ -1,5 +1,5 @@
-// This module bundles the backup or the mirror simulation, and injects a bug by replacing text in
-// the source while it is bundled.
+// This module bundles a simulation, and injects a bug by replacing text in the source
+// while it is bundled.
 import assert from 'node:assert'
 import { readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
@@ -20,7 +20,15 @@ interface SimulationSource {
   readonly entryPoint: string
   readonly exportName: string
   readonly mutations: readonly SourceMutation[]
+  /** The files that replace modules with real I/O, by the end of the path that imports them. */
+  readonly models?: Readonly<Record<string, string>>
 }
+
+const replaceModule = ([importEnd, file]: [string, string]): Plugin => ({
+  name: 'model',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: new RegExp(`${importEnd}$`) }, () => ({ path: path.resolve(file) })),
+})
 
 const mutate = ({ file, original, replacement }: SourceMutation): Plugin => ({
   name: 'mutation',
@@ -39,10 +47,11 @@ let bundleCount = 0
 
 /** Bundles and loads the simulation. The bundle also runs faster than the source under tsx. */
 async function loadSimulation(
-  { entryPoint, exportName }: SimulationSource,
+  { entryPoint, exportName, models = {} }: SimulationSource,
   mutation?: SourceMutation,
 ): Promise<Simulate> {
-  const outfile = path.resolve(`node_modules/.cache/sim-${process.pid}-${bundleCount++}.mjs`)
+  // The bundle is as deep as `version.ts`, which finds package.json by a relative path.
+  const outfile = path.resolve(`node_modules/.cache/sim/${process.pid}-${bundleCount++}.mjs`)
   await build({
     entryPoints: [entryPoint],
     outfile,
@@ -51,7 +60,10 @@ async function loadSimulation(
     format: 'esm',
     target: 'node20',
     packages: 'external',
-    plugins: mutation ? [mutate(mutation)] : [],
+    plugins: [
+      ...Object.entries(models).map(replaceModule),
+      ...(mutation ? [mutate(mutation)] : []),
+    ],
   })
   return (await import(pathToFileURL(outfile).href).finally(() => rm(outfile)))[exportName]
 }

@@ -87,7 +87,7 @@ async function runCampaign(
   const cancelNotice = scheduleWaitingNotice(ctx, 'waiting for the current leader to resign')
   try {
     await candidacy.campaign(proposal, stopSignal).finally(cancelNotice)
-    const response = await connection.kv.range({ key: candidacy.key })
+    const response = await connection.kv.range({ key: candidacy.key }, { signal: session.lost })
     if (!(await session.confirm())) throw sessionExpiredError()
     await ctx.print({ kind: 'get', response })
     await waitForAbort(stopSignal)

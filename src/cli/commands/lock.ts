@@ -212,7 +212,11 @@ async function handleMissingKey(
 async function holdLock(ctx: CommandContext, lockState: LockState): Promise<void> {
   const { connection, session, mutex, interrupts } = lockState
   await unlockOnFailure(ctx, lockState, async () => {
-    const response = await connection.kv.range({ key: mutex.key })
+    const response = await connection.kv
+      .range({ key: mutex.key }, { signal: session.lost })
+      .catch((error: unknown) => {
+        throw session.lost.aborted ? sessionExpiredError() : error
+      })
     if (response.kvs.length === 0) throw new CommandError('lock lost on init')
     if (!(await session.confirm())) throw sessionExpiredError()
     await ctx.print({ kind: 'get', response })

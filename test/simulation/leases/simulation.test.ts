@@ -1,0 +1,30 @@
+// Runs a few seeds of the lease simulation. `npm run sim:leases -- --seeds 5000` runs many.
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { bundledSimulation } from '../source-mutation.js'
+import { leaseMutations, leaseSimulation } from './mutations.js'
+
+const simulate = await bundledSimulation(leaseSimulation).load()
+const simulateLeases = (seed: number) => simulate(seed, { keepTrace: true })
+
+test('a seed repeats exactly', async () => {
+  expect((await simulateLeases(1)).trace).toEqual((await simulateLeases(1)).trace)
+})
+
+test('no healthy lease is lost, and no expired one is reported as held', async () => {
+  let survivedEpisodes = 0
+  let losses = 0
+  for (let seed = 1; seed <= 200; seed++) {
+    const { failure, statistics } = await simulateLeases(seed)
+    expect(failure, `seed ${seed}`).toBeUndefined()
+    survivedEpisodes += statistics.survivedEpisodes ?? 0
+    losses += statistics.losses ?? 0
+  }
+  expect(survivedEpisodes).toBeGreaterThan(100)
+  expect(losses).toBeGreaterThan(50)
+})
+
+test.each(leaseMutations)('the mutation $name still applies', ({ file, original }) => {
+  const source = readFileSync(new URL(`../../../src/data/${file}`, import.meta.url), 'utf8')
+  expect(source).toContain(original)
+})
