@@ -5,6 +5,7 @@ import { formatDuration } from '../../../platform/durations.js'
 import { formatCount, formatNumber } from '../../../platform/plural.js'
 import type { TextStyle } from '../../output/colors.js'
 import { fitColumns } from '../../output/fitting.js'
+import { writesPerSecond } from '../model/cluster/write-rate.js'
 import { formatSize } from '../model/format.js'
 import type {
   AccessOverview,
@@ -184,11 +185,9 @@ const sparklineTextWidth = 48
 function renderSparklines(samples: readonly HealthSample[], columns: number): StyledLine[] {
   const barCount = Math.max(1, Math.min(sparklineSamples, columns - sparklineTextWidth))
   const recentSamples = samples.slice(-barCount - 1)
-  const writes = recentSamples.slice(1).map(({ revision, time }, index) => {
-    const before = recentSamples[index]
-    if (revision === null || before?.revision === null || before === undefined) return undefined
-    return ((revision - before.revision) * 1000) / Math.max(1, time - before.time)
-  })
+  const writes = recentSamples
+    .slice(1)
+    .map((sample, index) => writesPerSecond(recentSamples[index], sample) ?? undefined)
   const slowest = recentSamples.slice(1).map(({ members }) => {
     const times = Object.values(members).flatMap((value) =>
       value === null ? [] : [value.roundTripMs],

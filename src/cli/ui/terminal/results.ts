@@ -263,8 +263,11 @@ const polledMethods: ReadonlySet<Query['method']> = new Set(['cluster', 'backup'
 export const withTick = (state: State, now: number): State => ({
   ...markStaleWhere(
     state,
-    ({ isTransient, staleAtMs = Infinity, query }) =>
-      isTransient === true || staleAtMs <= now || polledMethods.has(query.method),
+    ({ isTransient, staleAtMs, query }) =>
+      isTransient === true ||
+      // A delay ends when the clock is set back, because it would otherwise grow by that step.
+      (staleAtMs !== undefined && (staleAtMs <= now || now < state.now)) ||
+      polledMethods.has(query.method),
   ),
   now,
 })

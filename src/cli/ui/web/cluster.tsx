@@ -4,13 +4,13 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
+import { writesPerSecond } from '../model/cluster/write-rate.js'
 import { escapeInvisible, formatSize } from '../model/format.js'
 import type {
   ActivitySample,
   ClusterActivity,
   ClusterHealth as ClusterResult,
   Finding,
-  HealthSample,
   MemberHealth,
 } from '../model/protocol.js'
 import { BackupSummary } from './backup-status.js'
@@ -172,14 +172,6 @@ function buildPlots({ samples, members }: ClusterResult): readonly Plot[] {
       lines: seriesPerMember(({ size }) => size),
     },
   ]
-}
-
-function writesPerSecond(
-  before: HealthSample | undefined,
-  { time, revision }: HealthSample,
-): number | null {
-  if (before === undefined || before.revision === null || revision === null) return null
-  return Math.max(0, ((revision - before.revision) * 1000) / Math.max(1, time - before.time))
 }
 
 function buildActivityPlots(

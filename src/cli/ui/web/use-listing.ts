@@ -216,7 +216,7 @@ class ListingLoader {
           this.setVisibleRange(this.#visibleRange)
           if (!isFullyLoaded(this.#state.listing)) void this.#loadCount()
         },
-        Math.max(minReloadDelayMs, this.#nextReloadAtMs - Date.now()),
+        Math.max(minReloadDelayMs, this.#nextReloadAtMs - performance.now()),
       )
     }
   }
@@ -237,12 +237,13 @@ class ListingLoader {
         const request = this.#nextPageRequest()
         if (request === undefined || this.#abortController.signal.aborted) return
         const { index, ...pageBounds } = request
-        const requestedAtMs = Date.now()
+        const requestedAtMs = performance.now()
         const result =
           isOnlyChanged && at !== undefined
             ? await this.#loadChangedPage(index, { prefix, ...pageBounds, at })
             : await callMethod('rows', { prefix, ...pageBounds, at }, this.#abortController.signal)
-        this.#nextReloadAtMs = Date.now() + reloadBackoffFactor * (Date.now() - requestedAtMs)
+        this.#nextReloadAtMs =
+          performance.now() + reloadBackoffFactor * (performance.now() - requestedAtMs)
         const listing = withPage(this.#state.listing, index, result)
         // The row of the target key is about to be scrolled into view, so treat it as visible
         // already. Otherwise the next iteration would load the page at the old position.

@@ -5,6 +5,7 @@ import { noPaint } from '../../../../src/cli/output/colors.js'
 import { textWidth } from '../../../../src/cli/output/text-width.js'
 import type { Plan, SessionInfo } from '../../../../src/cli/ui/model/protocol.js'
 import { pendingQueries } from '../../../../src/cli/ui/terminal/queries.js'
+import { withTick } from '../../../../src/cli/ui/terminal/results.js'
 import { truncateToWidth } from '../../../../src/cli/ui/terminal/spans.js'
 import {
   initialState,
@@ -187,6 +188,17 @@ test('retries a denied request only on a key press, and a transient failure on a
   const tick = { what: 'tick', now: 2000 } as const
   expect([isRetried(false, tick), isRetried(true, tick)]).toEqual([false, true])
   expect(isRetried(false, { what: 'key', key: 'j' })).toBe(true)
+})
+
+test('a delayed reload does not wait longer after the clock was set back', () => {
+  const query = {
+    method: 'names',
+    params: { prefix: '', after: undefined, at: undefined },
+  } as const
+  const results = new Map([['slow', { query, isStale: false, staleAtMs: 20_000 }]])
+  const state = { ...stateAfter([{ what: 'tick', now: 10_000 }]), results }
+  const isStaleAt = (now: number) => withTick(state, now).results.get('slow')?.isStale
+  expect([11_000, 20_000, 5000].map(isStaleAt)).toEqual([false, true, true])
 })
 
 test('the b key restores the revision that the value is compared with', () => {
