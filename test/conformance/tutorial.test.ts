@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startEmbedded } from '../support/embedded.js'
-import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { describeWithEtcd, etcdSkipReason, skipsEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { runTsctl, startServerProcess } from '../support/server-process.js'
 import { allowSlowTests } from '../support/timeouts.js'
 import { type CommandResult, etcdctl, type RunningCommand, type Tool, tsctl } from './tools.js'
@@ -154,32 +154,39 @@ for (const [name, client, serve] of combinations) {
         expect(future.lastError).toMatch(/mvcc: required revision is a future revision/)
       })
     })
-
-    test('an expired lease deletes its keys, and a lease that is kept alive does not', async () => {
-      const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-      const run = (...args: string[]) => client.run(args, env)
-      const grant = async (ttl: string): Promise<string> => {
-        const { stdout } = await run('lease', 'grant', ttl)
-        expect(stdout).toContain(` granted with TTL(${ttl}s)\n`)
-        return /^lease (\S+) /.exec(stdout)?.[1] ?? ''
-      }
-      const keptLeaseId = await grant('5')
-      const keepAlive = client.start(['lease', 'keep-alive', keptLeaseId], env)
-      await run('put', 'kept', 'v', `--lease=${keptLeaseId}`)
-      const watch = client.start(['watch', 'ending', '--rev=1'], env)
-      await run('put', 'ending', 'v', `--lease=${await grant('3')}`)
-      await watch.waitForOutput(/DELETE\nending\n\n/)
-      await watch.end()
-      expect(watch.stdout()).toBe('PUT\nending\nv\nDELETE\nending\n\n')
-      await keepAlive.waitForOutput(/(keepalived with TTL\(5\)\n.*){3}/s)
-      expect(await run('get', 'kept')).toMatchObject(ok('kept\nv\n'))
-      expect(await run('get', 'ending')).toMatchObject(ok(''))
-      await run('lease', 'revoke', keptLeaseId)
-      await keepAlive.waitForOutput(/expired or revoked/)
-      await keepAlive.end()
-    })
   })
 }
+
+// These tests wait for real leases, so they run at the same time. The TTLs outlast a stall of the
+// machine, and the lease that is kept alive would otherwise be the first to expire.
+test.concurrent.for(combinations)(
+  'an expired lease deletes its keys, and a lease that is kept alive does not: %s',
+  async ([, client, serve], { expect, skip }) => {
+    skip(skipsEtcd && (client === etcdctl || serve === realEtcd), etcdSkipReason)
+    await using server = await serve()
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+    const run = (...args: string[]) => client.run(args, env)
+    const grant = async (ttl: string): Promise<string> => {
+      const { stdout } = await run('lease', 'grant', ttl)
+      expect(stdout).toContain(` granted with TTL(${ttl}s)\n`)
+      return /^lease (\S+) /.exec(stdout)?.[1] ?? ''
+    }
+    const keptLeaseId = await grant('8')
+    const keepAlive = client.start(['lease', 'keep-alive', keptLeaseId], env)
+    await run('put', 'kept', 'v', `--lease=${keptLeaseId}`)
+    const watch = client.start(['watch', 'ending', '--rev=1'], env)
+    await run('put', 'ending', 'v', `--lease=${await grant('9')}`)
+    await watch.waitForOutput(/DELETE\nending\n\n/)
+    await watch.end()
+    expect(watch.stdout()).toBe('PUT\nending\nv\nDELETE\nending\n\n')
+    await keepAlive.waitForOutput(/(keepalived with TTL\(8\)\n.*){3}/s)
+    expect(await run('get', 'kept')).toMatchObject(ok('kept\nv\n'))
+    expect(await run('get', 'ending')).toMatchObject(ok(''))
+    await run('lease', 'revoke', keptLeaseId)
+    await keepAlive.waitForOutput(/expired or revoked/)
+    await keepAlive.end()
+  },
+)
 
 /** Makes changes until the watch prints an event, because a watch prints nothing when it starts. */
 async function untilWatching(watch: RunningCommand, change: () => Promise<unknown>): Promise<void> {

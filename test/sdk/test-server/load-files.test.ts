@@ -84,7 +84,8 @@ test.each(['1', '3'])('`run` loads the files into %s members', async (members) =
   ]
   const script = 'ETCDCTL_USER=shop:$PW "$@" get /app/ --prefix --print-value-only > "$OUT"'
   const env = { PATH: process.env.PATH ?? '', PW: 'test', OUT: file('out') }
-  const command = ['sh', '-c', script, 'sh', ...programArgv(), '--command-timeout=60s']
+  const timeoutFlags = ['--command-timeout=60s', '--dial-timeout=60s']
+  const command = ['sh', '-c', script, 'sh', ...programArgv(), ...timeoutFlags]
   const { code, stderr } = await run(['run', ...flags, '--', ...command], { env })
   expect([code, await readFile(file('out'), 'utf8')], stderr).toEqual([0, 'test\n80\n'])
 })
