@@ -6,8 +6,11 @@ import { RangeResponse, StatusResponse } from '../../src/protocol/etcd/gen/rpc.j
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, freePorts, startGrpcProxy, startRealEtcd } from '../support/real-etcd.js'
+import { ignoreStalls } from '../support/stalls.js'
 import { connected } from './connecting.js'
 import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
+
+ignoreStalls()
 
 /** Returns the methods that a connection with `deps` has called. */
 function recordMethods(): { methods: string[]; deps: Partial<ConnectDeps> } {

@@ -18,8 +18,11 @@ import {
 import { MemberUrlError } from '../../src/protocol/etcd/member-url.js'
 import { toClientError } from '../../src/sdk/client/errors.js'
 import { createManualClock } from '../support/manual-clock.js'
+import { ignoreStalls } from '../support/stalls.js'
 import { connected, defaults, failure, onManualClock, untilUnreachable } from './connecting.js'
 import { respondInOrder, startFakeServer, status } from './fake-server.js'
+
+ignoreStalls()
 
 const key = Buffer.from('k')
 const empty = RangeResponse.encode(RangeResponse.fromPartial({ count: '7' })).finish()

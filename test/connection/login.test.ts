@@ -7,8 +7,11 @@ import { AuthenticateResponse, WatchResponse } from '../../src/protocol/etcd/gen
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { startCuttingProxy } from '../support/cutting-proxy.js'
 import { createManualClock, type ManualClock } from '../support/manual-clock.js'
+import { ignoreStalls } from '../support/stalls.js'
 import { connected, failure } from './connecting.js'
 import { type FakeServer, startFakeServer, status, untilAborted } from './fake-server.js'
+
+ignoreStalls()
 
 const key = Buffer.from('k')
 const user = { name: 'root', password: 'secret' }

@@ -9,7 +9,10 @@ import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import type { ServerConfig } from '../../src/server/config.js'
 import { bytes } from '../support/bytes.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { ignoreStalls } from '../support/stalls.js'
 import { type Fields, type Method, outcomeOf, TokenClient } from './token-client.js'
+
+ignoreStalls()
 
 const { READ, WRITE, READWRITE } = Type
 const keys = (key: string, end = '') => ({ key: bytes(key), range_end: bytes(end) })

@@ -6,6 +6,9 @@ import { expect, test } from 'vitest'
 import { eventually } from '../support/cluster.js'
 import { freePorts } from '../support/free-ports.js'
 import { createInProcessMembers } from '../support/in-process-members.js'
+import { ignoreStalls } from '../support/stalls.js'
+
+ignoreStalls()
 
 /** Connects as soon as the port serves HTTP/1.1, and records when the server's SETTINGS arrive. */
 async function connectEarly(url: string) {

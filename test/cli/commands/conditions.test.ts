@@ -2,8 +2,11 @@
 // `compaction --keep`.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { liveTsctl } from '../framework/live-tsctl.js'
 import { lastLine, run } from '../framework/run.js'
+
+ignoreStalls()
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -4,7 +4,10 @@ import { Writable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { open } from '../../data/keyspace/sample-history.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { lastLine, run } from '../framework/run.js'
+
+ignoreStalls()
 
 async function fillAndCompact(server: EmbeddedServer, count: number): Promise<void> {
   const connection = await open(server.endpoint)

@@ -5,6 +5,9 @@ import { describeWithEtcd } from '../../support/real-etcd.js'
 import { situations } from '../../support/situations/all-situations.js'
 import { checkSituation } from '../../support/situations/check-situation.js'
 import { runInProcess } from '../../support/situations/command-runners.js'
+import { ignoreStalls } from '../../support/stalls.js'
+
+ignoreStalls()
 
 describeWithEtcd('a situation gives its finding, which its remedy removes', () => {
   for (const situation of situations.filter(({ isQuick }) => isQuick)) {

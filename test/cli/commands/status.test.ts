@@ -6,8 +6,11 @@ import { MemberListResponse, StatusResponse } from '../../../src/protocol/etcd/g
 import { type ProcessCluster, startProcessCluster } from '../../support/cluster.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/real-etcd.js'
 import { skippingClock } from '../../support/skipping-clock.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { liveRun } from '../framework/live-run.js'
 import { type Run, run } from '../framework/run.js'
+
+ignoreStalls()
 
 const members = ['1', '2', '3'].map((ID) => {
   return { ID, name: `m${ID}`, clientURLs: [`http://10.0.0.${ID}:2379`] }

@@ -10,8 +10,11 @@ import { deadPort, rawServer, serve } from '../../protocol/grpc/harness.js'
 import { bareServer, sendResponse } from '../../protocol/grpc/http2-server.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { createManualClock } from '../../support/manual-clock.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { run } from '../framework/run.js'
 import { runWithFastPath } from './run.js'
+
+ignoreStalls()
 
 const putPath = '/etcdserverpb.KV/Put'
 const ok = PutResponse.encode(PutResponse.fromPartial({ header: { revision: '2' } })).finish()

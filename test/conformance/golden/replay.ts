@@ -3,7 +3,9 @@
 // Where the recording slept, the replay waits for the condition behind the sleep: the server's
 // first response to a client that prints nothing, the output of the previous step, or all expected
 // lines before a signal.
+
 import { bytesToArg } from '../../../src/cli/framework/command.js'
+import { systemClock } from '../../../src/platform/clock.js'
 import { startResponseCountingProxy } from '../../support/response-counting-proxy.js'
 import type { GoldenClient, RunningClient } from './clients.js'
 import type { Command, GoldenCase, Outcome, Step } from './recording.js'
@@ -216,11 +218,12 @@ function monitorActivity(
     until: (condition, limitMs) =>
       new Promise((resolve) => {
         const settle = (isTrue: boolean): void => {
-          clearTimeout(timer)
+          timer.cancel()
           recheck = () => undefined
           resolve(isTrue)
         }
-        const timer = setTimeout(() => settle(condition()), limitMs)
+        // Under `ignoreStalls()`, this clock does not mistake a stall for an idle command.
+        const timer = systemClock.after(limitMs, () => settle(condition()))
         recheck = () => {
           if (condition()) settle(true)
         }

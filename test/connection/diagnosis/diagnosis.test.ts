@@ -13,6 +13,7 @@ import {
 } from '../../../src/connection/diagnosis/diagnosis.js'
 import { type Run, type RunOptions, run } from '../../cli/framework/run.js'
 import { etcdSkipReason, skipsEtcd } from '../../support/real-etcd.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { allowSlowTests } from '../../support/timeouts.js'
 import { scenarios } from './all-scenarios.js'
 import { applyRemedy } from './apply-remedy.js'
@@ -20,6 +21,7 @@ import { explanationPattern } from './explanation-patterns.js'
 import { runIn, type Scenario, ScenarioResources, type ScenarioSetup } from './scenario.js'
 
 allowSlowTests()
+ignoreStalls()
 
 const signs = Object.keys(diagnosisTable) as Symptom[]
 

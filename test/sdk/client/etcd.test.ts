@@ -12,7 +12,10 @@ import { startServer } from '../../../src/sdk/test-server/library.js'
 import { eventually } from '../../support/cluster.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { freePorts } from '../../support/free-ports.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { onBothServers } from './on-both-servers.js'
+
+ignoreStalls()
 
 onBothServers((on) => {
   test.each([false, true])(

@@ -12,7 +12,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Etcd, TimeoutError } from '../../../src/sdk/client/client.js'
 import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
 import { describeWithEtcd } from '../../support/real-etcd.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { onBothServers, untilQueued } from './on-both-servers.js'
+
+ignoreStalls()
 
 onBothServers((on) => {
   let dir: string

@@ -4,7 +4,10 @@ import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import { Etcd, type Lock, TimeoutError } from '../../../src/sdk/client/client.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { onBothServers, untilQueued } from './on-both-servers.js'
+
+ignoreStalls()
 
 onBothServers((on) => {
   test('the key of a lock works as a guard in transactions of prefixed and unprefixed clients', async () => {

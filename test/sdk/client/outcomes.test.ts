@@ -11,7 +11,10 @@ import {
   untilAborted,
 } from '../../connection/fake-server.js'
 import { eventually } from '../../support/cluster.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { untilQueued } from './on-both-servers.js'
+
+ignoreStalls()
 
 const patient = { timeout: '60s' }
 const denied = { code: 'PERMISSION_DENIED', message: 'etcdserver: permission denied' }

@@ -4,9 +4,12 @@ import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { connected } from '../../../connection/connecting.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { tlsFixture } from '../../../support/tls-fixture.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { run } from '../../framework/run.js'
+
+ignoreStalls()
 
 interface Row {
   step: string

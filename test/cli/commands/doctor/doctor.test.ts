@@ -4,7 +4,10 @@ import { describe, expect, test } from 'vitest'
 import { diagnosisSteps } from '../../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { startDroppingProxy } from '../../../support/dropping-proxy.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { run } from '../../framework/run.js'
+
+ignoreStalls()
 
 interface Row {
   step: string

@@ -6,8 +6,11 @@ import net from 'node:net'
 import tls from 'node:tls'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ScenarioResources } from '../../../connection/diagnosis/scenario.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { tlsFixture } from '../../../support/tls-fixture.js'
 import { run } from '../../framework/run.js'
+
+ignoreStalls()
 
 const resources = new ScenarioResources()
 const [cert, key, ca] = ['server.crt', 'server.key', 'ca.crt'].map((name) =>

@@ -9,8 +9,11 @@ import { histogramText } from '../../../connection/metrics/sample-metrics.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
 import { startServerWithDisk } from '../../../support/slow-disk.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { run } from '../../framework/run.js'
+
+ignoreStalls()
 
 interface Row {
   step: string

@@ -5,8 +5,11 @@ import { expect, test } from 'vitest'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { createMember, del, grant, type Member, put, puts } from '../../../data/salvage/member.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { lastLine, run } from '../../framework/run.js'
+
+ignoreStalls()
 
 const voter = (position: number, revision: number, options = {}) =>
   createMember(puts(revision), { voters: 3, position, ...options })

@@ -5,7 +5,10 @@ import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { explanationPattern } from '../../../connection/diagnosis/explanation-patterns.js'
 import { startFakeServer, status } from '../../../connection/fake-server.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { run } from '../../framework/run.js'
+
+ignoreStalls()
 
 async function doctorProblems(flags: readonly string[], clock = systemClock) {
   const { stdout } = await run(['doctor', '-w', 'json', ...flags], { connection: 'real', clock })

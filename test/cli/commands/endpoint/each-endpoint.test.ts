@@ -3,7 +3,10 @@
 import { expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { freePorts } from '../../../support/free-ports.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { run } from '../../framework/run.js'
+
+ignoreStalls()
 
 test.each([
   ['health', /^\S+ is unhealthy: /, 'Error: unhealthy cluster\n'],

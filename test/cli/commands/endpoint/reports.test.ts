@@ -5,7 +5,10 @@ import { textWidth } from '../../../../src/cli/output/text-width.js'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { type ProcessCluster, startProcessCluster } from '../../../support/cluster.js'
 import { describeWithEtcd } from '../../../support/real-etcd.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { failing, type RunOptions, run } from '../../framework/run.js'
+
+ignoreStalls()
 
 let cluster: ProcessCluster
 beforeAll(async () => {

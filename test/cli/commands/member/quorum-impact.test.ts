@@ -14,7 +14,10 @@ import { systemRandom } from '../../../../src/platform/random.js'
 import { type MemberReport, memberViews } from '../../../connection/diagnosis/member-reports.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { freePorts } from '../../../support/free-ports.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { run } from '../../framework/run.js'
+
+ignoreStalls()
 
 /** The members are healthy, dead, a healthy learner, and the leader of another cluster. */
 const reportsByLetter: Record<string, MemberReport> = {

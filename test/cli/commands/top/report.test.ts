@@ -11,9 +11,12 @@ import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js
 import { knownWriters, type Writer } from '../../../support/known-load.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
 import { startServerWithDisk } from '../../../support/slow-disk.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { tlsFixture } from '../../../support/tls-fixture.js'
 import { run } from '../../framework/run.js'
 import { createSteppedClock, idle, runSteppedTop } from './stepped-top.js'
+
+ignoreStalls()
 
 type Server = { readonly endpoint: string }
 

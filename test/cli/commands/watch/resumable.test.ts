@@ -6,8 +6,11 @@ import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import { run } from '../../framework/run.js'
+
+ignoreStalls()
 
 let server: EmbeddedServer
 let etcd: Etcd

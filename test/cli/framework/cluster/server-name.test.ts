@@ -6,9 +6,12 @@ import tls from 'node:tls'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseFastCommand } from '../../../../src/cli/fast-path/commands.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { tlsFixture } from '../../../support/tls-fixture.js'
 import { withContexts } from '../contexts/with-contexts.js'
 import { type RunOptions, run } from '../run.js'
+
+ignoreStalls()
 
 const pem = (name: string): string => readFileSync(tlsFixture(`chain/${name}`), 'utf8')
 const identity = (name: string) => ({

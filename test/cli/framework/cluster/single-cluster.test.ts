@@ -9,7 +9,10 @@ import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js
 import { PartitionableCluster } from '../../../support/health/partitionable-cluster.js'
 import { openPlainChannel } from '../../../support/open-plain-channel.js'
 import { describeWithEtcd } from '../../../support/real-etcd.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { longTimeoutEnv, type RunOptions, run } from '../run.js'
+
+ignoreStalls()
 
 let one: EmbeddedServer
 let other: EmbeddedServer

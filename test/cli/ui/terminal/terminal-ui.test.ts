@@ -9,7 +9,10 @@ import { tsctl } from '../../../conformance/tools.js'
 import { eventually } from '../../../support/cluster.js'
 import { startCuttingProxy } from '../../../support/cutting-proxy.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { type BrowseSession, browse, type Size } from './terminal.js'
+
+ignoreStalls()
 
 let server: EmbeddedServer
 let folder: string

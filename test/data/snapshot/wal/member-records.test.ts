@@ -15,7 +15,10 @@ import type { DeepPartial, TxnRequest } from '../../../../src/protocol/etcd/gen/
 import { TokenClient } from '../../../server/token-client.js'
 import { bytes } from '../../../support/bytes.js'
 import { copyLiveDataDir, type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { open } from '../../keyspace/sample-history.js'
+
+ignoreStalls()
 
 /** The last lease is never granted. */
 const leases = ['1', '2', '9']
