@@ -8,7 +8,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../src/sdk/test-server/cluster.js'
 import { jsonObject } from '../data/kubernetes/objects.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { ignoreStalls } from '../support/stalls.js'
 import { type RunOptions, run } from './framework/run.js'
+
+ignoreStalls()
 
 const kubernetesSnapshot = path.join(import.meta.dirname, '../../fixtures/kubernetes/cluster.db')
 

@@ -8,6 +8,9 @@ import {
   startGrpcProxy,
   startRealEtcd,
 } from '../support/real-etcd.js'
+import { ignoreStalls } from '../support/stalls.js'
+
+ignoreStalls()
 
 describeWithEtcd('behind etcd grpc-proxy', () => {
   let etcd: RealEtcd

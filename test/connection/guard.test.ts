@@ -7,6 +7,9 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { prefixRange, rangesOverlap } from '../../src/connection/key-range.js'
 import { type Run, run } from '../cli/framework/run.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { ignoreStalls } from '../support/stalls.js'
+
+ignoreStalls()
 
 let server: EmbeddedServer
 let other: EmbeddedServer

@@ -2,7 +2,10 @@
 // or when invoked as etcdctl. Color is never the only carrier of information.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { run } from '../framework/run.js'
+
+ignoreStalls()
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -12,7 +12,10 @@ import { createStreamingTable } from '../../../src/cli/output/streaming-table.js
 import { loadTerminal } from '../../../src/cli/output/terminal.js'
 import { textWidth, truncateText, wrapText } from '../../../src/cli/output/text-width.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { run } from '../framework/run.js'
+
+ignoreStalls()
 
 let server: EmbeddedServer
 const longValue = 'a long value with 漢字 in it '.repeat(9).trim()

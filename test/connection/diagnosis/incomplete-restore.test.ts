@@ -8,7 +8,10 @@ import { eventually, withMember } from '../../support/cluster.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { freePorts } from '../../support/free-ports.js'
 import { createInProcessMembers } from '../../support/in-process-members.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { memberViews } from './member-reports.js'
+
+ignoreStalls()
 
 const tsctl = (endpoints: readonly string[], ...args: string[]) =>
   run([...args, `--endpoints=${endpoints}`], { connection: 'real' })

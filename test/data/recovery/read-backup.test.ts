@@ -5,8 +5,11 @@ import { systemFiles as files } from '../../../src/platform/files.js'
 import { withContexts } from '../../cli/framework/contexts/with-contexts.js'
 import { connected } from '../../connection/connecting.js'
 import { startEmbedded } from '../../support/embedded.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { startTestAgent } from '../backup/test-agent.js'
 import { createMember, type put, puts } from '../salvage/member.js'
+
+ignoreStalls()
 
 type Request = ReturnType<typeof put>
 

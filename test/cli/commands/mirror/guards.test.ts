@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
+import { ignoreStalls } from '../../../support/stalls.js'
 import { run } from '../../framework/run.js'
+
+ignoreStalls()
 
 async function startMirror(...args: Parameters<typeof startMirroredServers>) {
   const servers = await startMirroredServers(...args)
