@@ -80,15 +80,15 @@ function pick<T>(items: readonly T[], position: number): T {
 function sample(kind: ServerKind): Trial[] {
   const logins = ways.filter(({ logsIn }) => logsIn)
   const commandKinds = [...serverKinds, ...Array<ServerKind>(5).fill('accepting')]
-  const pairs = [
-    ...commands
-      .map((command, index) => ({ command, way: pick(logins, index) }))
-      .filter((_, index) => pick(commandKinds, index) === kind),
-    ...ways
-      .map((way, index) => ({ command: pick(commandsOf(way), index), way }))
-      .filter((_, index) => pick(serverKinds, index) === kind),
-  ]
-  return pairs.map((pair, index) => ({ ...pair, mode: pick(modes, index) }))
+  const byCommand = commands
+    .map((command, index) => ({ command, way: pick(logins, index), mode: pick(modes, index) }))
+    .filter((_, index) => pick(commandKinds, index) === kind)
+  // A way has only one run, which therefore uses the mode that prints the most.
+  const mode = 'debug in a terminal' as const
+  const byWay = ways
+    .map((way, index) => ({ command: pick(commandsOf(way), index), way, mode }))
+    .filter((_, index) => pick(serverKinds, index) === kind)
+  return [...byCommand, ...byWay]
 }
 
 const selection = process.env.SECRETS

@@ -20,7 +20,7 @@ export interface Trial {
   readonly command: CommandCase
   readonly way: Way
   /** A terminal gets hints and undo commands, and --debug adds settings and stack traces. */
-  readonly mode: 'terminal' | 'debug'
+  readonly mode: 'terminal' | 'debug' | 'debug in a terminal'
 }
 
 export interface Finding {
@@ -155,11 +155,11 @@ export async function createWorld(kind: ServerKind): Promise<World> {
     const args = command.line.split(' ').flatMap((arg) => rewrite(arg))
     const globalFlags = [
       ...(endpoints === null ? [] : ['--endpoints', endpoints]),
-      ...(mode === 'debug' ? ['--debug'] : []),
+      ...(mode.includes('debug') ? ['--debug'] : []),
     ]
     const added = [
       ...(command.isServer ? [] : globalFlags),
-      ...(command.valueFlags.includes('log-level') && mode === 'debug'
+      ...(command.valueFlags.includes('log-level') && mode.includes('debug')
         ? ['--log-level=debug']
         : []),
       ...(hasMetricsAddress(command) ? [`--metrics=127.0.0.1:${metricsPort}`] : []),
@@ -206,7 +206,7 @@ export async function createWorld(kind: ServerKind): Promise<World> {
       },
       // The last line confirms a change on a terminal, and `q` ends `browse`.
       stdin: `${given.stdin ?? ''}${command.stdin ?? 'y\ny\nq'}`,
-      isTerminal: mode === 'terminal',
+      isTerminal: mode.includes('terminal'),
       limitMs: isPatient ? Number.POSITIVE_INFINITY : limitMsOf(command),
       async beforeInterrupt() {
         served = await fetchText(`http://127.0.0.1:${metricsPort}/metrics`)
