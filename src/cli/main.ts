@@ -214,7 +214,7 @@ async function tryExplainError(
   argv: readonly string[],
 ): Promise<string> {
   if (!(error instanceof Error) || error instanceof UsageError) return ''
-  if (hasErrorCode(error, 'ambiguousSource')) {
+  if (hasErrorCode(error, 'ambiguousSource', 'invalidSource') && 'choices' in error) {
     const { formatSourceChoices } = await import('./framework/hints/source-choices.js')
     return formatSourceChoices(error, argv, context)
   }

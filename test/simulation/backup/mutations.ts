@@ -115,3 +115,43 @@ export const backupMutations: readonly SourceMutation[] = [
     replacement: 'return { chain, warnings: [] }; return {',
   },
 ]
+
+export const relativeTimeMutations: readonly SourceMutation[] = [
+  {
+    name: 'a recorded jump counts as elapsed time',
+    file: 'backup/chain/elapsed-time.ts',
+    original: 'const minMs = shownMs - jumpMs',
+    replacement: 'const minMs = shownMs',
+  },
+  {
+    name: 'a suspension counts as a step of the clock',
+    file: 'backup/chain/elapsed-time.ts',
+    original: 'maxMs: Math.max(minMs, shownMs)',
+    replacement: 'maxMs: minMs',
+  },
+  {
+    name: 'no time passes while the times go backward',
+    file: 'backup/chain/elapsed-time.ts',
+    original: 'maxMs: Number.POSITIVE_INFINITY',
+    replacement: 'maxMs: 0',
+  },
+  {
+    name: 'the reader does not wait for the agent',
+    file: 'backup/chain/activity.ts',
+    original: '(await store.hasLockFile?.()) ?? true',
+    replacement: 'false',
+  },
+  {
+    name: 'a step before the requested time causes a refusal',
+    file: 'backup/read/relative-time.ts',
+    original: 'if (inexact === undefined) return earliest',
+    replacement:
+      "if (pauses.some(({ minMs, maxMs }) => minMs !== maxMs)) return { cause: 'futureEnd' }\n  if (inexact === undefined) return earliest",
+  },
+  {
+    name: 'retention counts a jump forward',
+    file: 'backup/chain/elapsed-time.ts',
+    original: 'const { segment, minMs } of',
+    replacement: 'const { segment, shownMs: minMs } of',
+  },
+]

@@ -1,5 +1,8 @@
-// This module repeats a command whose source was ambiguous, once for each source that it may mean.
-import { AmbiguousSourceError } from '../../../data/keyspace/sources/source.js'
+// This module repeats a command whose source or time was ambiguous, once for each possible meaning.
+import {
+  AmbiguousSourceError,
+  UnknownElapsedTimeError,
+} from '../../../data/keyspace/sources/source.js'
 import {
   type ClusterSettings,
   formatSuggestedCommand,
@@ -12,18 +15,43 @@ export function formatSourceChoices(
   argv: readonly string[],
   ctx: ClusterSettings,
 ): string {
-  if (!(error instanceof AmbiguousSourceError)) return ''
-  const { path, choices } = error
-  const args = withoutClusterFlags(argv, ctx).flatMap((arg) =>
-    arg === `--from=${path}` ? ['--from', path] : arg,
+  if (!(error instanceof AmbiguousSourceError || error instanceof UnknownElapsedTimeError))
+    return ''
+  const args = withoutClusterFlags(argv, ctx).flatMap(
+    (arg) => /^(--(?:from|to|since|until))=(.*)$/s.exec(arg)?.slice(1) ?? arg,
   )
-  // `snapshot restore` has the source as its argument. A key may have the same name as the path.
-  const index = args.indexOf(path, args.indexOf('--from') + 1)
-  if (index < 0) return ''
-  const needsCluster = args[0] !== 'snapshot' || args.some((arg) => /^s3:/i.test(arg))
-  const lines = choices.map(({ name, description }) => {
-    const command = formatSuggestedCommand(args.with(index, name), needsCluster ? ctx : undefined)
+  const replace =
+    error instanceof AmbiguousSourceError ? replacePath(args, error) : replaceTime(args, error)
+  if (replace === undefined) return ''
+  const needsCluster =
+    args[0] !== 'snapshot' ||
+    args.some((arg) => /^s3:/i.test(arg)) ||
+    (error instanceof UnknownElapsedTimeError && ctx.settings.context !== undefined)
+  const lines = error.choices.map(({ name, description }) => {
+    const command = formatSuggestedCommand(replace(name), needsCluster ? ctx : undefined)
     return `to use ${description}:\n  ${command}\n`
   })
   return lines.join('')
+}
+
+/** Returns the arguments with the name of a choice in place of the ambiguous one. */
+type Replace = (name: string) => string[]
+
+function replacePath(args: readonly string[], { path }: AmbiguousSourceError): Replace | undefined {
+  // `snapshot restore` has the source as its argument. A key may have the same name as the path.
+  const index = args.indexOf(path, args.indexOf('--from') + 1)
+  return index < 0 ? undefined : (name) => args.with(index, name)
+}
+
+function replaceTime(
+  args: readonly string[],
+  { time, role }: UnknownElapsedTimeError,
+): Replace | undefined {
+  const hasTime = (arg: string): boolean => arg === time || arg.endsWith(`@${time}`)
+  const flags = role === 'source' ? ['--from', '--to'] : [`--${role}`]
+  const flagIndex = args.findIndex((arg, at) => hasTime(arg) && flags.includes(args[at - 1] ?? ''))
+  // Commands such as `snapshot restore` and `browse` have the source as their argument.
+  const index = flagIndex < 0 && role === 'source' ? args.findLastIndex(hasTime) : flagIndex
+  const location = args[index]?.slice(0, -time.length).replace(/@$/, '')
+  return location === undefined ? undefined : (name) => args.with(index, location + name)
 }

@@ -171,19 +171,23 @@ function MomentPicker({ onClose }: { onClose(): void }): JSX.Element {
         Now <span class="dim mono">{revision}</span>
       </button>
       {timeline !== undefined &&
-        listMomentShortcuts(timeline, now).map(({ name, revision: shortcutRevision, time }) => (
-          <button
-            type="button"
-            class="choice"
-            key={name}
-            onClick={() => selectMoment(String(shortcutRevision))}
-          >
-            {name}
-            <span class="dim mono">
-              {shortcutRevision} {time !== undefined && formatTime(time, now)}
-            </span>
-          </button>
-        ))}
+        listMomentShortcuts(timeline, now).map(({ name, revision: target, time, age }) => {
+          // Only the backup knows how much time has elapsed, so an age is resolved as if typed.
+          const isResolved = age !== undefined && timeline.snapshots.length > 0
+          return (
+            <button
+              type="button"
+              class="choice"
+              key={name}
+              onClick={() => (isResolved ? resolveMoment(age) : selectMoment(String(target)))}
+            >
+              {name}
+              <span class="dim mono">
+                {!isResolved && target} {time !== undefined && formatTime(time, now)}
+              </span>
+            </button>
+          )
+        })}
       <BackupLosses />
       {timeline?.problem !== undefined && (
         <p class="bad wrap">{escapeInvisible(timeline.problem)}</p>

@@ -30,20 +30,27 @@ export interface ClockJump {
  */
 export function findClockJumps(segments: readonly Segment[]): ClockJump[] {
   const jumps: ClockJump[] = []
-  for (const { header, time, scan } of segments) {
+  for (const segment of segments) {
+    const { header, time } = segment
     const { history, sample, after, clockJumpMs } = header
-    let last = { time, revision: after }
     const fromTime = clockJumpMs === undefined ? (sample?.time ?? time) : time - clockJumpMs
     if (clockJumpMs !== undefined || fromTime - time > maxClockStepMs) {
       jumps.push({ history, revision: sample?.revision ?? after, fromTime, toTime: time })
     }
-    for (const [index, next] of (scan?.samples ?? []).entries()) {
-      // The first sample may have been requested before the header was written.
-      if (index > 0 && last.time - next.time > maxClockStepMs) {
-        jumps.push({ history, revision: last.revision, fromTime: last.time, toTime: next.time })
-      }
-      last = next
-    }
+    jumps.push(...findBackwardSamples(segment))
   }
   return jumps
+}
+
+/**
+ * Returns the jumps between the samples of a segment, if it was scanned. The first sample is not
+ * compared with the header, because it may have been requested before the header was written.
+ */
+export function findBackwardSamples({ header: { history }, scan }: Segment): ClockJump[] {
+  const samples = scan?.samples ?? []
+  return samples.flatMap(({ time: toTime }, index) => {
+    const last = samples[index - 1]
+    if (last === undefined || last.time - toTime <= maxClockStepMs) return []
+    return { history, revision: last.revision, fromTime: last.time, toTime }
+  })
 }

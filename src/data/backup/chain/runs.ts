@@ -266,8 +266,10 @@ function findLostSnapshots(
   return lost
 }
 
+/** Returns whether `lastSample` was written to the segment, rather than repeated in its header. */
+export const hasOwnSample = ({ scan, lastSample, header }: Segment): boolean =>
+  scan ? scan.samples.length > 0 : lastSample?.time !== header.sample?.time
+
 /** Returns the last time at which the agent is known to have been writing the segment. */
-export const endTimeOf = ({ scan, lastSample, header, time }: Segment): number => {
-  const hasOwnSample = scan ? scan.samples.length > 0 : lastSample?.time !== header.sample?.time
-  return hasOwnSample && lastSample !== undefined ? lastSample.time : time
-}
+export const endTimeOf = (segment: Segment): number =>
+  (hasOwnSample(segment) ? segment.lastSample?.time : undefined) ?? segment.time

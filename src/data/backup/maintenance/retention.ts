@@ -2,14 +2,12 @@
 // trust the time of one snapshot, because the agent's clock may have been wrong when it was taken,
 // or may be wrong now. A snapshot is old enough only if both of these hold:
 //
-// 1. The elapsed time that the backup has recorded since the snapshot is at least the retention
-//    period. Clock jumps do not count. Long pauses do not count either, because they are
-//    indistinguishable from a clock jump while no agent was running.
+// 1. The time that has certainly elapsed since the snapshot is at least the retention period.
 // 2. No data that was written before the snapshot has a timestamp within the retention period.
 import type { Chain } from '../chain/chain.js'
-import { maxTrustedPauseMs } from '../chain/clock-jumps.js'
+import { findCertainAges } from '../chain/elapsed-time.js'
 import { segmentsOf } from '../chain/ranges.js'
-import { endTimeOf, type Segment } from '../chain/runs.js'
+import { endTimeOf } from '../chain/runs.js'
 import type { SnapshotInfo } from '../format/segment-header.js'
 
 export interface Retention {
@@ -21,7 +19,7 @@ export interface Retention {
 /** Returns the snapshots that were finished before the retention period began, oldest first. */
 export function findExpiredSnapshots(chain: Chain, { keepForMs, now }: Retention): SnapshotInfo[] {
   const segments = segmentsOf(chain.runs)
-  const ages = agesOf(segments, now)
+  const ages = findCertainAges(segments, now)
   const isRecent = (time: number): boolean => time > now - keepForMs && time <= now
   const expired: SnapshotInfo[] = []
   for (const [index, { header, time }] of segments.entries()) {
@@ -31,21 +29,4 @@ export function findExpiredSnapshots(chain: Chain, { keepForMs, now }: Retention
     if (header.snapshot !== undefined) expired.push(header.snapshot)
   }
   return expired
-}
-
-/** Returns, for each segment, the time that has certainly elapsed since it was started. */
-function agesOf(segments: readonly Segment[], now: number): number[] {
-  const ages: number[] = []
-  let ageMs = 0
-  let next: Segment | undefined
-  for (const segment of segments.toReversed()) {
-    const endTime = endTimeOf(segment)
-    const pauseMs = (next?.time ?? now) - endTime
-    const isReliable = next?.header.clockJumpMs === undefined && segment.lossAfter === undefined
-    if (isReliable && pauseMs > 0 && pauseMs <= maxTrustedPauseMs) ageMs += pauseMs
-    ageMs += Math.max(0, endTime - segment.time)
-    ages.push(ageMs)
-    next = segment
-  }
-  return ages.reverse()
 }

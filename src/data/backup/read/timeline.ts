@@ -18,6 +18,7 @@
 // Unlike the times of changes, regular samples also show that nothing changed during an idle hour.
 import { type Chain, verifyFiles } from '../chain/chain.js'
 import { maxTrustedPauseMs } from '../chain/clock-jumps.js'
+import { type ClockShifts, type ShiftedSegment, shiftSegments } from '../chain/elapsed-time.js'
 import { type History, segmentsOf } from '../chain/ranges.js'
 import { endTimeOf, type Segment } from '../chain/runs.js'
 import { frameKind, readFrameChunks } from '../format/frames.js'
@@ -65,17 +66,20 @@ interface Observation extends TimedPosition {
 
 /**
  * Returns the revision that the cluster had when the agent's clock showed `time`, or the reason why
- * it is not known. Both `time` and `now` are milliseconds since the Unix epoch.
+ * it is not known. Both `time` and `now` are milliseconds since the Unix epoch. With `shifts`,
+ * they and the times in the result are on the clock that `shifts` lead to.
  */
 export async function revisionAtTime(
   store: Store,
   chain: Chain,
-  { time, now }: { time: number; now: number },
+  { time, now, shifts }: { time: number; now: number; shifts?: ClockShifts },
 ): Promise<TimeLookup> {
-  const names = segmentsOf(chain.runs)
+  const segmentsIn = ({ runs }: Chain): readonly ShiftedSegment[] =>
+    shifts === undefined ? segmentsOf(runs) : shiftSegments(segmentsOf(runs), shifts)
+  const names = segmentsIn(chain)
     .filter((segment) => mayContain(segment, time))
     .map(({ name }) => name)
-  const segments = segmentsOf((await verifyFiles(store, chain, { names })).runs)
+  const segments = segmentsIn(await verifyFiles(store, chain, { names }))
   const observations = observationsIn(segments)
   const positions = new Map<string, Position>()
   for (const [index, sample] of observations.entries()) {
@@ -142,7 +146,7 @@ function observationsIn(segments: readonly Segment[]): Observation[] {
 /** Returns the sample's revision, or a later one if it had reached the agent by `time`. */
 async function revisionAfterSample(
   store: Store,
-  segments: readonly Segment[],
+  segments: readonly ShiftedSegment[],
   { sample, next, time }: { sample: Observation; next: Observation | undefined; time: number },
 ): Promise<number> {
   const maxRevision = next?.history === sample.history ? next.revision : Number.POSITIVE_INFINITY
@@ -165,7 +169,7 @@ async function revisionAfterSample(
  */
 async function* readArrivals(
   store: Store,
-  { name, validSize: end }: Segment,
+  { name, validSize: end, shiftMs = 0 }: ShiftedSegment,
   start: number,
 ): AsyncGenerator<Omit<TimedPosition, 'history'>, void, undefined> {
   await using handle = await store.open(name)
@@ -176,7 +180,7 @@ async function* readArrivals(
   })) {
     for (const frame of chunk.frames) {
       const revision = frame.kind === frameKind.changes ? lastRevisionIn(chunk, frame) : 0
-      yield { time: frame.time, revision }
+      yield { time: frame.time + shiftMs, revision }
     }
   }
 }

@@ -54,3 +54,6 @@ export const indexedFileName = (name: string): string => name.replace(/\.keys$/,
 
 export const nextSequenceNumber = (files: readonly StoredFile[]): number =>
   1 + Math.max(0, ...files.map(({ name }) => sequenceNumberOf(name) ?? 0))
+
+/** The file with which an agent locks a backup in a folder. */
+export const lockFileName = 'follow.lock'

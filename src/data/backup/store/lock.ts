@@ -18,12 +18,10 @@ import type { Bucket } from '../../s3/bucket.js'
 import { ignoreDenial } from '../../s3/errors.js'
 import { isDirectoryBucket, parseS3Location } from '../../s3/location.js'
 import { readSegmentStart } from '../chain/inventory.js'
-import { fileKindOf } from './file-names.js'
+import { fileKindOf, lockFileName } from './file-names.js'
 import type { StoreDeps } from './open-store.js'
 import type { UploadOptions } from './segment-uploader.js'
 import { createFolderStore, FolderError, type Store } from './store.js'
-
-const lockFileName = 'follow.lock'
 
 export interface LockedStore {
   readonly store: Store

@@ -10,7 +10,7 @@ import type { FileHandle, Files } from '../../../platform/files.js'
 import { hasErrorCode, OperatingError } from '../../../platform/operating-error.js'
 import { isRefusal } from '../../s3/errors.js'
 import { type BucketFile, groupObjectsByFile } from './bucket-layout.js'
-import type { StoredFile } from './file-names.js'
+import { lockFileName, type StoredFile } from './file-names.js'
 import { ObjectReader } from './object-reader.js'
 
 /** A file that is being written and can only be appended to. */
@@ -46,6 +46,8 @@ export interface Store {
   create(name: string): Promise<AppendOnlyFile>
   /** Removes a file. A missing file is not an error. */
   remove(name: string): Promise<void>
+  /** Returns whether an agent's lock file exists. It is absent in a bucket, which has none. */
+  hasLockFile?(): Promise<boolean>
 }
 
 /** Thrown when another process has created a file that this backup agent was about to create. */
@@ -140,6 +142,7 @@ export function createFolderStore(folder: string, files: Files): Store {
   return {
     name: folder,
     list,
+    hasLockFile: () => files.exists(pathOf(lockFileName)),
     async open(name) {
       const file = await findWithParts(name)
       if (file === undefined) return files.open(pathOf(name), 'read')

@@ -13,12 +13,7 @@ import {
 import { findWipedHistories } from '../../backup/chain/wiped-histories.js'
 import { findMissingChanges } from '../../backup/read/key-history.js'
 import { filesOf, type Moment, momentAt, openMomentRecords } from '../../backup/read/moment.js'
-import {
-  type Position,
-  revisionAtTime,
-  type TimeLookup,
-  timeOfRevision,
-} from '../../backup/read/timeline.js'
+import { timeOfRevision } from '../../backup/read/timeline.js'
 import { openStore, type StoreDeps } from '../../backup/store/open-store.js'
 import type { Store } from '../../backup/store/store.js'
 import type { Records } from '../../snapshot/keys/records.js'
@@ -31,7 +26,7 @@ import {
   SourceError,
 } from '../sources/source.js'
 import type { MomentSuffix } from '../sources/source-spec.js'
-import { formatLocalTime, parseTime } from '../sources/time-spec.js'
+import { formatLocalTime, parseAgeMs } from '../sources/time-spec.js'
 import {
   type BackupOwner,
   checkBackupOwner,
@@ -39,6 +34,7 @@ import {
   type OwnerCheck,
   selectBackup,
 } from './backup-identity.js'
+import { describeMissingTime, formatPosition, historyNumberOf, lookUpTime } from './time-lookup.js'
 
 export interface MomentSpec extends MomentSuffix {
   /** The location of the backup: a directory or an s3:// URL. */
@@ -50,7 +46,7 @@ export interface MomentSpec extends MomentSuffix {
 }
 
 export interface MomentDeps extends StoreDeps {
-  readonly clock: Pick<Clock, 'wall'>
+  readonly clock: Clock
 }
 
 export interface ResolvedMoment {
@@ -99,7 +95,7 @@ export async function withMoment<Result>(
 ): Promise<Result> {
   const { path, owner } = spec
   const store = await openStore(path, deps)
-  const now = deps.clock.wall()
+  const { clock } = deps
   const unverified = await readChain(store)
   const ownerCheck = owner
     ? await checkBackupOwner({ store, ...selectBackup(unverified, spec) }, { path, owner })
@@ -115,7 +111,7 @@ export async function withMoment<Result>(
       .filter((problem) => !unverified.problems.includes(problem))
       .map((problem) => `${problem}; using other files of the backup instead`)
     const warnings = [...doubts, ...selected.warnings, ...damage]
-    const backup = { store, chain: selected.chain, now, warnings }
+    const backup = { store, chain: selected.chain, clock, warnings }
     const resolved = { ...(await resolveMoment(backup, spec)), ...ownerRefusal }
     await check?.(resolved)
     try {
@@ -137,29 +133,31 @@ function refuseOtherHistory({ mismatch }: OwnerCheck, spec: MomentSpec): string 
 interface Backup {
   readonly store: Store
   readonly chain: Chain
-  readonly now: number
+  readonly clock: Clock
   /** Sentences about the backup as a whole, such as the damage that earlier reads have found. */
   readonly warnings: readonly string[]
 }
 
 async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<ResolvedMoment> {
-  const { store, chain, now } = backup
+  const { store, chain, clock } = backup
   const { path } = spec
   const warnings = [...backup.warnings]
   if (spec.time !== undefined) {
-    const time = parseTime(spec.time, now)
-    const lookup = await revisionAtTime(store, chain, { time, now })
+    const query = { path, text: spec.time, role: 'source' } as const
+    const result = await lookUpTime(backup, query)
+    const { lookup } = result
+    const time = result.toShownTime(result.time)
     if (lookup.kind !== 'found') {
-      const isFuture = lookup.kind === 'tooLate' && time > now
-      if (isFuture)
+      const now = clock.wall()
+      if (lookup.kind === 'tooLate' && time > now && parseAgeMs(spec.time) === undefined)
         throw new SourceError(
           `${spec.time} is in the future: the current time is ${formatLocalTime(now)}`,
         )
-      const reason = explainMissingTime(chain, lookup)
-      throw new SourceError(`${path} has no data for ${formatLocalTime(time)}: ${reason}`)
+      throw new SourceError(describeMissingTime({ path, chain }, result))
     }
-    const history = requireHistory(chain, { path, history: numberOf(chain, lookup) })
-    const moment = requireMoment(chain, { path, history, revision: lookup.revision, time })
+    const { revision } = lookup
+    const history = requireHistory(chain, { path, history: historyNumberOf(chain, lookup) })
+    const moment = requireMoment(chain, { path, history, revision, time })
     warnings.push(...describeEarlierCluster(chain, { path, history }))
     return { store, chain, history, moment, time, requestedTime: time, warnings, notices: warnings }
   }
@@ -284,50 +282,6 @@ function explainMissingRevision(chain: Chain, { path, history, revision }: Revis
   return nearest.length === 0
     ? problem
     : `${problem}; the nearest ${subject} ${nearest.join(' and ')}`
-}
-
-const pauseDescriptions = {
-  notRunning: 'the backup was not running',
-  clockJump: 'the clock of the backup agent was unreliable',
-  lostFile: 'a file of the backup is missing or damaged',
-} as const
-
-export function explainMissingTime(
-  chain: Chain,
-  lookup: Exclude<TimeLookup, { kind: 'found' }>,
-): string {
-  const name = (position: Position): string => formatPosition(chain, position)
-  switch (lookup.kind) {
-    case 'tooEarly':
-      return `it begins at ${formatLocalTime(lookup.firstTime)}`
-    case 'tooLate': {
-      const cause = chain.histories.at(-1)?.ranges.at(-1)?.cause
-      const end = `it ends at ${formatLocalTime(lookup.last.time)}, ${name(lookup.last)}`
-      return cause === undefined ? end : `${end}; ${cause}`
-    }
-    case 'ambiguous': {
-      const names = lookup.positions.map(name).join(' and ')
-      return (
-        "the backup agent's clock was set back, " +
-        `so that time occurred more than once, at ${names}`
-      )
-    }
-    case 'unknown': {
-      const { before, after, reason } = lookup
-      const interval = `from ${formatLocalTime(before.time)} to ${formatLocalTime(after.time)}`
-      const nearest = `the nearest restorable states are ${name(before)} and ${name(after)}`
-      return `${interval} ${pauseDescriptions[reason]}; ${nearest}`
-    }
-  }
-}
-
-const numberOf = ({ histories }: Chain, { history }: Position): number =>
-  histories.find(({ id }) => id === history)?.number ?? 0
-
-/** Returns the suffix that names a position: `@1423` in the newest history, or else `@h1:1423`. */
-function formatPosition(chain: Chain, position: Position): string {
-  const isNewest = chain.histories.at(-1)?.id === position.history
-  return `@${isNewest ? '' : `h${numberOf(chain, position)}:`}${position.revision}`
 }
 
 /** Returns the names of the revision in the earlier histories that can restore it. */

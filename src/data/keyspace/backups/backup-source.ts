@@ -104,7 +104,7 @@ class BackupSource extends RecordsSource {
   }
 
   async recordedHistory(): Promise<RecordedHistory> {
-    const end = { revision: this.#backup.moment.revision, now: this.#clock.wall() }
+    const end = { revision: this.#backup.moment.revision, clock: this.#clock }
     return readBackupHistory({ ...this.#backup, path: this.name }, end)
   }
 

@@ -1,15 +1,16 @@
 // This module presents the restorable ranges of one history of a backup as a `RecordedHistory`.
 
 import { basename } from 'node:path'
+import type { Clock } from '../../../platform/clock.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { type Chain, finishedFiles, verifyFiles } from '../../backup/chain/chain.js'
 import { type Coverage, type History, segmentsOf } from '../../backup/chain/ranges.js'
 import { readKeyHistory, selectExtending } from '../../backup/read/key-history.js'
 import { momentAt, momentFrom, openMomentRecords } from '../../backup/read/moment.js'
-import { revisionAtTime } from '../../backup/read/timeline.js'
 import { isUnreadableError, type Store } from '../../backup/store/store.js'
 import { SnapshotError } from '../../snapshot/errors.js'
-import { describeEarlierHistory, explainMissingTime } from '../backups/backup-moment.js'
+import { describeEarlierHistory } from '../backups/backup-moment.js'
+import { describeMissingTime, lookUpTime } from '../backups/time-lookup.js'
 import { RecordsSource, toInterval } from '../sources/snapshot-source.js'
 import {
   type RecordedHistory,
@@ -18,7 +19,6 @@ import {
   type Source,
   SourceError,
 } from '../sources/source.js'
-import { formatLocalTime } from '../sources/time-spec.js'
 
 export interface BackupHistoryRef extends Pick<Source, 'writeRefusal'> {
   /** The location of the backup, for messages. */
@@ -31,7 +31,7 @@ export interface BackupHistoryRef extends Pick<Source, 'writeRefusal'> {
 /** Returns what the backup has recorded up to `revision`. */
 export function readBackupHistory(
   backup: BackupHistoryRef,
-  { revision, now }: { revision: number; now: number },
+  { revision, clock }: { revision: number; clock: Clock },
 ): RecordedHistory {
   const { path, store, chain, history } = backup
   const coverages = selectExtending(history.coverages, revision)
@@ -62,10 +62,10 @@ export function readBackupHistory(
       ...chain.problems.map((problem) => `the result may be incomplete: in ${path}, ${problem}`),
     ],
     firstTime: history.ranges[0]?.fromTime,
-    revisionAt: (time) => findRevisionAt(backup, { time, now }),
+    revisionAt: (text) => findRevisionAt(backup, { text, clock }),
     async withoutDamage(error) {
       const verified = await verifyFailedFile(backup, error)
-      return verified && readBackupHistory(verified, { revision, now })
+      return verified && readBackupHistory(verified, { revision, clock })
     },
   }
 }
@@ -121,25 +121,29 @@ async function readLeaseTtls(store: Store, coverage: Coverage, to: number) {
  */
 async function findRevisionAt(
   { path, store, chain, history }: BackupHistoryRef,
-  { time, now }: { time: number; now: number },
+  { text, clock }: { text: string; clock: Clock },
 ): Promise<RevisionAtTime> {
-  const lookup = await revisionAtTime(store, chain, { time, now })
-  const problem = (reason: string): string =>
-    `${path} has no data for ${formatLocalTime(time)}: ${reason}`
-  if (lookup.kind === 'ambiguous') throw new SourceError(problem(explainMissingTime(chain, lookup)))
+  const query = { path, text, role: 'since', history } as const
+  const result = await lookUpTime({ store, chain, clock }, query)
+  const { lookup, time } = result
+  const problem = describeMissingTime({ path, chain }, result)
+  if (lookup.kind === 'ambiguous') throw new SourceError(problem)
   if (lookup.kind === 'tooEarly') {
     const revision = segmentsOf(history.runs)[0]?.header.after ?? 0
-    const reason = explainMissingTime(chain, lookup)
-    return { revision, warning: `${problem(reason)}; earlier changes are left out` }
+    return { revision, time, warning: `${problem}; earlier changes are left out` }
   }
   const position =
     lookup.kind === 'found' ? lookup : lookup.kind === 'tooLate' ? lookup.last : lookup.before
   const { number = 0 } = chain.histories.find(({ id }) => id === position.history) ?? {}
   if (number !== history.number) {
-    return { revision: number < history.number ? 0 : history.highestRevision }
+    return { revision: number < history.number ? 0 : history.highestRevision, time }
   }
   const { revision } = position
-  if (lookup.kind === 'found') return { revision }
+  if (lookup.kind === 'found') return { revision, time }
   const consequence = `all deletions after revision ${revision} are included`
-  return { revision, warning: `${problem(explainMissingTime(chain, lookup))}; ${consequence}` }
+  return {
+    revision,
+    time,
+    warning: `${problem}; ${consequence}`,
+  }
 }

@@ -16,7 +16,7 @@ import {
   SourceError,
 } from '../sources/source.js'
 import type { MomentSuffix } from '../sources/source-spec.js'
-import { formatLocalTime, parseTime } from '../sources/time-spec.js'
+import { formatLocalTime, parseAgeMs, parseTime } from '../sources/time-spec.js'
 import { type DeletedKey, DeletionWindow, type WindowOptions } from './deletion-window.js'
 import { gapPeriod, type Period, recordedPeriod } from './periods.js'
 import { borrowState, searchAroundDamage } from './recorded-history.js'
@@ -29,7 +29,7 @@ export interface DeletedKeysQuery {
   readonly ranges?: readonly KeyRange[]
   /** The first revision or time to search. By default, the whole history is searched. */
   readonly since?: Pick<MomentSuffix, 'revision' | 'time'> | undefined
-  /** The present time in milliseconds since the Unix epoch, for a `since` such as `2h`. */
+  /** The present time in milliseconds since the Unix epoch, for a `since` such as `14:05`. */
   readonly now: number
   /** Without values, the keys still have their sizes, revisions and leases. */
   readonly withValues: boolean
@@ -135,7 +135,7 @@ export async function resolveSince(
   source: Source,
   { firstTime, revisionAt, warnings = [] }: RecordedHistory,
   { since, now }: Pick<DeletedKeysQuery, 'since' | 'now'>,
-): Promise<RevisionAtTime & { time: number | undefined }> {
+): Promise<Omit<RevisionAtTime, 'time'> & { time: number | undefined }> {
   const { name } = source
   if (since?.revision !== undefined) {
     const newest = await source.revision()
@@ -144,8 +144,7 @@ export async function resolveSince(
     throw new SourceError(futureRevisionMessage(name, since.revision, newest))
   }
   if (since?.time === undefined) return { revision: 0, time: undefined }
-  const time = parseTime(since.time, now)
-  if (time > now) {
+  if (parseAgeMs(since.time) === undefined && parseTime(since.time, now) > now) {
     throw new SourceError(
       `${since.time} is in the future: the current time is ${formatLocalTime(now)}`,
     )
@@ -154,7 +153,8 @@ export async function resolveSince(
     const [problem = `${name} does not record times (only a continuous backup does)`] = warnings
     throw new SourceError(`${problem}; use a revision instead of ${since.time}, or omit it`)
   }
-  return { ...(await revisionAt(time)), time: Math.max(time, firstTime ?? time) }
+  const found = await revisionAt(since.time)
+  return { ...found, time: Math.max(found.time, firstTime ?? found.time) }
 }
 
 function describeGap(from: number, to: number): string {

@@ -95,7 +95,7 @@ export async function readOlderHistory(
   const warnings: string[] = []
   const backup = await openMatchingBackup({ ...deps, warn: (text) => warnings.push(text) })
   if (backup === undefined) return { spans: [], warnings }
-  const history = readBackupHistory(backup, { revision, now: deps.clock.wall() })
+  const history = readBackupHistory(backup, { revision, clock: deps.clock })
   return { ...history, warnings: [...warnings, ...(history.warnings ?? [])] }
 }
 

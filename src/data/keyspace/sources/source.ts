@@ -217,6 +217,8 @@ export interface RecordedSpan extends ChangeSpan {
 
 /** The revision that a store had at a time. */
 export interface RevisionAtTime {
+  /** The time in milliseconds since the Unix epoch. */
+  readonly time: number
   readonly revision: number
   /** Says why the revision is not exact, if it is not. */
   readonly warning?: string
@@ -236,8 +238,8 @@ export interface RecordedHistory {
   readonly warnings?: readonly string[]
   /** The first time that was recorded, in milliseconds since the Unix epoch. */
   readonly firstTime?: number | undefined
-  /** Looks up a time. It is absent if no times are recorded. Throws SourceError. */
-  readonly revisionAt?: ((time: number) => Promise<RevisionAtTime>) | undefined
+  /** Looks up a time as the user gave it. Absent if no times are recorded. Throws SourceError. */
+  readonly revisionAt?: ((time: string) => Promise<RevisionAtTime>) | undefined
   /**
    * Returns this history without the damaged part of a backup that made a read fail with `error`.
    * Returns undefined if the error has another cause.
@@ -268,6 +270,26 @@ export class AmbiguousSourceError extends OperatingError {
     super(`${problem}; specify ${choices.map(({ name }) => name).join(' or ')}`)
     this.path = path
     this.choices = choices
+  }
+}
+
+/** Where a time was given: as the moment of a source, or as the flag of that name. */
+export type TimeRole = 'source' | 'since' | 'until'
+
+/** The revision at the relative `time` is not known. Each of the `choices` can replace `time`. */
+export class UnknownElapsedTimeError extends SourceError {
+  readonly time: string
+  readonly role: TimeRole
+  readonly choices: readonly SourceChoice[]
+
+  constructor(
+    message: string,
+    details: Pick<UnknownElapsedTimeError, 'time' | 'role' | 'choices'>,
+  ) {
+    super(message)
+    this.time = details.time
+    this.role = details.role
+    this.choices = details.choices
   }
 }
 

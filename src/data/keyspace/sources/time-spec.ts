@@ -26,7 +26,8 @@ const timePatterns = [
 const matchTime = (text: string): Readonly<Record<string, string | undefined>> | undefined =>
   timePatterns.map((pattern) => pattern.exec(text)?.groups).find(Boolean)
 
-const parseAgeMs = (text: string): number | undefined =>
+/** Returns the age that a time such as `20m` gives, or undefined for any other kind of time. */
+export const parseAgeMs = (text: string): number | undefined =>
   parseUnsignedDurationMs(text.replace(/ ago$/, ''))
 
 export const isTimeSpec = (text: string): boolean =>
@@ -40,12 +41,10 @@ export const isRelativeTime = (text: string): boolean =>
   parseAgeMs(text) !== undefined || matchTime(text)?.dayName !== undefined
 
 /**
- * Returns the time in milliseconds since the Unix epoch. Throws SourceError if it does not exist or
- * is ambiguous.
+ * Returns a time other than an age, in milliseconds since the Unix epoch. Throws SourceError if it
+ * does not exist or is ambiguous. Only a backup can resolve an age: see `revisionAtAge`.
  */
 export function parseTime(text: string, now: number): number {
-  const ageMs = parseAgeMs(text)
-  if (ageMs !== undefined) return now - Math.round(ageMs)
   const fields = matchTime(text)
   if (fields === undefined) throw new SourceError(`${text} is not a valid time`)
   const { year, month, day, dayName, hour = 0, minute = 0, second = 0, utc, zone = utc } = fields

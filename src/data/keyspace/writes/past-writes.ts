@@ -1,20 +1,21 @@
 // This module counts the writes in a past period from the changes in a continuous backup. A period
 // that reaches beyond what the backup knows is shortened, so that the rates stay correct.
+import type { Clock } from '../../../platform/clock.js'
 import { type History, segmentsOf } from '../../backup/chain/ranges.js'
-import { revisionAtTime, type TimedPosition, timeOfRevision } from '../../backup/read/timeline.js'
+import { type TimedPosition, timeOfRevision } from '../../backup/read/timeline.js'
 import {
-  explainMissingTime,
   type MomentDeps,
   type MomentSpec,
   type ResolvedMoment,
   readMomentTime,
   withMoment,
 } from '../backups/backup-moment.js'
+import { describeMissingTime, lookUpTime } from '../backups/time-lookup.js'
 import { readBackupHistory } from '../deleted/backup-history.js'
 import { directoryRanges } from '../key-directory.js'
 import { futureRevisionMessage, SourceError } from '../sources/source.js'
 import type { MomentSuffix } from '../sources/source-spec.js'
-import { formatLocalTime, parseTime } from '../sources/time-spec.js'
+import { formatLocalTime } from '../sources/time-spec.js'
 import { WriteCounter, type WriteGrouping } from './write-counter.js'
 import type { WriteTally } from './write-tally.js'
 
@@ -36,7 +37,7 @@ export interface PastWrites {
 
 interface Backup extends ResolvedMoment {
   readonly path: string
-  readonly now: number
+  readonly clock: Clock
 }
 
 /** One end of the period. Its revision is the one that the cluster had at its time. */
@@ -51,7 +52,7 @@ export const countPastWrites = (
   query: PastWritesQuery,
 ): Promise<PastWrites> =>
   withMoment(deps, spec, (resolved) =>
-    countInBackup({ ...resolved, path: spec.path, now: deps.clock.wall() }, query),
+    countInBackup({ ...resolved, path: spec.path, clock: deps.clock }, query),
   )
 
 async function countInBackup(opened: Backup, query: PastWritesQuery): Promise<PastWrites> {
@@ -66,7 +67,7 @@ async function countInBackup(opened: Backup, query: PastWritesQuery): Promise<Pa
     throw new SourceError(`the period is empty: ${reason}`)
   }
   const counter = new WriteCounter(query)
-  const { spans } = readBackupHistory(backup, { revision: end.revision, now: backup.now })
+  const { spans } = readBackupHistory(backup, { revision: end.revision, clock: backup.clock })
   let countedRevision = start.revision
   const skipTo = async (revision: number): Promise<void> => {
     if (revision <= countedRevision) return
@@ -104,7 +105,7 @@ async function describeGapTime(backup: Backup, before: number, after: number): P
 }
 
 async function findEnd(backup: Backup, until: MomentSuffix | undefined): Promise<Bound> {
-  if (until?.time !== undefined) return findTime(backup, until.time, 'end')
+  if (until?.time !== undefined) return findTime(backup, until.time, 'until')
   const { history, moment } = backup
   if (until?.revision !== undefined) {
     return { history: history.id, revision: until.revision, time: await timeOf(backup, until) }
@@ -116,7 +117,7 @@ async function findEnd(backup: Backup, until: MomentSuffix | undefined): Promise
 async function findStart(backup: Backup, since: MomentSuffix | undefined): Promise<Bound> {
   const beginning = beginningOf(backup.history)
   if (since?.time !== undefined) {
-    const start = await findTime(backup, since.time, 'start')
+    const start = await findTime(backup, since.time, 'since')
     const isInHistory = start.history === beginning.history || start.time > beginning.time
     return isInHistory ? start : withRestoreNotice(beginning)
   }
@@ -159,18 +160,17 @@ async function timeOf(backup: Backup, { revision = 0 }: MomentSuffix): Promise<n
 }
 
 /** If the revision at a time is not known, returns the nearest known one inside the period. */
-async function findTime(backup: Backup, text: string, side: 'start' | 'end'): Promise<Bound> {
-  const { path, store, chain, now } = backup
-  const time = parseTime(text, now)
-  const lookup = await revisionAtTime(store, chain, { time, now })
+async function findTime(backup: Backup, text: string, role: 'since' | 'until'): Promise<Bound> {
+  const { path, chain, history } = backup
+  const result = await lookUpTime(backup, { path, text, role, history })
+  const { lookup, time } = result
   if (lookup.kind === 'found') return { ...lookup, time }
-  const reason = explainMissingTime(chain, lookup)
-  const notice = `${path} has no data for ${formatLocalTime(time)}: ${reason}`
+  const notice = describeMissingTime(backup, result)
   if (lookup.kind === 'unknown') {
-    return { ...(side === 'start' ? lookup.after : lookup.before), notice }
+    return { ...(role === 'since' ? lookup.after : lookup.before), notice }
   }
-  if (lookup.kind === 'tooLate' && side === 'end') return { ...lookup.last, notice }
-  if (lookup.kind === 'tooEarly' && side === 'start') {
+  if (lookup.kind === 'tooLate' && role === 'until') return { ...lookup.last, notice }
+  if (lookup.kind === 'tooEarly' && role === 'since') {
     return { ...beginningOf(chain.histories[0] ?? backup.history), notice }
   }
   throw new SourceError(notice)

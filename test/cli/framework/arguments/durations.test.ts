@@ -6,7 +6,7 @@ import {
   parseLongDurationMs,
   parseShortDurationMs,
 } from '../../../../src/cli/framework/arguments/flag-values.js'
-import { isTimeSpec, parseTime } from '../../../../src/data/keyspace/sources/time-spec.js'
+import { isTimeSpec, parseAgeMs } from '../../../../src/data/keyspace/sources/time-spec.js'
 import { toMilliseconds } from '../../../../src/protocol/etcd/duration.js'
 
 test.each([
@@ -22,7 +22,7 @@ test.each([
     ms,
   ])
   expect(isTimeSpec(text)).toBe(true)
-  expect(parseTime(text, 1e12)).toBe(1e12 - ms)
+  expect(parseAgeMs(text)).toBe(ms)
 })
 
 test('the flags of etcd and etcdctl reject the unit "d"', () => {

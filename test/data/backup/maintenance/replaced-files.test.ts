@@ -16,6 +16,7 @@ import { indexFileName } from '../../../../src/data/backup/store/file-names.js'
 import { createFolderStore, type Store } from '../../../../src/data/backup/store/store.js'
 import { openMoment } from '../../../../src/data/keyspace/backups/backup-moment.js'
 import { KeyReader } from '../../../../src/data/snapshot/keys/key-reader.js'
+import { systemClock } from '../../../../src/platform/clock.js'
 import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
 import { addSnapshot, changesFrom } from '../changes.js'
 
@@ -80,7 +81,7 @@ async function createBackup({ isOldFormat = false, history = 'h', time = 0 } = {
     },
     async readKeys(): Promise<string> {
       const openBucket = () => Promise.reject(new Error('the backup is a folder'))
-      const deps = { files, openBucket, clock: { wall: () => now } }
+      const deps = { files, openBucket, clock: { ...systemClock, wall: () => now } }
       const opened = await openMoment(deps, { path: '/b' })
       await using records = opened.records
       const reader = new KeyReader(records, records.lastRevision)

@@ -4,6 +4,7 @@ import {
   formatLocalTime,
   formatZonedTime,
   isTimeSpec,
+  parseAgeMs,
   parseTime,
 } from '../../../../src/data/keyspace/sources/time-spec.js'
 
@@ -20,8 +21,15 @@ const resolveTime = (text: string, now: string): string =>
   new Date(parseTime(text, Date.parse(now))).toISOString().replace(':00.000Z', 'Z')
 
 test.each([
-  ['20m', '2026-12-23T13:05Z'],
-  ['1d2h30m', '2026-12-22T10:55Z'],
+  ['20m', 20],
+  ['20m ago', 20],
+  ['1d2h30m', 1590],
+])('%s is an age of %i minutes', (text, minutes) => {
+  expect(isTimeSpec(text)).toBe(true)
+  expect(parseAgeMs(text)).toBe(minutes * 60_000)
+})
+
+test.each([
   ['14:05', '2026-12-23T13:05Z'],
   ['14:26', '2026-12-22T13:26Z'],
   ['2026-12-22 14:05', '2026-12-22T13:05Z'],
@@ -29,7 +37,6 @@ test.each([
   ['2026-12-22T14:05:00Z', '2026-12-22T14:05Z'],
   ['2026-12-22 14:05+05:30', '2026-12-22T08:35Z'],
   ['2026-12-22', '2026-12-21T23:00Z'],
-  ['20m ago', '2026-12-23T13:05Z'],
   ['13:05 UTC', '2026-12-23T13:05Z'],
   ['13:26Z', '2026-12-22T13:26Z'],
   ['today', '2026-12-22T23:00Z'],

@@ -172,6 +172,14 @@ export function formatMoment(
   return time === undefined ? `revision ${at}` : formatRevisionTime(time, now)
 }
 
+export interface MomentShortcut {
+  readonly name: string
+  readonly revision: number
+  readonly time: number | undefined
+  /** For a relative time, its text. `revision` is then an estimate that ignores clock jumps. */
+  readonly age?: string | undefined
+}
+
 /**
  * Returns shortcuts to common points in the past, such as "An hour ago", as far as the timeline
  * covers them. If it covers none of those times, shortcuts such as "100 revisions ago" are returned
@@ -180,17 +188,17 @@ export function formatMoment(
 export function listMomentShortcuts(
   { oldest, newest, observations }: Pick<Timeline, 'oldest' | 'newest' | 'observations'>,
   now: number,
-): readonly { name: string; revision: number; time: number | undefined }[] {
+): readonly MomentShortcut[] {
   const midnight = new Date(now).setHours(0, 0, 0, 0)
-  const times: readonly [name: string, time: number][] = [
-    ['20 minutes ago', now - 20 * 60_000],
-    ['An hour ago', now - 3_600_000],
+  const times: readonly [name: string, time: number, age?: string][] = [
+    ['20 minutes ago', now - 20 * 60_000, '20m'],
+    ['An hour ago', now - 3_600_000, '1h'],
     ['Midnight', midnight],
     ['Yesterday at this time', now - 24 * 3_600_000],
   ]
-  const timeShortcuts = times.flatMap(([name, time]) => {
+  const timeShortcuts = times.flatMap(([name, time, age]) => {
     const revision = observations.findLast(({ from }) => from <= time)?.revision
-    return revision === undefined ? [] : [{ name, revision, time }]
+    return revision === undefined ? [] : [{ name, revision, time, age }]
   })
   const revisionOffsets = timeShortcuts.length > 0 ? [] : [10, 100, 1000]
   return [

@@ -1,0 +1,107 @@
+// This module determines how much time has elapsed in a backup, without I/O. Relative times and the
+// retention period both use it. The agent starts a new segment when it starts and when its clock
+// jumps, so only the pauses between segments, and the one after the last, need interpretation:
+//
+//     the clock shows             elapsed time
+//     a later time                the difference
+//     a recorded jump back        the difference without the jump
+//     a recorded jump forward     with or without the jump: the machine may have been suspended
+//     an earlier time             unknown: the clock was set back while no agent observed it
+import type { RevisionSample } from '../format/segment-header.js'
+import { findBackwardSamples, maxClockStepMs, maxTrustedPauseMs } from './clock-jumps.js'
+import { endTimeOf, hasOwnSample, type Segment } from './runs.js'
+
+/** The time from the end of a segment to the start of the next one, or to the present. */
+export interface Pause {
+  /** The segment that precedes the pause. */
+  readonly segment: Segment
+  /** The difference between the times on the clock. It is negative if they go backward. */
+  readonly shownMs: number
+  /** The bounds of the elapsed time. `maxMs` may be infinite. */
+  readonly minMs: number
+  readonly maxMs: number
+}
+
+/** Returns the pause after each segment. `now` is the present on the agent's clock. */
+export const measurePauses = (segments: readonly Segment[], now: number): Pause[] =>
+  segments.map((segment, index) => {
+    const next = segments[index + 1]
+    const jumpMs = next?.header.clockJumpMs ?? 0
+    const shownMs = (next?.time ?? now) - endTimeOf(segment)
+    const minMs = shownMs - jumpMs
+    return minMs < -maxClockStepMs || hasBackwardTimes(segment)
+      ? { segment, shownMs, minMs: Math.max(0, minMs), maxMs: Number.POSITIVE_INFINITY }
+      : { segment, shownMs, minMs, maxMs: Math.max(minMs, shownMs) }
+  })
+
+/** Early tsctl releases did not start a new segment when the clock was set back. */
+const hasBackwardTimes = (segment: Segment): boolean =>
+  findBackwardSamples(segment).length > 0 ||
+  (segment.scan === undefined && segment.time - endTimeOf(segment) > maxClockStepMs)
+
+/**
+ * Returns, for each segment, the time that has certainly elapsed since it was started. A long pause
+ * and a lost file do not count, because either may hide a jump of the clock.
+ */
+export function findCertainAges(segments: readonly Segment[], now: number): number[] {
+  const ages: number[] = []
+  let ageMs = 0
+  for (const { segment, minMs } of measurePauses(segments, now).toReversed()) {
+    if (segment.lossAfter === undefined && minMs <= maxTrustedPauseMs) ageMs += Math.max(0, minMs)
+    ageMs += Math.max(0, endTimeOf(segment) - segment.time)
+    ages.push(ageMs)
+  }
+  return ages.reverse()
+}
+
+/** What to add to the times of each segment, by its name, to get times on one steady clock. */
+export type ClockShifts = ReadonlyMap<string, number>
+
+/** Returns the shifts to the clock of the present, if each pause took `lengthOf(pause)`. */
+export function findClockShifts(
+  pauses: readonly Pause[],
+  lengthOf: (pause: Pause) => number,
+): ClockShifts {
+  const shifts = new Map<string, number>()
+  let shiftMs = 0
+  for (const pause of pauses.toReversed()) {
+    shiftMs += pause.shownMs - lengthOf(pause)
+    shifts.set(pause.segment.name, shiftMs)
+  }
+  return shifts
+}
+
+export interface ShiftedSegment extends Segment {
+  /** What was added to the segment's times. The times of the frames in its file still lack it. */
+  readonly shiftMs?: number
+}
+
+/** Returns the segments as an agent would have written them whose clock never jumped. */
+export function shiftSegments(segments: readonly Segment[], shifts: ClockShifts): ShiftedSegment[] {
+  const shifted: ShiftedSegment[] = []
+  for (const [index, segment] of segments.entries()) {
+    const { name, time, scan, lastSample } = segment
+    const { clockJumpMs = 0, sample, ...header } = segment.header
+    const shiftMs = shifts.get(name) ?? 0
+    const shift = <Sample extends RevisionSample>(one: Sample): Sample => ({
+      ...one,
+      time: one.time + shiftMs,
+    })
+    // A header repeats the last sample of its history, which predates the jump that it records.
+    const shiftRepeated = (repeated: RevisionSample): RevisionSample | undefined =>
+      repeated.time === segments[index - 1]?.lastSample?.time
+        ? shifted.at(-1)?.lastSample
+        : shift({ ...repeated, time: Math.min(time, repeated.time + clockJumpMs) })
+    const startsHistory = index > 0 && segments[index - 1]?.header.history !== header.history
+    const start = sample && (startsHistory ? shift(sample) : shiftRepeated(sample))
+    shifted.push({
+      ...segment,
+      shiftMs,
+      time: time + shiftMs,
+      header: { ...header, ...(start && { sample: start }) },
+      scan: scan && { ...scan, samples: scan.samples.map(shift) },
+      lastSample: lastSample && hasOwnSample(segment) ? shift(lastSample) : start,
+    })
+  }
+  return shifted
+}

@@ -1,0 +1,139 @@
+// This module looks up a time, as the user gave it, in a continuous backup. Every command that
+// accepts a time uses it. It also explains why the revision at a time is not known.
+import type { ActivityDeps } from '../../backup/chain/activity.js'
+import type { Chain } from '../../backup/chain/chain.js'
+import { type History, isRestorable } from '../../backup/chain/ranges.js'
+import {
+  isSamePosition,
+  type ResolvedTime,
+  revisionAtAge,
+  type UnknownElapsedTime,
+} from '../../backup/read/relative-time.js'
+import { type Position, revisionAtTime, type TimeLookup } from '../../backup/read/timeline.js'
+import { type TimeRole, UnknownElapsedTimeError } from '../sources/source.js'
+import { formatLocalTime, parseAgeMs, parseTime } from '../sources/time-spec.js'
+
+export interface TimeQuery {
+  /** The location of the backup, for messages. */
+  readonly path: string
+  readonly text: string
+  readonly role: TimeRole
+  /** The history that a revision refers to if it is given as --since or --until. */
+  readonly history?: History
+}
+
+/** Throws SourceError if the time is invalid, or is an age and the elapsed time is not known. */
+export async function lookUpTime(backup: ActivityDeps, query: TimeQuery): Promise<ResolvedTime> {
+  const { store, chain, clock } = backup
+  const ageMs = parseAgeMs(query.text)
+  if (ageMs === undefined) {
+    const now = clock.wall()
+    const time = parseTime(query.text, now)
+    const lookup = await revisionAtTime(store, chain, { time, now })
+    return { lookup, time, toShownTime: (shown) => shown }
+  }
+  const result = await revisionAtAge(backup, ageMs)
+  if ('cause' in result) throw toUnknownElapsedTimeError(chain, query, result)
+  return result
+}
+
+const causeDescriptions = {
+  jumpOrSuspension: "the backup agent's clock was set forward, or its machine was suspended",
+  unrecordedJump: "the backup agent's clock was set back while the agent was not running",
+  futureEnd: "the backup ends in the future, so this machine's clock or the agent's was wrong",
+} as const
+
+function toUnknownElapsedTimeError(
+  chain: Chain,
+  { path, text, role, history }: TimeQuery,
+  { cause, earliest = findFirstState(chain), latest }: UnknownElapsedTime,
+): UnknownElapsedTimeError {
+  const isOne = isSamePosition(earliest, latest)
+  const bounds = [
+    ...(earliest && !isOne ? [{ ...earliest, label: 'earliest' }] : []),
+    ...(latest ? [{ ...latest, label: isOne ? 'nearest' : 'latest' }] : []),
+  ]
+  const choices = bounds
+    .filter((bound) => role === 'source' || bound.history === history?.id)
+    .map((bound) => ({
+      // The history is named, because `--from @1423` alone is a revision of the running cluster.
+      name: {
+        source: `@h${historyNumberOf(chain, bound)}:${bound.revision}`,
+        since: String(bound.revision + 1),
+        until: String(bound.revision),
+      }[role],
+      description: `the ${bound.label} revision that the backup has for ${text}`,
+    }))
+  const names =
+    role === 'source'
+      ? bounds.map((bound) => formatPosition(chain, bound))
+      : choices.map(({ name }) => name)
+  const age = text.replace(/ ago$/, '')
+  const problem = `${path} cannot tell which revision was current ${age} ago`
+  const range = names.length > 1 ? `, from ${names.join(' to ')}` : `, such as ${names[0]}`
+  const advice = `use a revision instead${names.length > 0 ? range : ''}`
+  const message = `${problem}: ${causeDescriptions[cause]}; ${advice}`
+  return new UnknownElapsedTimeError(message, { time: text, role, choices })
+}
+
+function findFirstState({ histories }: Chain): Position | undefined {
+  return histories.flatMap(({ id, ranges }) =>
+    ranges.filter(isRestorable).map(({ from }) => ({ history: id, revision: from })),
+  )[0]
+}
+
+const pauseDescriptions = {
+  notRunning: 'the backup was not running',
+  clockJump: 'the clock of the backup agent was unreliable',
+  lostFile: 'a file of the backup is missing or damaged',
+} as const
+
+/** Returns a sentence that says why a lookup found nothing. It has the times of the agent's clock. */
+export function describeMissingTime(
+  { path, chain }: { path: string; chain: Chain },
+  { lookup, time, toShownTime }: ResolvedTime,
+): string {
+  const formatTime = (one: number): string => formatLocalTime(toShownTime(one))
+  const problem = `${path} has no data for ${formatTime(time)}`
+  return lookup.kind === 'found' ? problem : `${problem}: ${explain(chain, lookup, formatTime)}`
+}
+
+function explain(
+  chain: Chain,
+  lookup: Exclude<TimeLookup, { kind: 'found' }>,
+  formatTime: (time: number) => string,
+): string {
+  const name = (position: Position): string => formatPosition(chain, position)
+  switch (lookup.kind) {
+    case 'tooEarly':
+      return `it begins at ${formatTime(lookup.firstTime)}`
+    case 'tooLate': {
+      const cause = chain.histories.at(-1)?.ranges.at(-1)?.cause
+      const end = `it ends at ${formatTime(lookup.last.time)}, ${name(lookup.last)}`
+      return cause === undefined ? end : `${end}; ${cause}`
+    }
+    case 'ambiguous': {
+      const names = lookup.positions.map(name).join(' and ')
+      return (
+        "the backup agent's clock was set back, " +
+        `so that time occurred more than once, at ${names}`
+      )
+    }
+    case 'unknown': {
+      const { before, after, reason } = lookup
+      const interval = `from ${formatTime(before.time)} to ${formatTime(after.time)}`
+      const nearest = `the nearest restorable states are ${name(before)} and ${name(after)}`
+      return `${interval} ${pauseDescriptions[reason]}; ${nearest}`
+    }
+  }
+}
+
+/** Returns the number by which users name the history of a position. */
+export const historyNumberOf = ({ histories }: Chain, { history }: Position): number =>
+  histories.find(({ id }) => id === history)?.number ?? 0
+
+/** Returns the suffix that names a position: `@1423` in the newest history, or else `@h1:1423`. */
+export function formatPosition(chain: Chain, position: Position): string {
+  const isNewest = chain.histories.at(-1)?.id === position.history
+  return `@${isNewest ? '' : `h${historyNumberOf(chain, position)}:`}${position.revision}`
+}

@@ -1,0 +1,101 @@
+// Tests the commands that take a relative time, on a backup whose agent's clock jumped.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { ChainWriter } from '../../../../src/data/backup/agent/chain-writer.js'
+import { readChain } from '../../../../src/data/backup/chain/chain.js'
+import { createFolderStore } from '../../../../src/data/backup/store/store.js'
+import { systemClock } from '../../../../src/platform/clock.js'
+import { systemFiles } from '../../../../src/platform/files.js'
+import { addSnapshot, changesFrom } from '../../../data/backup/changes.js'
+import { run } from '../../framework/run.js'
+
+let folder: string
+let now: number
+
+beforeEach(async () => {
+  folder = await mkdtemp(path.join(tmpdir(), 'relative-times-'))
+  now = Date.parse('2026-12-23T14:00:00Z')
+})
+
+afterEach(() => rm(folder, { recursive: true }))
+
+/**
+ * Writes six minutes, with a step of the clock after three. The key `a` gets its revision as its
+ * value each minute: revision 2 is current from 6m ago, and revision 7 from 1m ago.
+ */
+async function writeBackup(stepMs: number, { isRecorded } = { isRecorded: true }): Promise<void> {
+  const store = createFolderStore(folder, systemFiles)
+  const writer = new ChainWriter(store, await readChain(store), () => now)
+  const snapshot = { ...(await addSnapshot(writer, { 2: 'a=2' }, { compacted: -1 })), time: now }
+  const header = { history: 'id', historyNumber: 1, clusterId: '1' }
+  let sample = { time: now, revision: 2, compactRevision: -1 }
+  await writer.startSegment({ ...header, after: 2, snapshot, sample })
+  for (let second = 1; second < 360; second++) {
+    now += 1000
+    const revision = 2 + Math.floor(second / 60)
+    if (second === 180) {
+      now += stepMs
+      const jump = isRecorded && { clockJumpMs: stepMs }
+      await writer.startSegment({ ...header, after: sample.revision, sample, ...jump })
+    }
+    if (revision > sample.revision) {
+      await writer.append(changesFrom(revision, `a=${revision}`), { isComplete: true })
+    }
+    sample = { ...sample, time: now, revision }
+    await writer.appendSample(sample)
+  }
+  await writer.close()
+}
+
+/** Runs a command line in which `B` stands for the backup. The clocks stand still. */
+async function cli(line: string) {
+  const args = line.split(' ').map((arg) => arg.replace(/(?<=^|=)B\b/, folder))
+  const clock = { ...systemClock, wall: () => now, now: () => 0 }
+  const { code, stdout, stderr } = await run(args, { clock })
+  return { code, stdout: String(stdout), stderr: String(stderr).replaceAll(folder, 'B') }
+}
+
+const suggestionsIn = (stderr: string): string[] => stderr.match(/(?<=^ {2}tsctl ).*/gm) ?? []
+
+test('a recorded step back is corrected for by every command', async () => {
+  await writeBackup(-3_600_000)
+  for (const [line, equivalent] of [
+    ['export --from B@270s', 'export --from B@3'],
+    ['history a --from B@7 --since 270s', 'history a --from B@7 --since 4'],
+  ] as const) {
+    const { stdout } = await cli(`${equivalent} -w json`)
+    expect(await cli(`${line} -w json`), line).toEqual({ code: 0, stdout, stderr: '' })
+  }
+  const period = await cli('top --from B --since 270s --until 30s')
+  expect([period.code, period.stderr]).toEqual([0, ''])
+})
+
+test('a jump forward is refused only if the revision depends on whether it was a step', async () => {
+  await writeBackup(20_000)
+  const valueAt = async (age: string) => (await cli(`get a --snapshot B@${age}`)).stdout
+  expect([await valueAt('90s'), await valueAt('290s')]).toEqual(['a\n6\n', 'a\n3\n'])
+  const { code, stdout, stderr } = await cli('export --from=B@250s')
+  expect([code === 0, stdout]).toEqual([false, ''])
+  expect(stderr).toContain('suspended; use a revision instead, from @3 to @4')
+  expect(suggestionsIn(stderr)).toEqual(['export --from B@h1:3', 'export --from B@h1:4'])
+})
+
+test.each([
+  ['history a --from B@7 --since', ['4', '6']],
+  ['export --deleted --from B@7 --since', ['4', '6']],
+  ['top --from B --until', ['3', '5']],
+])('after an unrecorded step, `%s` suggests commands that work', async (line, revisions) => {
+  await writeBackup(-3_600_000, { isRecorded: false })
+  const { stderr } = await cli(`${line} 270s`)
+  expect(suggestionsIn(stderr)).toEqual(revisions.map((revision) => `${line} ${revision}`))
+  for (const command of suggestionsIn(stderr)) expect((await cli(command)).code, command).toBe(0)
+})
+
+test('a backup that ends in the future has no known ages', async () => {
+  await writeBackup(-5000)
+  now -= 100_000
+  const { stderr } = await cli('export --from B@90s')
+  expect(stderr).toMatch(/ends in the future.* from @6 to @7\n/)
+})

@@ -1,0 +1,12 @@
+// Runs a few seeds of the simulation of relative times. `npm run sim:times -- --seeds 2000` runs many.
+import { expect, test } from 'vitest'
+import { allowSlowTests } from '../../support/timeouts.js'
+import { simulateRelativeTimes } from './relative-times.js'
+
+allowSlowTests()
+
+test.each([1, 2, 4, 6])('with seed %i, each read is right or refused', async (seed) => {
+  const { failure, statistics } = await simulateRelativeTimes(seed)
+  expect(failure).toBeUndefined()
+  expect(statistics.reads).toBeGreaterThan(0)
+})
