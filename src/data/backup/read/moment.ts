@@ -29,19 +29,26 @@ export interface Moment {
 }
 
 /**
+ * Returns a requested time on the clock by which a file was dated, so that the two can be compared.
+ * For a relative time, the result differs between files that a jump of the clock separates.
+ */
+export type TimeForFile = (file: string) => number
+
+/**
  * Returns the moment for a position, or undefined if it is not restorable. Users and roles come
- * from the snapshot and change without a new revision, so if `time` is given, a snapshot that was
+ * from the snapshot and change without a new revision, so if `timeFor` is given, a snapshot that was
  * taken at or before that time is preferred.
  */
 export function momentAt(
   { histories }: Pick<Chain, 'histories'>,
-  { history, revision, time = Number.POSITIVE_INFINITY }: Position & { time?: number | undefined },
+  { history, revision, timeFor }: Position & { timeFor?: TimeForFile | undefined },
 ): Moment | undefined {
   const { coverages = [] } = histories.find(({ id }) => id === history) ?? {}
   const usable = coverages.filter(({ from, to }) => from <= revision && revision <= to)
   const earlier = usable.filter(({ snapshot }) => snapshot.revision <= revision)
-  const coverage =
-    earlier.findLast(({ snapshot }) => snapshot.time <= time) ?? earlier.at(-1) ?? usable[0]
+  const inTime =
+    timeFor && earlier.findLast(({ snapshot }) => snapshot.time <= timeFor(snapshot.file))
+  const coverage = inTime ?? earlier.at(-1) ?? usable[0]
   return coverage && momentFrom(coverage, revision)
 }
 

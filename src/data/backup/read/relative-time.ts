@@ -5,7 +5,8 @@
 import { type ActivityDeps, observePresent } from '../chain/activity.js'
 import { findClockShifts, measurePauses, type Pause } from '../chain/elapsed-time.js'
 import { segmentsOf } from '../chain/ranges.js'
-import { endTimeOf, type Segment } from '../chain/runs.js'
+import { endTimeOf } from '../chain/runs.js'
+import type { TimeForFile } from './moment.js'
 import { maxSampleAgeMs, type Position, revisionAtTime, type TimeLookup } from './timeline.js'
 
 export interface ResolvedTime {
@@ -14,6 +15,7 @@ export interface ResolvedTime {
   readonly time: number
   /** Returns what the agent's clock showed at such a time, which differs by the jumps since. */
   toShownTime(time: number): number
+  readonly timeFor: TimeForFile
 }
 
 /** The revision depends on the length of a pause, which is not known. */
@@ -46,12 +48,20 @@ export async function revisionAtAge(
     const endShiftMs = toPresent.get(lastName) ?? 0
     const shifts = new Map([...toPresent].map(([name, shiftMs]) => [name, shiftMs - endShiftMs]))
     const query = { time: time - endShiftMs, now: now - endShiftMs, shifts }
+    const shiftOf = (segment = segments[0]): number => shifts.get(segment?.name ?? '') ?? 0
     const toShownTime = (steadyTime: number): number => {
-      const shiftOf = (segment: Segment | undefined): number => shifts.get(segment?.name ?? '') ?? 0
       const segment = segments.findLast((one) => one.time + shiftOf(one) <= steadyTime)
-      return steadyTime - shiftOf(segment ?? segments[0])
+      return steadyTime - shiftOf(segment)
     }
-    return { lookup: await revisionAtTime(store, chain, query), time: query.time, toShownTime }
+    // The time of a snapshot is that of its completion, at which the header that names it is written.
+    const timeFor = (file: string): number =>
+      query.time -
+      shiftOf(
+        segments.find(({ header }) => header.snapshot?.file === file) ??
+          segments.findLast(({ name }) => name <= file),
+      )
+    const lookup = await revisionAtTime(store, chain, query)
+    return { lookup, time: query.time, toShownTime, timeFor }
   }
 
   const earliest = await lookUp(({ minMs }) => minMs)

@@ -12,7 +12,13 @@ import {
 } from '../../backup/chain/ranges.js'
 import { findWipedHistories } from '../../backup/chain/wiped-histories.js'
 import { findMissingChanges } from '../../backup/read/key-history.js'
-import { filesOf, type Moment, momentAt, openMomentRecords } from '../../backup/read/moment.js'
+import {
+  filesOf,
+  type Moment,
+  momentAt,
+  openMomentRecords,
+  type TimeForFile,
+} from '../../backup/read/moment.js'
 import { timeOfRevision } from '../../backup/read/timeline.js'
 import { openStore, type StoreDeps } from '../../backup/store/open-store.js'
 import type { Store } from '../../backup/store/store.js'
@@ -56,8 +62,10 @@ export interface ResolvedMoment {
   readonly moment: Moment
   /** The time that the user named, or that of the history's end if that is the moment. */
   readonly time: number | undefined
-  /** Only the time that the user named, which also selects the snapshot. */
+  /** Only the time that the user named. */
   readonly requestedTime?: number
+  /** The same time, for comparisons with the times of files. It selects the snapshot. */
+  readonly timeFor?: TimeForFile
   /** Sentences that say how an unclear or damaged moment was resolved. */
   readonly warnings: readonly string[]
   /** The warnings, and the revision and time of the moment if the user named neither. */
@@ -68,7 +76,7 @@ export interface ResolvedMoment {
 /** The parts of a `ResolvedMoment` that say which files it is read from. */
 export type MomentSelection = Pick<
   ResolvedMoment,
-  'store' | 'chain' | 'history' | 'moment' | 'requestedTime'
+  'store' | 'chain' | 'history' | 'moment' | 'requestedTime' | 'timeFor'
 >
 
 export interface OpenMoment extends ResolvedMoment {
@@ -145,7 +153,7 @@ async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<Resolved
   if (spec.time !== undefined) {
     const query = { path, text: spec.time, role: 'source' } as const
     const result = await lookUpTime(backup, query)
-    const { lookup } = result
+    const { lookup, timeFor } = result
     const time = result.toShownTime(result.time)
     if (lookup.kind !== 'found') {
       const now = clock.wall()
@@ -157,9 +165,10 @@ async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<Resolved
     }
     const { revision } = lookup
     const history = requireHistory(chain, { path, history: historyNumberOf(chain, lookup) })
-    const moment = requireMoment(chain, { path, history, revision, time })
+    const moment = requireMoment(chain, { path, history, revision, timeFor })
     warnings.push(...describeEarlierCluster(chain, { path, history }))
-    return { store, chain, history, moment, time, requestedTime: time, warnings, notices: warnings }
+    const times = { time, requestedTime: time, timeFor }
+    return { store, chain, history, moment, ...times, warnings, notices: warnings }
   }
   const history = requireHistory(chain, spec)
   const end = history.ranges.at(-1)
@@ -247,9 +256,9 @@ function requireEnd(chain: Chain, { path, history }: HistoryRef): number {
   throw new SourceError(`${problem}; the last restorable state is ${path}${name} (${time})`)
 }
 
-function requireMoment(chain: Chain, ref: RevisionRef & { time?: number }): Moment {
-  const { history, revision, time } = ref
-  const moment = momentAt(chain, { history: history.id, revision, time })
+function requireMoment(chain: Chain, ref: RevisionRef & { timeFor?: TimeForFile }): Moment {
+  const { history, revision, timeFor } = ref
+  const moment = momentAt(chain, { history: history.id, revision, timeFor })
   if (moment !== undefined) return moment
   const others = otherHistoriesWith(chain, ref)
   if (others.length === 0) throw new SourceError(explainMissingRevision(chain, ref))

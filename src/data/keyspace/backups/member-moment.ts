@@ -92,6 +92,6 @@ async function isSelectedBy(
 ): Promise<boolean> {
   const found = await revisionAtTime(store, chain, query)
   if (found.kind !== 'found' || found.history !== history.id) return false
-  const selected = momentAt(chain, { ...found, time: query.time })
+  const selected = momentAt(chain, { ...found, timeFor: () => query.time })
   return found.revision === moment.revision && selected?.snapshot.file === moment.snapshot.file
 }

@@ -64,25 +64,26 @@ export async function describeUsers(selection: MomentSelection): Promise<Restore
 
 /** Returns whether `next` shows that authentication may have been enabled before the moment. */
 async function mayMissAuthentication(
-  { store, history, moment, requestedTime }: MomentSelection,
+  { store, history, moment, timeFor }: MomentSelection,
   next: SnapshotInfo,
 ): Promise<boolean> {
   const { snapshot, revision } = moment
   if (snapshot.auth.isEnabled || !next.auth.isEnabled) return false
-  if (requestedTime === undefined && revision <= snapshot.revision) return false
-  const time = requestedTime ?? (await timeOfRevision(store, history, revision))
+  if (timeFor === undefined && revision <= snapshot.revision) return false
+  const { file } = next.authDisabledAt === undefined ? snapshot : next
+  const time = timeFor?.(file) ?? (await timeOfRevision(store, history, revision))
   return time === undefined || time > (next.authDisabledAt ?? snapshot.time)
 }
 
 /** Returns the lost snapshot from which the moment would be read if it were intact. */
 function findLostSnapshot(selection: MomentSelection): LostSnapshot | undefined {
-  const { history, moment, requestedTime: time } = selection
+  const { history, moment, timeFor } = selection
   const lost = history.runs.flatMap(({ lostSnapshots }) => lostSnapshots)
   const coverages = [
     ...history.coverages,
     ...lost.map(({ snapshot }) => coverageOf(snapshot, history.runs)),
   ].sort((a, b) => (a.snapshot.file < b.snapshot.file ? -1 : 1))
-  const position = { history: history.id, revision: moment.revision, time }
+  const position = { history: history.id, revision: moment.revision, timeFor }
   const intended = momentAt({ histories: [{ ...history, coverages }] }, position)
   return lost.find(({ snapshot }) => snapshot.file === intended?.snapshot.file)
 }

@@ -30,7 +30,7 @@ export async function lookUpTime(backup: ActivityDeps, query: TimeQuery): Promis
     const now = clock.wall()
     const time = parseTime(query.text, now)
     const lookup = await revisionAtTime(store, chain, { time, now })
-    return { lookup, time, toShownTime: (shown) => shown }
+    return { lookup, time, toShownTime: (shown) => shown, timeFor: () => time }
   }
   const result = await revisionAtAge(backup, ageMs)
   if ('cause' in result) throw toUnknownElapsedTimeError(chain, query, result)

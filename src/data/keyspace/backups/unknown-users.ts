@@ -42,16 +42,16 @@ export async function findUnknownUsers(selection: MomentSelection): Promise<stri
 }
 
 async function compareUnnamedSnapshots(
-  { store, chain, history, moment, requestedTime: time }: MomentSelection,
+  { store, chain, history, moment, timeFor }: MomentSelection,
   after: string,
 ): Promise<string | undefined> {
   const lastName = segmentsOf(history.runs).at(-1)?.name ?? ''
   const nextHistoryStart = [...chain.inventory.starts.keys()].find((name) => name > lastName)
-  const isEnd = time === undefined && moment.revision === history.ranges.at(-1)?.to
+  const isEnd = timeFor === undefined && moment.revision === history.ranges.at(-1)?.to
   const files = findUnnamedSnapshots(chain.inventory)
     .map(({ file }) => file)
     .filter((file) => file > after && (nextHistoryStart === undefined || file < nextHistoryStart))
-    .filter((file) => time === undefined || creationTimeOf(file) <= time)
+    .filter((file) => timeFor === undefined || creationTimeOf(file) <= timeFor(file))
   for (const file of files.toReversed()) {
     const snapshot = `the snapshot ${file}`
     const cause = 'its change log file is missing or damaged'
@@ -74,12 +74,12 @@ const readIfIntact = (store: Store, file: string) =>
 
 /** Describes a loss before the moment that may include both a snapshot and its header. */
 function findLostHeader(selection: MomentSelection, after: string): string | undefined {
-  const { chain, history, moment, requestedTime = Number.POSITIVE_INFINITY } = selection
+  const { chain, history, moment, timeFor = () => Number.POSITIVE_INFINITY } = selection
   const { inventory } = chain
   const segments = segmentsOf(history.runs)
   const names = [...inventory.files.keys()]
   for (const [index, { name, header, time, lossAfter }] of segments.entries()) {
-    if (lossAfter === undefined || header.after > moment.revision || time > requestedTime) continue
+    if (lossAfter === undefined || header.after > moment.revision || time > timeFor(name)) continue
     const before = [...inventory.starts.keys()].find((other) => other > name) ?? names.at(-1) ?? ''
     if (!hasUnknownFile(inventory, { after, before })) continue
     // Auth revisions only increase, so equal users on both sides show that none were in between.

@@ -23,7 +23,8 @@ afterEach(() => rm(folder, { recursive: true }))
 
 /**
  * Writes six minutes, with a step of the clock after three. The key `a` gets its revision as its
- * value each minute: revision 2 is current from 6m ago, and revision 7 from 1m ago.
+ * value each minute: revision 2 is current from 6m ago, and revision 7 from 1m ago. A second
+ * snapshot, with authentication enabled, is taken 4m ago.
  */
 async function writeBackup(stepMs: number, { isRecorded } = { isRecorded: true }): Promise<void> {
   const store = createFolderStore(folder, systemFiles)
@@ -45,6 +46,11 @@ async function writeBackup(stepMs: number, { isRecorded } = { isRecorded: true }
     }
     sample = { ...sample, time: now, revision }
     await writer.appendSample(sample)
+    if (second === 120) {
+      const auth = { isEnabled: true, revision: 2 }
+      const snapshot = { ...(await addSnapshot(writer, { 4: 'a=4' }, { auth })), time: now }
+      await writer.startSegment({ ...header, after: revision, sample, snapshot })
+    }
   }
   await writer.close()
 }
@@ -57,7 +63,8 @@ async function cli(line: string) {
   return { code, stdout: String(stdout), stderr: String(stderr).replaceAll(folder, 'B') }
 }
 
-const suggestionsIn = (stderr: string): string[] => stderr.match(/(?<=^ {2}tsctl ).*/gm) ?? []
+const suggestionsIn = (stderr: string): string[] =>
+  stderr.match(/(?<=^ {2}tsctl --endpoints \S+ ).*/gm) ?? []
 
 test('a recorded step back is corrected for by every command', async () => {
   await writeBackup(-3_600_000)
@@ -72,6 +79,15 @@ test('a recorded step back is corrected for by every command', async () => {
   expect([period.code, period.stderr]).toEqual([0, ''])
 })
 
+test('a restore has the users of the last snapshot before the time, across a step back', async () => {
+  await writeBackup(-100_000)
+  const { code, stderr } = await cli('snapshot save B/copy --from B@170s')
+  expect([code, stderr]).toEqual([
+    0,
+    expect.stringMatching(/users and roles are as of \S+ \d+:\d2:00/),
+  ])
+})
+
 test('a jump forward is refused only if the revision depends on whether it was a step', async () => {
   await writeBackup(20_000)
   const valueAt = async (age: string) => (await cli(`get a --snapshot B@${age}`)).stdout
@@ -84,7 +100,7 @@ test('a jump forward is refused only if the revision depends on whether it was a
 
 test.each([
   ['history a --from B@7 --since', ['4', '6']],
-  ['export --deleted --from B@7 --since', ['4', '6']],
+  ['find a --deleted --from B@7 --since', ['4', '6']],
   ['top --from B --until', ['3', '5']],
 ])('after an unrecorded step, `%s` suggests commands that work', async (line, revisions) => {
   await writeBackup(-3_600_000, { isRecorded: false })
