@@ -7,6 +7,7 @@ import { type VerifyResult, verifyBackup } from '../../../src/data/backup/mainte
 import { maxSampleAgeMs } from '../../../src/data/backup/read/timeline.js'
 import { openStore } from '../../../src/data/backup/store/open-store.js'
 import { hasDigest } from '../../../src/data/snapshot/file/digest.js'
+import type { Clock } from '../../../src/platform/clock.js'
 import type { Damage } from './damage.js'
 import type { ModelCluster, ModelPosition } from './model-cluster.js'
 import { checkMixedRead } from './other-cluster.js'
@@ -54,7 +55,13 @@ export class BackupChecker {
 
   readerOf(storage: Storage, process?: SimulatedProcess): Reader {
     const { clock } = process ?? new SimulatedProcess(this.#deps)
-    return { ...storage.access(process), cluster: this.#deps.cluster, clock }
+    // The simulated time stands still during a check, so a reader without a process must not wait.
+    const after: Clock['after'] = (_, callback) => {
+      queueMicrotask(callback)
+      return { cancel: () => {} }
+    }
+    const reader = { ...storage.access(process), cluster: this.#deps.cluster }
+    return { ...reader, clock: process === undefined ? { ...clock, after } : clock }
   }
 
   /** Checks all invariants, and returns the verified chain and the newest state. */

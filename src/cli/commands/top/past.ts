@@ -38,12 +38,11 @@ export async function reportOnBackup(ctx: CommandContext, options: PastOptions):
       'failure',
     )
   }
-  const { tally, fromTime, toTime, notices } = await countPastWrites(ctx, backup, {
+  const { tally, toTime, durationMs, notices } = await countPastWrites(ctx, backup, {
     ...grouping,
     since,
     until,
   })
-  const durationMs = toTime - fromTime
   return {
     endTime: toTime,
     durationMs,

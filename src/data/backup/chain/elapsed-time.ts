@@ -71,6 +71,27 @@ export function findClockShifts(
   return shifts
 }
 
+/**
+ * Returns a time that the agent recorded at a revision, on the clock of the backup's end. It is an
+ * estimate for measuring periods: jumps back are corrected for, and jumps forward count as elapsed.
+ */
+export function estimateSteadyTime(
+  segments: readonly Segment[],
+  { history, revision, time }: { history: string; revision: number; time: number },
+): number {
+  const last = segments.at(-1)
+  const pauses = measurePauses(segments, last === undefined ? time : endTimeOf(last))
+  const shifts = findClockShifts(pauses, ({ minMs, shownMs }) => Math.max(minMs, shownMs))
+  const started = segments.filter(
+    ({ header }) => header.history === history && header.after <= revision,
+  )
+  const hasTime = (one: Segment): boolean =>
+    one.time - maxClockStepMs <= time && time <= endTimeOf(one) + maxClockStepMs
+  const segment =
+    started.find((one) => revision <= one.lastRevision && hasTime(one)) ?? started.at(-1)
+  return time + (shifts.get(segment?.name ?? '') ?? 0)
+}
+
 export interface ShiftedSegment extends Segment {
   /** What was added to the segment's times. The times of the frames in its file still lack it. */
   readonly shiftMs?: number

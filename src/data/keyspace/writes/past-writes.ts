@@ -1,6 +1,7 @@
 // This module counts the writes in a past period from the changes in a continuous backup. A period
 // that reaches beyond what the backup knows is shortened, so that the rates stay correct.
 import type { Clock } from '../../../platform/clock.js'
+import { estimateSteadyTime } from '../../backup/chain/elapsed-time.js'
 import { type History, segmentsOf } from '../../backup/chain/ranges.js'
 import { type TimedPosition, timeOfRevision } from '../../backup/read/timeline.js'
 import {
@@ -15,7 +16,7 @@ import { readBackupHistory } from '../deleted/backup-history.js'
 import { directoryRanges } from '../key-directory.js'
 import { futureRevisionMessage, SourceError } from '../sources/source.js'
 import type { MomentSuffix } from '../sources/source-spec.js'
-import { formatLocalTime } from '../sources/time-spec.js'
+import { formatLocalTime, parseAgeMs } from '../sources/time-spec.js'
 import { WriteCounter, type WriteGrouping } from './write-counter.js'
 import type { WriteTally } from './write-tally.js'
 
@@ -28,9 +29,10 @@ export interface PastWritesQuery extends WriteGrouping {
 
 export interface PastWrites {
   readonly tally: WriteTally
-  /** The period that was counted, in milliseconds since the Unix epoch. */
-  readonly fromTime: number
+  /** The end of the period that was counted, in milliseconds since the Unix epoch. */
   readonly toTime: number
+  /** The length of the period, corrected for jumps of the clock. */
+  readonly durationMs: number
   /** Sentences that say where the result differs from what was requested. */
   readonly notices: readonly string[]
 }
@@ -42,6 +44,8 @@ interface Backup extends ResolvedMoment {
 
 /** One end of the period. Its revision is the one that the cluster had at its time. */
 interface Bound extends TimedPosition {
+  /** For a relative time, `time` on the clock of the backup's end. */
+  readonly steadyTime?: number
   readonly notice?: string
 }
 
@@ -61,7 +65,10 @@ async function countInBackup(opened: Backup, query: PastWritesQuery): Promise<Pa
   const backup = { ...opened, history }
   const start = await findStart(backup, query.since)
   const notices = [...opened.warnings, ...[start, end].flatMap(({ notice }) => notice ?? [])]
-  if (start.time >= end.time || start.revision > end.revision) {
+  const steadyTimeOf = (bound: Bound): number =>
+    bound.steadyTime ?? estimateSteadyTime(segmentsOf(opened.chain.runs), bound)
+  const durationMs = steadyTimeOf(end) - steadyTimeOf(start)
+  if (durationMs <= 0 || start.revision > end.revision) {
     const [from, to] = [start, end].map(({ time }) => formatLocalTime(time))
     const reason = notices.at(-1) ?? `it would begin at ${from} and end at ${to}`
     throw new SourceError(`the period is empty: ${reason}`)
@@ -89,7 +96,7 @@ async function countInBackup(opened: Backup, query: PastWritesQuery): Promise<Pa
     countedRevision = span.to
   }
   await skipTo(end.revision)
-  return { tally: counter.take(), fromTime: start.time, toTime: end.time, notices }
+  return { tally: counter.take(), toTime: end.time, durationMs, notices }
 }
 
 /** Describes when a gap was, as far as the revisions on both sides of it have times. */
@@ -164,12 +171,16 @@ async function findTime(backup: Backup, text: string, role: 'since' | 'until'): 
   const { path, chain, history } = backup
   const result = await lookUpTime(backup, { path, text, role, history })
   const { lookup, time } = result
-  if (lookup.kind === 'found') return { ...lookup, time }
+  const toBound = (position: TimedPosition): Bound =>
+    parseAgeMs(text) === undefined
+      ? position
+      : { ...position, time: result.toShownTime(position.time), steadyTime: position.time }
+  if (lookup.kind === 'found') return toBound({ ...lookup, time })
   const notice = describeMissingTime(backup, result)
   if (lookup.kind === 'unknown') {
-    return { ...(role === 'since' ? lookup.after : lookup.before), notice }
+    return { ...toBound(role === 'since' ? lookup.after : lookup.before), notice }
   }
-  if (lookup.kind === 'tooLate' && role === 'until') return { ...lookup.last, notice }
+  if (lookup.kind === 'tooLate' && role === 'until') return { ...toBound(lookup.last), notice }
   if (lookup.kind === 'tooEarly' && role === 'since') {
     return { ...beginningOf(chain.histories[0] ?? backup.history), notice }
   }

@@ -75,8 +75,9 @@ test('a recorded step back is corrected for by every command', async () => {
     const { stdout } = await cli(`${equivalent} -w json`)
     expect(await cli(`${line} -w json`), line).toEqual({ code: 0, stdout, stderr: '' })
   }
-  const period = await cli('top --from B --since 270s --until 30s')
-  expect([period.code, period.stderr]).toEqual([0, ''])
+  const reportOf = async (period: string) => (await cli(`top --from B -w json ${period}`)).stdout
+  expect(await reportOf('--since 270s --until 30s')).toMatch(/"seconds": ?240\b/)
+  expect(await reportOf('--since 3 --until 7')).toMatch(/"seconds": ?240\b/)
 })
 
 test('a restore has the users of the last snapshot before the time, across a step back', async () => {
