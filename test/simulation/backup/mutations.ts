@@ -138,8 +138,8 @@ export const relativeTimeMutations: readonly SourceMutation[] = [
   {
     name: 'the reader does not wait for the agent',
     file: 'backup/chain/activity.ts',
-    original: '(await store.hasLockFile?.()) ?? true',
-    replacement: 'false',
+    original: '(await store.hasLockFile?.()) === false',
+    replacement: 'true',
   },
   {
     name: 'a step before the requested time causes a refusal',

@@ -55,24 +55,35 @@ function endsAt(chain: Chain, now: number): boolean {
   return lagMs >= -maxClockStepMs && lagMs <= waitMsFor(segment)
 }
 
+export interface Present {
+  /** The chain as it was last read. */
+  readonly chain: Chain
+  /** The time on the agent's clock, in milliseconds since the Unix epoch. */
+  readonly now: number
+  /** The time that was spent waiting for the agent. */
+  readonly waitedMs: number
+}
+
 /**
- * Returns the present time on the agent's clock, and the chain as last read. If the backup does not
- * end at the reader's present, the agent has stopped, has yet to record a jump, or runs on a machine
- * with another time. Its next samples show which. Without them, the reader's clock has to do.
+ * Determines the present time on the agent's clock. If the backup does not end at the reader's
+ * present, the agent has stopped, has yet to record a jump, or runs on a machine with another time.
+ * Its next samples show which. Without them, the reader's clock is used.
  */
-export async function observePresent(deps: ActivityDeps): Promise<{ chain: Chain; now: number }> {
+export async function observePresent(deps: ActivityDeps): Promise<Present> {
   const { store, clock } = deps
-  if (endsAt(deps.chain, clock.wall())) return { chain: deps.chain, now: clock.wall() }
-  let chain = await readChain(store)
-  const mayBeRunning = (await store.hasLockFile?.()) ?? true
+  const isCurrent = (chain: Chain): boolean => endsAt(chain, clock.wall())
+  let chain = isCurrent(deps.chain) ? deps.chain : await readChain(store)
+  if (isCurrent(chain) || (await store.hasLockFile?.()) === false) {
+    return { chain, now: clock.wall(), waitedMs: 0 }
+  }
+  const startedAt = clock.now()
+  const presentAt = (now: number): Present => ({ chain, now, waitedMs: clock.now() - startedAt })
   // The first sample may be the result of a slow poll, but the second was requested after it.
   for (let count = 0; count < 2; count++) {
-    const isSettled = !mayBeRunning || endsAt(chain, clock.wall())
-    const latest = isSettled ? undefined : await awaitNextSample({ store, chain, clock })
-    if (latest === undefined) return { chain, now: clock.wall() }
-    chain = latest
+    const latest = await awaitNextSample({ store, chain, clock })
+    chain = latest ?? chain
+    if (latest === undefined || isCurrent(chain)) return presentAt(clock.wall())
   }
   const segment = lastSegment(chain)
-  const isSameClock = segment === undefined || endsAt(chain, clock.wall())
-  return { chain, now: isSameClock ? clock.wall() : endTimeOf(segment) }
+  return presentAt(segment === undefined ? clock.wall() : endTimeOf(segment))
 }

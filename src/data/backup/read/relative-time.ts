@@ -31,10 +31,9 @@ export async function revisionAtAge(
   deps: ActivityDeps,
   ageMs: number,
 ): Promise<ResolvedTime | UnknownElapsedTime> {
-  const { store, chain, clock } = deps
-  const startedAt = clock.now()
-  const { chain: latestChain, now } = await observePresent(deps)
-  const time = now - Math.round(ageMs + clock.now() - startedAt)
+  const { store, chain } = deps
+  const { chain: latestChain, now, waitedMs } = await observePresent(deps)
+  const time = now - Math.round(ageMs + waitedMs)
   const segments = segmentsOf(chain.runs)
   const lastName = segments.at(-1)?.name ?? ''
   const latestSegments = segmentsOf(latestChain.runs).filter(({ name }) => name >= lastName)

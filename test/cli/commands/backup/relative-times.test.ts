@@ -55,10 +55,10 @@ async function writeBackup(stepMs: number, { isRecorded } = { isRecorded: true }
   await writer.close()
 }
 
-/** Runs a command line in which `B` stands for the backup. The clocks stand still. */
+/** Runs a command line in which `B` stands for the backup. The wall clock stands still. */
 async function cli(line: string) {
   const args = line.split(' ').map((arg) => arg.replace(/(?<=^|=)B\b/, folder))
-  const clock = { ...systemClock, wall: () => now, now: () => 0 }
+  const clock = { ...systemClock, wall: () => now }
   const { code, stdout, stderr } = await run(args, { clock })
   return { code, stdout: String(stdout), stderr: String(stderr).replaceAll(folder, 'B') }
 }
@@ -77,7 +77,7 @@ test('a recorded step back is corrected for by every command', async () => {
   }
   const reportOf = async (period: string) => (await cli(`top --from B -w json ${period}`)).stdout
   expect(await reportOf('--since 270s --until 30s')).toMatch(/"seconds": ?240\b/)
-  expect(await reportOf('--since 3 --until 7')).toMatch(/"seconds": ?240\b/)
+  expect(await reportOf('--since 4 --until 7')).toMatch(/"seconds": ?180\b/)
 })
 
 test('a restore has the users of the last snapshot before the time, across a step back', async () => {
