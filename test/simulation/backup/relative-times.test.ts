@@ -1,4 +1,4 @@
-// Runs a few seeds of the simulation of relative times. `npm run sim:times -- --seeds 2000` runs many.
+// Simulates relative times with a few seeds. `npm run sim:times -- --seeds 2000` runs many.
 import { expect, test } from 'vitest'
 import { allowSlowTests } from '../../support/timeouts.js'
 import { simulateRelativeTimes } from './relative-times.js'

@@ -1,6 +1,7 @@
-// This module simulates reads at relative times from a seed, and compares them with the true elapsed
-// time. The agent's clock is set forward and back, its machine is suspended, the agent is restarted,
-// and some readers have a clock of their own. Even seeds use a folder, and odd ones a bucket.
+// This module simulates reads at relative times from a seed, and compares them with the true
+// elapsed time. The agent's clock is set forward and back, its machine is suspended, the agent is
+// restarted, and some readers have a clock of their own. Even seeds use a folder, and odd ones
+// a bucket.
 //
 // A step while no agent runs can be detected only if the times go backward, so no other is made.
 import assert from 'node:assert'

@@ -36,8 +36,8 @@ export type TimeForFile = (file: string) => number
 
 /**
  * Returns the moment for a position, or undefined if it is not restorable. Users and roles come
- * from the snapshot and change without a new revision, so if `timeFor` is given, a snapshot that was
- * taken at or before that time is preferred.
+ * from the snapshot and change without a new revision, so if `timeFor` is given, a snapshot that
+ * was taken at or before that time is preferred.
  */
 export function momentAt(
   { histories }: Pick<Chain, 'histories'>,

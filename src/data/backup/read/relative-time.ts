@@ -1,7 +1,7 @@
 // This module maps a relative time, such as "20 minutes ago", to a revision of a backup. The age is
-// elapsed time, whatever the agent's clock showed meanwhile. If a pause within that age has no exact
-// length, the time is looked up twice: its shortest length gives the earliest possible revision,
-// and its longest length the latest. The revision is known only if the two are the same.
+// elapsed time, whatever the agent's clock showed meanwhile. If the length of a pause since then is
+// not exact, the time is looked up twice: the shortest length gives the earliest possible revision,
+// and the longest length the latest. The revision is known only if the two are the same.
 import { type ActivityDeps, observePresent } from '../chain/activity.js'
 import { findClockShifts, measurePauses, type Pause } from '../chain/elapsed-time.js'
 import { segmentsOf } from '../chain/ranges.js'
@@ -52,7 +52,7 @@ export async function revisionAtAge(
       const segment = segments.findLast((one) => one.time + shiftOf(one) <= steadyTime)
       return steadyTime - shiftOf(segment)
     }
-    // The time of a snapshot is that of its completion, at which the header that names it is written.
+    // A snapshot is dated at its completion, when the header that names it is written.
     const timeFor = (file: string): number =>
       query.time -
       shiftOf(

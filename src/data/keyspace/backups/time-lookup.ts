@@ -88,7 +88,7 @@ const pauseDescriptions = {
   lostFile: 'a file of the backup is missing or damaged',
 } as const
 
-/** Returns a sentence that says why a lookup found nothing. It has the times of the agent's clock. */
+/** Returns a sentence that says why a lookup found nothing, with times of the agent's clock. */
 export function describeMissingTime(
   { path, chain }: { path: string; chain: Chain },
   { lookup, time, toShownTime }: ResolvedTime,
