@@ -6,6 +6,7 @@ import type { Clock, Timer } from '../platform/clock.js'
 export interface ClockReading {
   /** The monotonic time. */
   readonly now: number
+  readonly wall: number
   /**
    * The sum of the forward jumps so far, which is the longest that the machine may have slept.
    * Backward jumps are not subtracted, because they would hide a sleep.
@@ -29,7 +30,7 @@ export class ClockJumps {
   #offsetMs: number
   #jumpedMs = 0
   #jumpCount = 0
-  #lastForwardAtMs = Number.NEGATIVE_INFINITY
+  #lastForward = { atMs: Number.NEGATIVE_INFINITY, subscriberCount: 0 }
   #timer: Timer | undefined
 
   /** Returns the one instance for a clock, so that any number of leases share one timer. */
@@ -44,9 +45,9 @@ export class ClockJumps {
     this.#offsetMs = sampleClocks(clock).offsetMs
   }
 
-  /** The monotonic time at which the last forward jump was detected. */
-  get lastForwardAtMs(): number {
-    return this.#lastForwardAtMs
+  /** The monotonic time at which the last forward jump was detected, and the subscribers then. */
+  get lastForward(): { readonly atMs: number; readonly subscriberCount: number } {
+    return this.#lastForward
   }
 
   /** Compares the clocks, so the result includes a jump that no timer has detected yet. */
@@ -58,14 +59,14 @@ export class ClockJumps {
       this.#jumpCount++
       if (jumpMs > 0) {
         this.#jumpedMs += jumpMs
-        this.#lastForwardAtMs = now
+        this.#lastForward = { atMs: now, subscriberCount: this.#listeners.size }
       }
       // The call is deferred, because a listener may change the state that the caller is reading.
       this.#clock.after(0, () => {
         for (const listener of [...this.#listeners]) listener()
       })
     }
-    return { now, jumpedMs: this.#jumpedMs, jumpCount: this.#jumpCount }
+    return { now, wall: now + offsetMs, jumpedMs: this.#jumpedMs, jumpCount: this.#jumpCount }
   }
 
   /** Calls `listener` soon after each jump, until the returned function is called. */

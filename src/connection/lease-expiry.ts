@@ -21,6 +21,12 @@ import { ClockJumps, type ClockReading, readClocks } from './clock-jumps.js'
 
 const defaultConfirmationTimeoutMs = 1000
 
+/**
+ * A jump makes a process renew all of its leases at once, and it cannot renew thousands within a
+ * second. Each lease has two subscribers, so this lengthens the timeout only above 500 leases.
+ */
+const confirmationMsPerSubscriber = 1
+
 interface LeaseExpiryOptions {
   /** When the request that started the TTL was sent. Default: now. */
   readonly sentAt?: ClockReading
@@ -116,7 +122,9 @@ export class LeaseExpiry {
 
   #remainingMs(): number {
     const reading = this.#jumps.read()
-    const confirmByMs = this.#jumps.lastForwardAtMs + this.#confirmationTimeoutMs
+    const { atMs, subscriberCount } = this.#jumps.lastForward
+    const backlogMs = subscriberCount * confirmationMsPerSubscriber
+    const confirmByMs = atMs + Math.max(this.#confirmationTimeoutMs, backlogMs)
     const earliestMs = this.#earliestExpiryMs(reading)
     // Without a jump since the renewal, there is nothing to confirm.
     const endMs = earliestMs < this.expiresAtMs ? Math.max(earliestMs, confirmByMs) : earliestMs

@@ -47,6 +47,9 @@ const maxStreams = 16
 /** The share of the server's stream limit that renewals may use. The rest is for other calls. */
 const maxShareOfStreams = 1 / 4
 
+/** Without a reason, every abort would create an error with a stack trace, which is slow. */
+const endOfRound = 'the next renewal is due'
+
 interface LeaseKeeperDeps {
   calls: Calls
   dialTimeoutMs: number
@@ -100,13 +103,13 @@ export class LeaseKeeper {
     const unsubscribe = jumps.subscribe(() => {
       // A pending renewal is replaced only if its response may not confirm the lease.
       const isOutdated = pendingSince?.jumpedMs !== jumps.read().jumpedMs && expiry.isUnconfirmed
-      if (pendingSince === undefined || isOutdated) round?.abort()
+      if (pendingSince === undefined || isOutdated) round?.abort(endOfRound)
     })
     this.#leaseCount++
     try {
       while (!expiry.isOver && !stopSignal.aborted) {
         let nextAtMs: number
-        round?.abort()
+        round?.abort(endOfRound)
         round = new LinkedAbortController(stopSignal)
         const start = jumps.read()
         try {

@@ -77,6 +77,18 @@ describe('a lease', () => {
     expect(life.isUnconfirmed).toBe(true)
   })
 
+  test('has longer to be confirmed if thousands must be renewed at once', () => {
+    const { clock, time } = stoppedTimers()
+    const [life, ...others] = Array.from({ length: 3000 }, () => new LeaseExpiry(clock, 10_000))
+    time.wall = 60_000
+    expect(life?.isUnconfirmed).toBe(true)
+    for (const other of others) other.end()
+    Object.assign(time, { now: 2999, wall: 62_999 })
+    expect(life?.isUnconfirmed).toBe(true)
+    Object.assign(time, { now: 3000, wall: 63_000 })
+    expect(life?.isOver).toBe(true)
+  })
+
   test('shares one timer with all others to detect jumps, and the last one stops it', () => {
     const clock = createManualClock()
     const lives = Array.from({ length: 100 }, () => new LeaseExpiry(clock, 10_000))

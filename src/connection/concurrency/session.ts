@@ -26,7 +26,7 @@ export interface Session {
   /** Whether the lease is certain to be alive, unless it was revoked. */
   readonly isHeld: boolean
   /**
-   * Waits while the lease is unconfirmed, which is for about a second at most, and resolves with
+   * Waits while the lease is unconfirmed, which is normally for a second at most, and resolves with
    * whether it is held. Throws a ContextError if the signal ends that wait.
    */
   confirm(signal?: AbortSignal): Promise<boolean>
