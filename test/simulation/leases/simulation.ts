@@ -122,6 +122,11 @@ class LeaseSimulation {
     if (isTurn && this.#holder.waits && choices.oneIn(2)) return [longSleep]
     if (choices.oneIn(15)) return [{ kind: 'back', ms: 3_600_000 }, longSleep]
     if (choices.oneIn(15)) return [{ kind: 'outage', ms: 3 * ttlMs }, longSleep]
+    if (this.#holder.onlyRenews && choices.oneIn(5))
+      return [
+        { kind: 'outage', ms: 2000 },
+        { kind: 'forward', ms: 3_600_000 },
+      ]
     return Array.from({ length: choices.between(1, 3) }, () => {
       const kind = choices.pick(['forward', 'forward', 'back', 'sleep', 'stop', 'outage'] as const)
       const isStep = kind === 'forward' || kind === 'back'
