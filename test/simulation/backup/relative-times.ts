@@ -33,8 +33,8 @@ const startupMs = 12_000
 const recordingMs = 3000
 /** The agent's present, as a reader with another clock observes it, may be this much too early. */
 const observationErrorMs = 2000
-/** The age is counted from when the backup has been opened, which may take this long. */
-const openingMs = 250
+/** An age is counted from when the backup has been listed, up to twice, which takes this long. */
+const openingMs = 10 * tickMs
 const hourMs = 3_600_000
 
 /** Runs one seed. */
