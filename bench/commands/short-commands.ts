@@ -109,9 +109,7 @@ export async function benchShortCommands({
   ]
 
   const [launchTimesMs = []] = await timeCommandsMs([['true']], { env, dir })
-  print(
-    `an empty program, which shows the cost of the launcher: ${formatSamples(launchTimesMs, 2, 'ms')}`,
-  )
+  print(`the launcher with an empty program: ${formatSamples(launchTimesMs, 2, 'ms')}`)
   for (const { label, args, etcdctlArgs = args, env, goals } of rows) {
     const programs = [...ours, ...theirs, bareNode]
     const commands = [
