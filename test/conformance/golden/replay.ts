@@ -67,7 +67,7 @@ export async function runCommand(
 ): Promise<Outcome> {
   const running = context.client.start({
     argv: command.argv.map((arg) => fillPlaceholders(arg, context)),
-    env: environment(env, context),
+    env: environment({ env, argv: command.argv }, context),
     cwd: context.cwd,
     isTerminal: tty === true,
     runsCommands: runsCommands(command.argv),
@@ -80,10 +80,23 @@ export async function runCommand(
   return outcome
 }
 
-const environment = (env: GoldenCase['env'], context: ReplayContext): Record<string, string> =>
-  Object.fromEntries(
-    Object.entries(env).map(([name, value]) => [name, fillPlaceholders(value, context)]),
+/**
+ * A login, and the start of etcdctl's client, must finish within the dial timeout. A stall can
+ * exceed its default of two seconds, so it is raised unless the command sets or prints it.
+ */
+function environment(
+  { env, argv }: Pick<GoldenCase, 'env' | 'argv'>,
+  context: ReplayContext,
+): Record<string, string> {
+  const logsIn = 'ETCDCTL_USER' in env || argv.some((arg) => /^--user(=|$)/.test(arg))
+  const isRaised =
+    (logsIn || context.client.name === 'etcdctl') &&
+    !argv.some((arg) => /^--(dial-timeout|debug)/.test(arg))
+  const variables = { ...(isRaised && { ETCDCTL_DIAL_TIMEOUT: '60s' }), ...env }
+  return Object.fromEntries(
+    Object.entries(variables).map(([name, value]) => [name, fillPlaceholders(value, context)]),
   )
+}
 
 function capture(
   output: Buffer,
@@ -97,7 +110,7 @@ function capture(
 
 /** Runs a long-running command and performs the case's steps while it runs. */
 async function runWithSteps(testCase: GoldenCase, context: ReplayContext): Promise<Outcome> {
-  const env = environment(testCase.env, context)
+  const env = environment(testCase, context)
   const [host = '', port = ''] = (env.ETCDCTL_ENDPOINTS ?? '').split(':')
   await using proxy = await startResponseCountingProxy(Number(port))
   const running = context.client.start({
