@@ -32,6 +32,12 @@ export function withoutUserInfo(url: string): string {
   return scheme + (hasScheme ? '' : mask) + suffixes.at(hostIndex)
 }
 
+/** Like `withoutUserInfo`, but leaves a mask, so that the URL can still be refused. */
+export function maskUserInfo(url: string): string {
+  const rest = withoutUserInfo(url)
+  return rest === url ? url : rest.replace('://', `://${mask}`)
+}
+
 /** Like `withoutUserInfo`, for URLs that are separated by commas. */
 export function listWithoutUserInfo(list: string): string {
   if (!list.includes('@')) return list

@@ -5,7 +5,7 @@ import type { Clock } from '../../platform/clock.js'
 import { setEnvironmentVariables } from '../../platform/environment.js'
 import type { Random } from '../../platform/random.js'
 import { formatSystemError } from '../../platform/system-error.js'
-import { withoutUserInfo } from '../../platform/user-info.js'
+import { maskUserInfo, withoutUserInfo } from '../../platform/user-info.js'
 import { CredentialCache } from './credential-cache.js'
 import { serviceTimeoutMs } from './credential-services.js'
 import { chooseCredentialSource } from './credential-sources.js'
@@ -74,8 +74,8 @@ export async function loadBucketSettings(
   const profile = await readProfile(deps)
   for (const warning of profile.warnings) warn(warning)
   const fields = profile.fields ?? {}
-  const endpointText = options.endpoint || configuredEndpoint(profile, env)
-  const endpoint = endpointText === undefined ? undefined : parseEndpoint(endpointText)
+  const endpoint = options.endpoint || configuredEndpoint(profile, env)
+  if (endpoint !== undefined) validateEndpoint(endpoint)
   const region = env.AWS_REGION || env.AWS_DEFAULT_REGION || fields.region || 'us-east-1'
   // Self-hosted servers rarely have a host name for each bucket.
   const defaultStyle = endpoint === undefined ? 'virtual' : 'path'
@@ -114,12 +114,13 @@ function configuredEndpoint({ fields, services }: Profile, env: Env): string | u
   )
 }
 
-function parseEndpoint(text: string): string {
-  const endpoint = withoutUserInfo(text)
+/** Keys in the URL are refused, because ignoring them would silently use other credentials. */
+function validateEndpoint(endpoint: string): void {
   const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined
-  if (/^https?:$/.test(url?.protocol ?? '') && url?.search === '') return endpoint
+  const hasNoQueryOrLogin = url?.search === '' && withoutUserInfo(endpoint) === endpoint
+  if (/^https?:$/.test(url?.protocol ?? '') && hasNoQueryOrLogin) return
   const problem = 'the S3 endpoint must be a URL such as https://s3.example.com'
-  throw new BucketError(`${problem}, not ${endpoint}`, { code: 'EINVAL' })
+  throw new BucketError(`${problem}, not ${maskUserInfo(endpoint)}`, { code: 'EINVAL' })
 }
 
 async function readCaBundle(file: string, { files }: SettingsDeps): Promise<Buffer> {

@@ -101,7 +101,7 @@ test('environment variables take precedence over the profile', async () => {
   expect(await endpointOf(both)).toBe('http://s3')
   await expect(endpointOf({ AWS_ENDPOINT_URL: 's3.example.com' })).rejects.toThrow('not s3.ex')
   const withPassword = endpointOf({ AWS_ENDPOINT_URL: 'https://me:secret@s3.example.com' })
-  expect(await withPassword).toBe('https://s3.example.com')
+  await expect(withPassword).rejects.toThrow(/not https:\/\/\*+:\*+@s3\.example\.com$/)
   expect((await settingsOf({}, files)).region).toBe('eu-west-1')
   expect((await settingsOf({ AWS_DEFAULT_REGION: 'a', AWS_REGION: 'b' }, files)).region).toBe('b')
   expect((await settingsOf({ AWS_DEFAULT_REGION: 'a' }, files)).region).toBe('a')

@@ -8,7 +8,7 @@
 
 import type { GuardRules } from '../../../connection/guard.js'
 import { noSecret, Secret } from '../../../platform/secret.js'
-import { listWithoutUserInfo, withoutUserInfo } from '../../../platform/user-info.js'
+import { listWithoutUserInfo, maskUserInfo } from '../../../platform/user-info.js'
 import { formatNames } from '../../output/result.js'
 import {
   parseBool,
@@ -286,7 +286,7 @@ export const globalFlags: readonly GlobalFlag[] = [
   valueFlag(
     's3-endpoint',
     's3Endpoint',
-    { ...stringKind(), parse: withoutUserInfo },
+    { ...stringKind(), parse: maskUserInfo },
     'S3-compatible server for s3:// URLs, if not AWS',
   ),
   booleanFlag(
