@@ -1,7 +1,8 @@
 // This module serves the JSON gateway over HTTP POST. The request body holds the RPC's request, and
 // the response body holds its response. A streaming RPC writes one line per message.
 import { once } from 'node:events'
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { ServerResponse } from 'node:http'
+import type { HttpRequest } from '../../protocol/grpc/h2/http1-adapter.js'
 import { type Handler, identifyPeer, type ServerCall } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import {
@@ -28,7 +29,7 @@ export interface GatewayDeps {
 
 export async function serveGateway(
   { handlers, bodyBytesMax, pathname, stopping }: GatewayDeps,
-  request: IncomingMessage,
+  request: HttpRequest,
   response: ServerResponse,
 ): Promise<void> {
   let isStream = false
@@ -65,15 +66,11 @@ export async function serveGateway(
  * Iterates over the body without destroying the request on an early exit, because the response uses
  * the same socket.
  */
-const bodyChunks = (request: IncomingMessage): AsyncIterable<Buffer> => ({
+const bodyChunks = (request: HttpRequest): AsyncIterable<Buffer> => ({
   [Symbol.asyncIterator]: () => request.iterator({ destroyOnReturn: false }),
 })
 
-function createHttpCall(
-  path: string,
-  request: IncomingMessage,
-  response: ServerResponse,
-): ServerCall {
+function createHttpCall(path: string, request: HttpRequest, response: ServerResponse): ServerCall {
   const controller = new AbortController()
   response.once('close', () => {
     controller.abort(new RpcError(Status.canceled, 'context canceled'))

@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream'
 import type { Clock } from '../../platform/clock.js'
 import { ownValue } from '../../platform/own-value.js'
 import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
+import type { HttpRequest } from '../../protocol/grpc/h2/http1-adapter.js'
 import { readOpenFileLimit } from '../../protocol/grpc/server/connection-limiter.js'
 import { type Handler, identifyPeer } from '../../protocol/grpc/server/server.js'
 import { formatMemberHex } from '../../storage/schema.js'
@@ -39,7 +40,7 @@ export interface HttpDeps {
 /** Handles an HTTP request on the client port. Resolves when it is done, and never rejects. */
 export function handleHttp(
   deps: HttpDeps,
-  request: IncomingMessage,
+  request: HttpRequest,
   response: ServerResponse,
 ): Promise<void> {
   return withErrorHandling(deps, request, response, async (url) => {
@@ -87,7 +88,7 @@ export function tryHandleUpgrade(
  */
 async function withErrorHandling(
   { service }: HttpDeps,
-  request: IncomingMessage,
+  request: HttpRequest,
   response: ServerResponse,
   handle: (url: URL) => Promise<void>,
 ): Promise<void> {
@@ -104,7 +105,7 @@ async function withErrorHandling(
 }
 
 /** Returns the request's URL, or undefined if its target is malformed, as in `GET //`. */
-function parseRequestUrl({ url = '/' }: IncomingMessage): URL | undefined {
+function parseRequestUrl({ url = '/' }: HttpRequest): URL | undefined {
   try {
     return new URL(url, baseUrl)
   } catch {
@@ -120,7 +121,7 @@ const baseUrl = 'http://localhost'
 
 function checkRequestAccess(
   { config, auth }: ServiceDeps,
-  { headers, socket, url = '/' }: IncomingMessage,
+  { headers, socket, url = '/' }: HttpRequest,
   { host, pathname }: URL,
 ): AccessDecision {
   const { cors, hostWhitelist, clientCertAuth, enableGrpcGateway } = config
@@ -141,7 +142,7 @@ function checkRequestAccess(
  */
 export function handleMetrics(
   deps: HttpDeps,
-  request: IncomingMessage,
+  request: HttpRequest,
   response: ServerResponse,
 ): void {
   void withErrorHandling(deps, request, response, async (url) => {

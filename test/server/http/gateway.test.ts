@@ -3,6 +3,7 @@
 // server has, such as fields unknown to 3.4, is tested separately.
 import { once } from 'node:events'
 import http from 'node:http'
+import http2 from 'node:http2'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
@@ -281,6 +282,18 @@ test('the gateway accepts an auth token in the Authorization and Grpc-Metadata h
     const request = http.request(url, { method: 'POST', headers }).end(JSON.stringify(key))
     const [response] = (await once(request, 'response')) as [http.IncomingMessage]
     expect(response.resume().statusCode, JSON.stringify(headers)).toBe(status)
+  }
+
+  // curl uses HTTP/2 if the server has TLS.
+  const session = http2.connect(`http://${authServer.endpoint}`)
+  try {
+    for (const [headers, status] of cases.slice(0, 6)) {
+      const stream = session.request({ ':method': 'POST', ':path': '/v3/kv/range', ...headers })
+      const [response] = await once(stream.end(JSON.stringify(key)).resume(), 'response')
+      expect(response[':status'], JSON.stringify(headers)).toBe(status)
+    }
+  } finally {
+    session.destroy()
   }
 })
 

@@ -1,7 +1,7 @@
 // This module adapts an HTTP/2 request that is not gRPC, such as curl's request for /health, to the
 // request and response objects of Node's HTTP/1.1 server. The same handlers can then serve both
 // protocols.
-import type { IncomingHttpHeaders } from 'node:http'
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { Readable, Writable } from 'node:stream'
 import { errorCode } from './frames.js'
@@ -34,8 +34,14 @@ export function adaptToHttp1(
   return { request, response }
 }
 
-/** The subset of `IncomingMessage` that our handlers use. */
-class RequestAdapter extends Readable {
+/** The subset of `IncomingMessage` that a handler may use if it also serves HTTP/2. */
+export type HttpRequest = Readable &
+  Pick<
+    IncomingMessage,
+    'httpVersion' | 'method' | 'url' | 'headers' | 'rawHeaders' | 'socket' | 'complete'
+  >
+
+class RequestAdapter extends Readable implements HttpRequest {
   readonly httpVersion = '2.0'
   readonly method: string
   readonly url: string
@@ -54,6 +60,10 @@ class RequestAdapter extends Readable {
     // (RFC 9113 §8.3.1).
     const host = stream.headers[':authority'] ?? stream.headers.host
     this.headers = { ...stream.headers, ...(host === undefined ? {} : { host }) }
+  }
+
+  get rawHeaders(): string[] {
+    return Object.entries(this.#stream.headers).flat()
   }
 
   receive(chunk: Buffer): void {
