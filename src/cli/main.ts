@@ -14,7 +14,7 @@ import { causeChain, hasErrorCode, OperatingError } from '../platform/operating-
 import { systemRandom } from '../platform/random.js'
 import { formatFileError, originalError } from '../platform/system-error.js'
 import { table } from './commands/table.js'
-import { recoverRawArgs, titleWithoutSecrets } from './framework/arguments/argument.js'
+import { recoverRawArgs } from './framework/arguments/argument.js'
 import { ParseError, parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
 import {
   type Program,
@@ -22,6 +22,7 @@ import {
   resolveCommand,
   UnknownCommandError,
 } from './framework/arguments/resolve-command.js'
+import { hideSecretArguments, titleWithoutSecrets } from './framework/arguments/secret-arguments.js'
 import {
   argToBytes,
   type CommandContext,
@@ -126,7 +127,9 @@ export async function main(argv: readonly string[], io: ProcessIo): Promise<numb
     if (error instanceof OutputError && output.outcome !== undefined)
       notify({ kind: 'warning', text: `${output.outcome}, but the result could not be printed` })
     const isInteractive = io.stderr.isTTY === true && program.name === 'tsctl'
-    const text = await formatError(error, argv, program, { ...output, isInteractive })
+    const message = await formatError(error, argv, program, { ...output, isInteractive })
+    const variables = Object.entries(io.env).filter(([name]) => /^(ETCD|TSCTL)/.test(name))
+    const text = hideSecretArguments(message, [...argv, ...variables.map(([, it]) => it ?? '')])
     if (isInteractive) writeToStderr(await colorizeError(escapeForTerminal(text), io, output))
     else writeStderr(text)
     return exitCodeOf(error)
@@ -216,7 +219,8 @@ async function tryExplainError(
   if (!(error instanceof Error) || error instanceof UsageError) return ''
   if (hasErrorCode(error, 'ambiguousSource', 'invalidSource') && 'choices' in error) {
     const { formatSourceChoices } = await import('./framework/hints/source-choices.js')
-    return formatSourceChoices(error, argv, context)
+    const args = argv.map((arg) => hideSecretArguments(arg, argv))
+    return formatSourceChoices(error, args, context)
   }
   const { describeOutcome } = await import('./framework/hints/unknown-outcome.js')
   const { explainError } = await import('./framework/hints/explain-error.js')

@@ -6,6 +6,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { errorMessage } from '../platform/error-message.js'
 import { ExitCode } from '../platform/exit-codes.js'
+import { isPemText } from '../platform/pem-text.js'
 import { formatSystemError } from '../platform/system-error.js'
 import type { TlsOptions } from '../protocol/grpc/client/channel.js'
 import { normalizePem, parseCertificates } from '../protocol/grpc/tls/pem.js'
@@ -90,7 +91,7 @@ function parseFirstCertificate(pem: string, file: string): X509Certificate {
 
 /** Reads a PEM file. Library users may pass the PEM text itself in place of a path. */
 async function readPem(file: string): Promise<string> {
-  if (file.includes('-----BEGIN ')) return normalizePem(Buffer.from(file))
+  if (isPemText(file)) return normalizePem(Buffer.from(file))
   try {
     return normalizePem(await readFile(file))
   } catch (error) {
@@ -113,7 +114,7 @@ const fileError = (symptom: Symptom, file: string | undefined, cause?: unknown):
 /**
  * Returns the name to show in messages, which must not be the PEM text that a library user passed.
  */
-const displayName = (file: string): string => (file.includes('-----BEGIN ') ? 'the text' : file)
+const displayName = (file: string): string => (isPemText(file) ? 'the text' : file)
 
 function wrongPemError(pem: string, kind: PemKind, file: string): ConnectionError {
   const cause = unusableFileError(kind, file)
@@ -190,8 +191,7 @@ export function createTlsReloader(
 }
 
 /** Returns whether a setting is a path rather than PEM text. */
-const isFile = (file: string | undefined): boolean =>
-  file !== undefined && !file.includes('-----BEGIN ')
+const isFile = (file: string | undefined): boolean => file !== undefined && !isPemText(file)
 
 /** Returns the options, or throws if they cannot be used. */
 function checkUsable(options: TlsOptions): TlsOptions {

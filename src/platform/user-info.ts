@@ -28,8 +28,12 @@ export function withoutUserInfo(url: string): string {
   const hostIndex = suffixes.findLastIndex(startsWithHostPort)
   const isInPath = hostIndex < 0 && /^[^:]*\//.test(first)
   if (hostIndex === 0 || isInPath) return url
-  // The text before the `@` may be a misspelt `https://`, so the endpoint must remain invalid.
-  return scheme + (hasScheme ? '' : mask) + suffixes.at(hostIndex)
+  const rest = suffixes.at(hostIndex) ?? ''
+  // The removed text may be a misspelt `https://`, or endpoints that no commas separate. The result
+  // must then remain invalid.
+  const hasOtherEndpoint = /:\/\/|^[^/]*:\d+[\s;]/.test(url.slice(scheme.length, -rest.length))
+  if (hasOtherEndpoint) return mask + rest
+  return scheme + (hasScheme ? '' : mask) + rest
 }
 
 /** Like `withoutUserInfo`, but leaves a mask, so that the URL can still be refused. */
@@ -44,22 +48,33 @@ export function listWithoutUserInfo(list: string): string {
   const urls: string[] = []
   for (const item of list.split(',')) {
     const mayEndPassword = item.includes('@') && !item.includes('://') && !isSocket(item)
-    const start = mayEndPassword ? findUnfinishedUrl(urls) : urls.length
+    const start = mayEndPassword ? findUnfinishedUrl(urls, item) : urls.length
     urls.push([...urls.splice(start), item].join(','))
   }
   return urls.map(withoutUserInfo).join(',')
 }
 
-/** Returns the index of the first of the last items that are no endpoints by themselves. */
-function findUnfinishedUrl(items: readonly string[]): number {
+/** Returns the index of the item in which the password begins that `next` may end. */
+function findUnfinishedUrl(items: readonly string[], next: string): number {
   const isEndpoint = (item: string): boolean =>
     isSocket(item) ||
     startsWithHostPort(withoutUserInfo(item).replace(schemePattern, '').replace(mask, ''))
-  return items.findLastIndex(isEndpoint) + 1
+  const index = items.findLastIndex(isEndpoint) + 1
+  // In `http://root:12,ab@host:2379`, the first item only looks like an endpoint.
+  const isNumeric = /^[^@]*:\/\/[^@]*$/.test(items[index - 1] ?? '') && !/^[^@]*:/.test(next)
+  return index === items.length && isNumeric ? index - 1 : index
 }
 
-/** Removes the user info from an argument of any kind, which an error message is to quote. */
-export const argumentWithoutUserInfo = (text: string): string =>
-  text.includes('://') ? listWithoutUserInfo(text) : text
+/** Returns each `user:password@` in a text with URLs, whose `://` may be misspelt. */
+export function findUrlLogins(text: string): string[] {
+  if (!text.includes('@')) return []
+  const [, ...urls] = text.split(/\b(?:https?|s3|unixs?)(?::\/+|\/\/)/i)
+  return urls.flatMap((url) => {
+    const rest = withoutUserInfo(`http://${url}`).slice('http://'.length)
+    const login = url.slice(0, url.length - rest.length)
+    // In `host:2379@14:05` and `bucket/backup@14:05`, a time follows the `@`.
+    return /^[^/:]*:(?!\d+@$)/.test(login) ? [login] : []
+  })
+}
 
 const isSocket = (url: string): boolean => /^[\s"]*unixs?:/i.test(url)

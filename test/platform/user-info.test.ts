@@ -1,6 +1,10 @@
 // Tests the removal of user info from URLs whose passwords are not percent-encoded.
 import { expect, test } from 'vitest'
-import { listWithoutUserInfo, withoutUserInfo } from '../../src/platform/user-info.js'
+import {
+  findUrlLogins,
+  listWithoutUserInfo,
+  withoutUserInfo,
+} from '../../src/platform/user-info.js'
 
 const passwords = [
   'pw',
@@ -56,4 +60,27 @@ test('a password in a list may contain commas', () => {
     const list = `a:1,http://u:${password}@b:2, u:${password}@c:3,"http://u:${password}@d:4"`
     expect(listWithoutUserInfo(list)).toBe('a:1,http://b:2, ***:***@c:3,"http://d:4"')
   }
+})
+
+test('a password may begin with digits and a comma', () => {
+  expect(listWithoutUserInfo('a:1,http://u:12,w@b:2')).toBe('a:1,http://b:2')
+})
+
+test.each([
+  'http://a:1 http://u:pw@b:2',
+  'http://u:pw@a:1\nhttp://u:pw@b:2',
+  'http://a:1;u:pw@b:2',
+])('%j does not become its last endpoint', (list) =>
+  expect(listWithoutUserInfo(list)).toBe('***:***@b:2'),
+)
+
+test.each([
+  ['--to=http://u:p@w@a:1@42', ['u:p@w@']],
+  ['[https:/u:pw@a:1,http//v:x/y@b:2]', ['u:pw@', 'v:x/y@']],
+  ['s3://key:pw@bucket/a', ['key:pw@']],
+  ['http://a:1@14:05', []],
+  ['s3://bucket/a@14:05', []],
+  ['mailto:a@b', []],
+])('the logins in %s are found', (text, logins) => {
+  expect(findUrlLogins(text)).toEqual(logins)
 })

@@ -14,6 +14,7 @@ import { isOverlapping, planMove } from '../../data/keyspace/plans/plan-move.js'
 import { reachSameCluster } from '../../data/keyspace/sources/cluster-identity.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../data/keyspace/sources/source-spec.js'
+import { findUrlLogins } from '../../platform/user-info.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import {
   argToBytes,
@@ -80,6 +81,8 @@ export const copyCommand = defineCommand({
     if (prefix === undefined || newPrefix === undefined || rest.length > 0) {
       throw new UsageError('copy needs the old prefix and the new one')
     }
+    if (newPrefix !== prefix && findUrlLogins(newPrefix).length > 0)
+      throw new UsageError('the new prefix is a URL with a password; give a cluster with --to')
     const separator = parseSeparator(separatorText)
     const source = { prefix: argToBytes(prefix), separator }
     const destination = {

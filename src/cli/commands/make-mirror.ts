@@ -115,7 +115,7 @@ export function parseMakeMirrorOptions(
       fromRevision: rev > 1n ? rev : 0n,
       opsMax: Number(maxTxnOps),
     },
-    destination: { endpoints: [withoutUserInfo(endpoint)], tls: parseDestinationTls(flags) },
+    destination: { endpoints: [endpoint], tls: parseDestinationTls(flags) },
     credentials: { user: new UserArg(flags.destUser), password: new Secret(flags.destPassword) },
   }
 }
@@ -150,7 +150,8 @@ async function connectToDestination(
   if (isOwnSyntax) return (await openDestination(ctx, spec)).connection
   const prompts = { password: (prompt: string) => ctx.promptPassword(prompt) }
   const user = await resolveCredentials(credentials, prompts, 'Destination Password: ')
-  return ctx.connectTo({ endpoints, access: { tls, user } }, { isSpread: true })
+  const cluster = { endpoints: endpoints.map(withoutUserInfo), access: { tls, user } }
+  return ctx.connectTo(cluster, { isSpread: true })
 }
 
 interface MirrorDeps {

@@ -103,6 +103,7 @@ export class Etcd {
       this.#prefix = Buffer.concat([target.#prefix, toBuffer(prefix)])
       return
     }
+    if (target instanceof URL) throw new TypeError('give the endpoint as a string, not as a URL')
     if (typeof target === 'object' && 'services' in target) {
       const problem =
         'this client was created by another copy of tsctl (ES module or CommonJS build)'

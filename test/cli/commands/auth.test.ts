@@ -7,7 +7,7 @@ import {
   parseRevokePermissionOptions,
 } from '../../../src/cli/commands/role.js'
 import { parseUserAddOptions } from '../../../src/cli/commands/user.js'
-import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/argument.js'
+import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret-arguments.js'
 import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'

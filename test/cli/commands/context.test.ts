@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/argument.js'
+import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret-arguments.js'
 import { isWindows, usePlatform } from '../../support/other-systems.js'
 import { connectOptionsFor, withContexts } from '../framework/contexts/with-contexts.js'
 

@@ -2,6 +2,7 @@
 // fields that `context set` saves.
 
 import path from 'node:path'
+import { isPemText } from '../../../platform/pem-text.js'
 import { Secret } from '../../../platform/secret.js'
 import { parseLocalPath } from '../../framework/arguments/flag-values.js'
 import { absoluteEndpoint } from '../../framework/cluster/absolute-endpoint.js'
@@ -47,7 +48,7 @@ function toFieldValue(flag: GlobalFlag, value: unknown): string | readonly strin
   const text = value instanceof Secret ? value.reveal() : formatFlagValue(flag, value)
   if (text === '') return undefined
   const isFile = flag.key === 'cert' || flag.key === 'key' || flag.key === 'cacert'
-  return isFile ? path.resolve(parseLocalPath(text)) : text
+  return isFile && !isPemText(text) ? path.resolve(parseLocalPath(text)) : text
 }
 
 /**

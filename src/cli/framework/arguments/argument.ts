@@ -84,38 +84,3 @@ function splitAtNul(data: Buffer): Buffer[] {
   }
   return parts
 }
-
-/** The flags whose value may contain a password or a token. */
-const secretFlags = [
-  '--user',
-  '--password',
-  '--auth-jwt-token',
-  '--new-user-password',
-  '--dest-user',
-  '--dest-password',
-  '--password-command',
-]
-
-/**
- * Returns a process title that hides the arguments if they may contain a password, or undefined if
- * there is nothing to hide. Other users can see the arguments in the process list; etcdctl leaves
- * passwords visible there.
- */
-export function titleWithoutSecrets(args: readonly string[]): string | undefined {
-  // Besides the secret flags, detect `user add name:password`. The command name `user` may be
-  // abbreviated to `us`.
-  let isUserCommand = false
-  let hasColon = false
-  let hasSecretFlag = false
-  let mayBeFlag = true
-  for (const arg of args) {
-    hasSecretFlag ||= isSecretFlag(arg)
-    isUserCommand ||= arg.startsWith('us')
-    mayBeFlag &&= arg !== '--'
-    hasColon ||= !(mayBeFlag && arg.startsWith('-')) && arg.includes(':')
-  }
-  return hasSecretFlag || (isUserCommand && hasColon) ? 'tsctl (arguments hidden)' : undefined
-}
-
-const isSecretFlag = (arg: string): boolean =>
-  arg.startsWith('--') && secretFlags.includes(arg.split('=', 1)[0] ?? '')

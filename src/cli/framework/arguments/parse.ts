@@ -6,7 +6,6 @@
 
 import { Command, type Option } from 'commander'
 import { OperatingError } from '../../../platform/operating-error.js'
-import { argumentWithoutUserInfo } from '../../../platform/user-info.js'
 import type { FailureCode } from '../errors.js'
 import { goQuote } from './argument.js'
 import { parseBool, ValueError } from './flag-values.js'
@@ -86,8 +85,7 @@ export function parseCommandLine(
       if (!(error instanceof ValueError)) throw error
       const flagLabel =
         flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`
-      const quoted = goQuote(argumentWithoutUserInfo(text))
-      const message = `invalid argument ${quoted} for "${flagLabel}" flag`
+      const message = `invalid argument ${goQuote(text)} for "${flagLabel}" flag`
       throw new ParseError(`${message}: ${error.message}`, { cause: error })
     }
     explicitFlags.add(flag.name)

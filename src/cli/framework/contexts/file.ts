@@ -21,6 +21,7 @@ import { formatFieldName } from '../../../data/documents/document.js'
 import { decodeTextFile, InputError } from '../../../data/documents/file-text.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
+import { isPemText } from '../../../platform/pem-text.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { urlSchemeOf } from '../../../platform/url-scheme.js'
 import { listWithoutUserInfo } from '../../../platform/user-info.js'
@@ -251,7 +252,7 @@ class ContextParser {
     if (flag.placeholder === 'strings') return parseStringList(value)
     const text = parseString(value)
     const isFile = flag.key === 'cert' || flag.key === 'key' || flag.key === 'cacert'
-    return isFile ? this.#resolvePath(text) : flag.parse(text, undefined)
+    return isFile && !isPemText(text) ? this.#resolvePath(text) : flag.parse(text, undefined)
   }
 
   #resolvePath(text: string): string {

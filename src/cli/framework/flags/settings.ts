@@ -18,7 +18,7 @@
 // script is never silently dropped. Unknown ETCDCTL_ variables are common (ETCDCTL_API is in every
 // tutorial), so only --debug mentions them.
 
-import { argumentWithoutUserInfo } from '../../../platform/user-info.js'
+import { isPemText } from '../../../platform/pem-text.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { ValueError } from '../arguments/flag-values.js'
 import type { Flag, ParsedArgs } from '../arguments/parse.js'
@@ -186,8 +186,7 @@ export function parseEnvVariable(flag: Pick<Flag, 'name' | 'parse'>, env: Enviro
     return flag.parse(text, undefined)
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
-    const quoted = goQuote(argumentWithoutUserInfo(text))
-    const message = `invalid value ${quoted} of environment variable ${variable}`
+    const message = `invalid value ${goQuote(text)} of environment variable ${variable}`
     throw new UsageError(`${message}: ${error.message}`, 'failure')
   }
 }
@@ -233,6 +232,7 @@ export function describeOrigin(key: GlobalFlagKey, { all, guardContext }: Settin
 /** Formats a flag's value for display. */
 export function formatSetting(flag: GlobalFlag, value: unknown): string {
   const text = formatFlagValue(flag, value)
+  if (isPemText(text)) return '***'
   return Array.isArray(value) ? `[${text}]` : text
 }
 

@@ -9,6 +9,7 @@
 // write restrictions still apply. A suggested command never contains a password.
 
 import path from 'node:path'
+import { isPemText } from '../../../platform/pem-text.js'
 import { noSecret } from '../../../platform/secret.js'
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
@@ -189,6 +190,8 @@ function flagArgs({ name, key, isBoolean }: GlobalFlag, value: unknown): readonl
   if (value instanceof UserArg) return value.isEmpty ? [] : [`--${name}`, value.name]
   const text = String(value)
   if (text === '') return [`--${name}=`]
+  // The text of a key is a secret, and that of a certificate is too long to repeat.
+  if (isPemText(text)) return []
   // Make paths absolute, because the command may be pasted in another directory.
   return [`--${name}`, fileKeys.includes(key) ? path.resolve(text) : text]
 }
