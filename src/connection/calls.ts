@@ -19,6 +19,7 @@ import {
   withUnknownOutcome,
 } from './errors.js'
 import { chooseRecovery, classifyFailure, mayHaveBeenApplied, statusOf } from './failure-rules.js'
+import { pendingConfirmation, toCallSignal } from './lease-signal.js'
 import { LinkedAbortController } from './linked-abort.js'
 import type { AttemptOptions, Login, LoginDeps, Token } from './login.js'
 import { attemptTimeoutMs, waitAtMost, withRetry } from './retry.js'
@@ -198,7 +199,7 @@ class Caller implements Calls {
   constructor(deps: CallDeps) {
     this.clock = deps.clock
     this.random = deps.random
-    this.#deps = deps
+    this.#deps = { ...deps, signal: toCallSignal(deps.signal) }
     this.#fixedToken = { text: deps.token }
     this.#closeController = new LinkedAbortController(deps.signal)
     this.#login = deps.createLogin?.({
@@ -224,12 +225,11 @@ class Caller implements Calls {
     const deadline = this.#deadline(options.deadlineMs)
     const isRepeatable = effect === 'read' || effect === 'repeatable'
     const needsLeader = effect === 'write' || effect === 'repeatable'
+    const callSignal = toCallSignal(options.signal)
     // The signal of `#closeController` is not needed, because closing the channel ends its calls.
     const linked =
-      options.signal &&
-      this.#deps.signal &&
-      new LinkedAbortController(options.signal, this.#deps.signal)
-    const signal = linked?.signal ?? options.signal ?? this.#deps.signal
+      callSignal && this.#deps.signal && new LinkedAbortController(callSignal, this.#deps.signal)
+    const signal = linked?.signal ?? callSignal ?? this.#deps.signal
     let attempt = 0
     let isOutcomeUnknown = false
     const recordUnknownOutcome = (): void => {
@@ -241,6 +241,13 @@ class Caller implements Calls {
       const token =
         this.#trustedToken() ??
         (await this.#waitForToken({ deadline, signal, acceptsSuspect: effect === 'read' }))
+      // Every attempt checks the lease, because the machine may have slept since the call began.
+      for (;;) {
+        const pending = pendingConfirmation(callSignal) ?? pendingConfirmation(this.#deps.signal)
+        if (pending === undefined) break
+        const ms = this.#timeLeft(deadline).deadlineMs
+        await waitAtMost(pending, { clock: this.clock, ms, signal })
+      }
       attempt++
       try {
         return await this.#channel().unary(path, request, {
@@ -267,7 +274,7 @@ class Caller implements Calls {
         needsLeader,
         isLongLived: options.isLongLived,
         deadline,
-        signals: [options.signal, this.#closeController.signal],
+        signals: [callSignal, this.#closeController.signal],
         isTokenRenewable: this.isTokenRenewable,
       })
     } catch (error) {
@@ -452,7 +459,7 @@ class Caller implements Calls {
 
   convertError(error: unknown, { signal }: CallOptions = {}): unknown {
     const converted = convertCallError(error, {
-      aborted: signal?.aborted === true || this.#deps.signal?.aborted === true,
+      aborted: toCallSignal(signal)?.aborted === true || this.#deps.signal?.aborted === true,
       lastConnectError: this.#deps.channel?.lastConnectError,
     })
     this.#deps.onError?.(converted)

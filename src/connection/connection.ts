@@ -293,6 +293,7 @@ export interface KeepAliveOptions {
   /**
    * How long the server has to confirm the lease after the wall clock has jumped past its TTL, as
    * it does when the machine sleeps. It does not apply with `life`. Default: one second.
+   * @internal
    */
   confirmationTimeoutMs?: number | undefined
   /** Called with the error of each renewal that failed and will be retried. */

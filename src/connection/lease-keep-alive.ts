@@ -9,6 +9,7 @@
 //   20 s   a renewal succeeds
 //   40 s   a renewal fails and is retried
 //   80 s   the lease counts as lost, unless a retry has succeeded
+
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
@@ -17,6 +18,7 @@ import { ClockJumps, type ClockReading } from './clock-jumps.js'
 import type { KeepAliveOptions } from './connection.js'
 import { isTokenInvalid } from './errors.js'
 import { LeaseExpiry } from './lease-expiry.js'
+import { toCallSignal } from './lease-signal.js'
 import { LinkedAbortController } from './linked-abort.js'
 import {
   isRenewalDenied,
@@ -86,7 +88,7 @@ export class LeaseKeeper {
     const { calls, dialTimeoutMs } = this.#deps
     const { clock } = calls
     // The check may take longer than the timeout of the first response, so it comes first.
-    if (life === undefined) await checkToken(calls, signal)
+    if (life === undefined) await checkToken(calls, toCallSignal(signal))
     const firstResponseMs = dialTimeoutMs > 0 ? dialTimeoutMs + 1000 : defaultFirstResponseMs
     let ttlMs = ttlSeconds === undefined ? firstResponseMs : ttlSeconds * 1000
     const expiry = life ?? new LeaseExpiry(clock, ttlMs, { confirmationTimeoutMs })

@@ -1,6 +1,7 @@
 // This module combines abort signals. It replaces `AbortSignal.any`, which leaves some memory
 // attached to each of its sources for as long as that source lives. The signal of a connection
 // lives as long as the program, and may be combined millions of times.
+import { toCallSignal } from './lease-signal.js'
 
 /**
  * The controllers that are linked to each source signal. They share one listener, because adding a
@@ -21,7 +22,7 @@ export class LinkedAbortController extends AbortController {
 
   constructor(...sources: readonly (AbortSignal | undefined)[]) {
     super()
-    this.#sources = sources.filter((source) => source !== undefined)
+    this.#sources = sources.map(toCallSignal).filter((source) => source !== undefined)
     const aborted = this.#sources.find((source) => source.aborted)
     if (aborted !== undefined) super.abort(aborted.reason)
     else for (const source of this.#sources) addLink(source, this)

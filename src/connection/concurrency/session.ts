@@ -7,6 +7,7 @@ import type { CallOptions } from '../calls.js'
 import { readClocks } from '../clock-jumps.js'
 import type { Connection } from '../connection.js'
 import { LeaseExpiry, withUpdateOnRead } from '../lease-expiry.js'
+import { registerLeaseSignal } from '../lease-signal.js'
 import { waitAtMost } from '../retry.js'
 
 export interface Session {
@@ -21,6 +22,7 @@ export interface Session {
   /**
    * The form of `lost` for the users of the library, who take `aborted === false` as proof that the
    * lease is held. Reading it gives up an unconfirmed lease, because an abort cannot be undone.
+   * Calls that receive it wait for the confirmation instead; see lease-signal.ts.
    */
   readonly publicLost: AbortSignal
   /** Whether the lease is certain to be alive, unless it was revoked. */
@@ -117,6 +119,9 @@ export async function openSession(
     expiry.end()
   }
   const keepAliveLoop = runKeepAlive()
+  const lost = withUpdateOnRead(lostController, checkExpiry)
+  const publicLost = withUpdateOnRead(publicController, endUnlessHeld)
+  registerLeaseSignal(publicLost, { lost, expiry })
   return {
     leaseId,
     ttlMs,
@@ -124,8 +129,8 @@ export async function openSession(
       return expiry.expiresAtMs
     },
     onError,
-    lost: withUpdateOnRead(lostController, checkExpiry),
-    publicLost: withUpdateOnRead(publicController, endUnlessHeld),
+    lost,
+    publicLost,
     get isHeld() {
       return !expiry.hasTtlElapsed && !expiry.isOver
     },

@@ -1,7 +1,13 @@
 // `CacheProgress` tracks how current a `Cache` is: its revision, whether its watch is connected,
 // and when etcd last confirmed it. A watch receives no responses while its keys do not change, so
 // this class also sends progress requests to the server.
+//
+// A forward jump of the wall clock counts towards the age, because the machine may have slept. A
+// response of the watch may be from before that sleep, so it removes the jump from the age only
+// after the server has responded to a read that was sent since.
+
 import type { CallOptions } from '../../connection/calls.js'
+import { readClocks } from '../../connection/clock-jumps.js'
 import type { Connection, Watch } from '../../connection/connection.js'
 import { waitAtMost } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
@@ -30,14 +36,17 @@ export class CacheProgress {
   #revision = 0
   /** `loaded` lasts from a complete read of the keys until the watch has been created. */
   #state: 'loaded' | 'watching' | 'disconnected' = 'disconnected'
-  #confirmedAtMs: number
+  #confirmedAt: { readonly now: number; readonly jumpedMs: number }
+  /** The sum of the forward jumps that precede all responses from now on. */
+  #pastJumpedMs: number
   #isRequesting = false
   /** The time of the first progress request since the watch's last response. */
   #requestedAtMs: number | undefined
 
   constructor(deps: ProgressDeps) {
     this.#deps = deps
-    this.#confirmedAtMs = deps.clock.now()
+    this.#confirmedAt = readClocks(deps.clock)
+    this.#pastJumpedMs = this.#confirmedAt.jumpedMs
   }
 
   get revision(): number {
@@ -57,14 +66,15 @@ export class CacheProgress {
   }
 
   get ageMs(): number {
-    return this.#deps.clock.now() - this.#confirmedAtMs
+    const { now, jumpedMs } = readClocks(this.#deps.clock)
+    return now - this.#confirmedAt.now + (jumpedMs - this.#confirmedAt.jumpedMs)
   }
 
   /** Records that all keys were loaded at `revision`, which may be lower after a restore. */
   reset(revision: number): void {
     this.#revision = revision
     this.#state = 'loaded'
-    this.#confirmedAtMs = this.#deps.clock.now()
+    this.#resetAge()
   }
 
   advanceTo(revision: number): void {
@@ -76,12 +86,13 @@ export class CacheProgress {
   confirm(): void {
     this.#state = 'watching'
     this.#requestedAtMs = undefined
-    this.#confirmedAtMs = this.#deps.clock.now()
+    this.#resetAge()
     for (const wake of this.#waiters) wake()
   }
 
   disconnect(): void {
     this.#state = 'disconnected'
+    this.#pastJumpedMs = readClocks(this.#deps.clock).jumpedMs
   }
 
   /** Sends a progress request, and waits up to `ms` for any response. */
@@ -97,22 +108,30 @@ export class CacheProgress {
   }
 
   /**
-   * Confirms the cache with a read if the watch is silent. etcd does not respond to the progress
-   * requests of a watch until the cluster has reached its start revision, and its proxy never does.
+   * Confirms the cache with a read if the watch is silent or the clock has jumped. etcd does not
+   * respond to the progress requests of a watch until the cluster has reached its start revision,
+   * and its proxy never does.
    */
   checkSilence(): void {
-    if (!this.#isSilent) return
+    if (!this.#needsConfirmation) return
     this.#request(async () => {
-      const { connection, key, call } = this.#deps
+      const { connection, clock, key, call } = this.#deps
+      const { jumpedMs } = readClocks(clock)
       const { header } = await connection.kv.range({ key, count_only: true }, call)
+      this.#pastJumpedMs = Math.max(this.#pastJumpedMs, jumpedMs)
       if (!this.isWatching) return
       if (Number(header?.revision) === this.#revision) this.confirm()
-      else if (this.#isSilent) await this.#compareWithServer()
+      else if (this.#needsConfirmation) await this.#compareWithServer()
     })
   }
 
-  get #isSilent(): boolean {
-    return this.ageMs >= 1.5 * heartbeatIntervalMs
+  get #needsConfirmation(): boolean {
+    const hasJumped = readClocks(this.#deps.clock).jumpedMs > this.#confirmedAt.jumpedMs
+    return hasJumped || this.ageMs >= 1.5 * heartbeatIntervalMs
+  }
+
+  #resetAge(): void {
+    this.#confirmedAt = { now: this.#deps.clock.now(), jumpedMs: this.#pastJumpedMs }
   }
 
   /** Runs one request at a time. A failure only means that the cache is not confirmed. */

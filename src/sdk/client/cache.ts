@@ -5,9 +5,11 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { CallOptions } from '../../connection/calls.js'
+import { ClockJumps } from '../../connection/clock-jumps.js'
 import type { Connection } from '../../connection/connection.js'
 import { ConnectionError, cancellationError, needsReread } from '../../connection/errors.js'
 import type { KeyRange } from '../../connection/key-range.js'
+import { toCallSignal } from '../../connection/lease-signal.js'
 import { pause } from '../../connection/retry.js'
 import { type Baseline, BaselineBuilder } from '../../connection/watch/watch-history.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
@@ -89,10 +91,10 @@ export async function openCache<T>(
   const parseWithSchema =
     schema && ((value: string, key: string) => parseAndValidateJson(key, value, schema))
   const timeoutMs = link.resolveTimeoutMs(timeout)
-  return link.call(target.label, { timeout, signal }, async (connection) => {
+  return link.call(target.label, { timeout, signal }, async (connection, call) => {
     const deps = { link, connection, ...target, timeoutMs, onError: warnOnError(onError) }
     const cache = new Cache<T>({ ...deps, parse: parseWithSchema ?? parse })
-    await cache.begin({ signal })
+    await cache.begin({ signal: call.signal })
     return cache
   })
 }
@@ -172,6 +174,7 @@ export class Cache<T = string> {
   /**
    * The time since etcd last confirmed that the cache follows it. It stays within a few seconds
    * even if no key changes, and grows during an outage, including one that is not noticed yet.
+   * It includes the time for which the machine may have slept.
    */
   get ageMs(): number {
     return this.#progress.ageMs
@@ -190,13 +193,14 @@ export class Cache<T = string> {
    * revision that this client has seen, including its own writes. It waits while the cache is not
    * connected, because the cluster may have been restored.
    */
-  async reaches(revision?: number, { timeout, signal }: CallSettings = {}): Promise<void> {
+  async reaches(revision?: number, settings: CallSettings = {}): Promise<void> {
     const { link, label } = this.#deps
+    const signal = toCallSignal(settings.signal)
     const seenAtCall = link.seenRevision.value
     // A restore during the wait lowers the revision that the client has seen.
     const isReached = (): boolean =>
       this.revision >= (revision ?? Math.min(seenAtCall, link.seenRevision.value))
-    const timeoutMs = link.resolveTimeoutMs(timeout)
+    const timeoutMs = link.resolveTimeoutMs(settings.timeout)
     const deadline = systemClock.now() + timeoutMs
     const { signal: closeSignal } = this.#abortController
     while (!isReached() || !(this.#progress.isWatching || closeSignal.aborted)) {
@@ -216,7 +220,7 @@ export class Cache<T = string> {
    * key, with the last value that it saw as `previous`.
    */
   changes({ signal }: { signal?: AbortSignal } = {}): AsyncIterableIterator<CacheChange<T>> {
-    return this.#subscribers.subscribe(signal)
+    return this.#subscribers.subscribe(toCallSignal(signal))
   }
 
   /** Stops updating the cache. Its contents remain readable. */
@@ -244,7 +248,9 @@ export class Cache<T = string> {
   async #runUpdateLoop(firstBaseline: Baseline): Promise<void> {
     const { link, label, onError } = this.#deps
     const { signal } = this.#abortController
-    const heartbeat = systemClock.every(heartbeatIntervalMs, () => this.#progress.checkSilence())
+    const checkSilence = (): void => this.#progress.checkSilence()
+    const heartbeat = systemClock.every(heartbeatIntervalMs, checkSilence)
+    const unsubscribe = ClockJumps.of(systemClock).subscribe(checkSilence)
     let baseline: Baseline | undefined = firstBaseline
     let failureCount = 0
     while (!signal.aborted && !link.closeSignal.aborted) {
@@ -261,6 +267,7 @@ export class Cache<T = string> {
       baseline = undefined
     }
     heartbeat.cancel()
+    unsubscribe()
     this.#subscribers.close()
   }
 

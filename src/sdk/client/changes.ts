@@ -5,6 +5,7 @@
 import type { Connection, WatchCreate } from '../../connection/connection.js'
 import { cancellationError, cancelReason } from '../../connection/errors.js'
 import type { KeyRange } from '../../connection/key-range.js'
+import { pendingConfirmation } from '../../connection/lease-signal.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { isCausedBySlowReader, slowReaderMessage } from '../../connection/watch/slow-reader.js'
 import { type Checkpoint, parseCheckpoint } from '../../connection/watch/watch-checkpoint.js'
@@ -178,6 +179,7 @@ class WatchReader {
     const stop = new LinkedAbortController(this.#link.closeSignal, signal)
     this.#stop = stop
     try {
+      await pendingConfirmation(signal)
       const call = { connection: await this.#link.connection(), timeoutMs, stop }
       const checkpoint = this.#checkpoint
       if (checkpoint === undefined ? this.#settings.initial : checkpoint.list) {

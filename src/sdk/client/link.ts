@@ -5,6 +5,7 @@ import { setMaxListeners } from 'node:events'
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
 import { ConnectionError, ContextError } from '../../connection/errors.js'
+import { toCallSignal } from '../../connection/lease-signal.js'
 import { SeenRevision } from '../../connection/seen-revision.js'
 import { systemClock } from '../../platform/clock.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
@@ -159,9 +160,10 @@ export class ClientLink {
    */
   async call<T>(
     label: string | (() => string),
-    { timeout, signal }: CallSettings,
+    { timeout, signal: callerSignal }: CallSettings,
     run: (connection: Connection, options: CallDeadline) => Promise<T>,
   ): Promise<T> {
+    const signal = toCallSignal(callerSignal)
     if (signal !== undefined) prepareSignal(signal)
     const timeoutMs = this.resolveTimeoutMs(timeout)
     let isOutcomeUnknown = false
@@ -187,7 +189,8 @@ export class ClientLink {
       isOutcomeUnknown?: boolean
     },
   ): unknown {
-    if (call.signal?.aborted && error instanceof ContextError) return call.signal.reason
+    const signal = toCallSignal(call.signal)
+    if (signal?.aborted && error instanceof ContextError) return signal.reason
     const { isOutcomeUnknown = false } = call
     if (this.#closeController.signal.aborted)
       return isOutcomeUnknown ? withUnknownOutcomeAdvice(closedError()) : closedError()

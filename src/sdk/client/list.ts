@@ -2,6 +2,7 @@
 // completely or as one page.
 
 import { fromKeyRange, type KeyRange, openEnd, prefixRange } from '../../connection/key-range.js'
+import { toCallSignal } from '../../connection/lease-signal.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
 import type { DeepPartial, RangeRequest } from '../../protocol/etcd/gen/rpc.js'
@@ -106,7 +107,8 @@ export async function* listEntries(
   keys: Keys,
   { hasTotalTimeout, ...settings }: ListSettings & { hasTotalTimeout: boolean },
 ): AsyncGenerator<Entry, void, undefined> {
-  const { signal, timeout, after, keysOnly } = settings
+  const { timeout, after, keysOnly } = settings
+  const signal = toCallSignal(settings.signal)
   const timeoutMs = link.resolveTimeoutMs(timeout)
   const deadline = systemClock.now() + timeoutMs
   const callOptions = {

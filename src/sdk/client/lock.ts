@@ -13,6 +13,7 @@ import {
   queuePrefix,
 } from '../../connection/concurrency/lease-queue.js'
 import { ConnectionError, ContextError } from '../../connection/errors.js'
+import { pendingConfirmation, toCallSignal } from '../../connection/lease-signal.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { pause } from '../../connection/retry.js'
 import { systemClock } from '../../platform/clock.js'
@@ -53,7 +54,8 @@ export interface Lock {
   readonly key: string
   /**
    * Aborted when the lock is lost: its lease may have expired, its key is gone, or the user may no
-   * longer read the key. Any work that the lock protects must then stop.
+   * longer read the key. Any work that the lock protects must then stop. Pass it to calls
+   * as their `signal`.
    */
   readonly lost: AbortSignal
   /** Releases the lock to the next waiter. If it fails, it can be called again. */
@@ -181,8 +183,9 @@ export async function campaign(
 async function acquire(
   link: ClientLink,
   claim: Claim,
-  { ttl = defaultTtl, timeout, signal }: LockSettings,
+  { ttl = defaultTtl, timeout, signal: callerSignal }: LockSettings,
 ): Promise<AcquiredClaim> {
+  const signal = toCallSignal(callerSignal)
   signal?.throwIfAborted()
   const timeoutMs = timeout === undefined ? undefined : parseDurationMs(timeout)
   const stop = new LinkedAbortController(link.closeSignal, signal)
@@ -195,6 +198,7 @@ async function acquire(
   }
   link.keyRestorers.add(cancel)
   try {
+    await pendingConfirmation(signal)
     return await queueUntilFirst(link, claim, { ttl, timeoutMs, stopSignal: stop.signal })
   } catch (error) {
     if (signal?.aborted) throw signal.reason

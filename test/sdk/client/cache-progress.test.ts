@@ -55,3 +55,37 @@ test.each(['reaches()', 'the heartbeat'])(
     })
   },
 )
+
+test('a forward jump counts towards the age until a later read has a response', async () => {
+  const manual = createManualClock()
+  let offsetMs = 0
+  const reads: (() => void)[] = []
+  const range = () =>
+    new Promise((resolve) => reads.push(() => resolve({ header: { revision: '0' } })))
+  const progress = new CacheProgress({
+    connection: { kv: { range } } as unknown as Connection,
+    clock: { ...manual, wall: () => manual.now() + offsetMs },
+    key: Buffer.from('k'),
+    call: {},
+    fetchMatchingRevision: async () => undefined,
+  })
+  const respond = () => {
+    reads.shift()?.()
+    return new Promise(setImmediate)
+  }
+  progress.confirm()
+  manual.advance(100)
+  offsetMs += 30_000
+  expect(progress.ageMs).toBe(30_100)
+  // This response of the watch may have arrived before the machine slept.
+  progress.confirm()
+  expect(progress.ageMs).toBe(30_000)
+  progress.checkSilence()
+  offsetMs += 500
+  await respond()
+  expect(progress.ageMs).toBe(500)
+  progress.checkSilence()
+  await respond()
+  offsetMs -= 60_000
+  expect(progress.ageMs).toBe(0)
+})
