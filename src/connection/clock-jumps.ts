@@ -12,6 +12,8 @@ export interface ClockReading {
    * Backward jumps are not subtracted, because they would hide a sleep.
    */
   readonly jumpedMs: number
+  /** The sum of the backward jumps so far, in whole milliseconds. */
+  readonly setBackMs: number
   /** The number of jumps so far, in either direction. */
   readonly jumpCount: number
 }
@@ -29,6 +31,7 @@ export class ClockJumps {
   readonly #listeners = new Set<() => void>()
   #offsetMs: number
   #jumpedMs = 0
+  #setBackMs = 0
   #jumpCount = 0
   #lastForward = { atMs: Number.NEGATIVE_INFINITY, subscriberCount: 0 }
   #timer: Timer | undefined
@@ -60,13 +63,19 @@ export class ClockJumps {
       if (jumpMs > 0) {
         this.#jumpedMs += jumpMs
         this.#lastForward = { atMs: now, subscriberCount: this.#listeners.size }
-      }
+      } else this.#setBackMs += Math.ceil(-jumpMs)
       // The call is deferred, because a listener may change the state that the caller is reading.
       this.#clock.after(0, () => {
         for (const listener of [...this.#listeners]) listener()
       })
     }
-    return { now, wall: now + offsetMs, jumpedMs: this.#jumpedMs, jumpCount: this.#jumpCount }
+    return {
+      now,
+      wall: now + offsetMs,
+      jumpedMs: this.#jumpedMs,
+      setBackMs: this.#setBackMs,
+      jumpCount: this.#jumpCount,
+    }
   }
 
   /** Calls `listener` soon after each jump, until the returned function is called. */

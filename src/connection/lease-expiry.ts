@@ -89,6 +89,11 @@ export class LeaseExpiry {
     return reading.now >= this.#earliestExpiryMs(reading)
   }
 
+  /** Whether `hasTtlElapsed` is true only because of forward jumps. */
+  get hasTtlElapsedByJump(): boolean {
+    return this.hasTtlElapsed && this.#clock.now() < this.expiresAtMs
+  }
+
   /** Waits while the lease is unconfirmed, and resolves with whether it is held. */
   async confirm(): Promise<boolean> {
     while (this.isUnconfirmed) await new Promise<void>((wake) => this.#waiters.push(wake))

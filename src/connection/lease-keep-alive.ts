@@ -40,6 +40,12 @@ const minAttemptsPerTtl = 10
  */
 const maxRenewalTimeoutMs = 2000
 
+/**
+ * The first renewal of an unconfirmed lease has a shorter timeout, so that a silent member leaves
+ * time to try another. It is a multiple of the last round trip, so a slow link keeps its attempt.
+ */
+const firstConfirmation = { minTimeoutMs: 300, roundTrips: 4 }
+
 /** The timeout of the first response if neither `ttlSeconds` nor `dialTimeoutMs` sets one. */
 const defaultFirstResponseMs = 5000
 
@@ -97,6 +103,8 @@ export class LeaseKeeper {
     let queue = this.#queue
     let earliestRetryAtMs = clock.now() + retryIntervalMs(ttlMs)
     let tokenError: unknown
+    /** The timeout of the next renewal if the lease is unconfirmed. Each response sets it anew. */
+    let confirmationAttemptMs = Number.POSITIVE_INFINITY
     const jumps = ClockJumps.of(clock)
     /** Cancels the current request or the delay after it, so that the next renewal is sent. */
     let round: AbortController | undefined
@@ -115,12 +123,18 @@ export class LeaseKeeper {
         round = new LinkedAbortController(stopSignal)
         const start = jumps.read()
         try {
-          const renewal = { signal: round.signal, timeoutMs: renewalTimeoutMs(ttlMs) }
+          let timeoutMs = renewalTimeoutMs(ttlMs)
+          if (expiry.isUnconfirmed) {
+            timeoutMs = Math.min(timeoutMs, confirmationAttemptMs)
+            confirmationAttemptMs = Number.POSITIVE_INFINITY
+          }
+          const renewal = { signal: round.signal, timeoutMs }
           pendingSince = start
           const { response, sentAt } = await queue.renew(leaseId, renewal).finally(() => {
             pendingSince = undefined
           })
           tokenError = undefined
+          confirmationAttemptMs = firstConfirmationTimeoutMs(clock.now() - sentAt.now)
           ttlMs = Number(response.TTL) * 1000
           if (ttlMs <= 0) return
           expiry.renew(ttlMs, sentAt)
@@ -170,6 +184,9 @@ async function checkToken(calls: Calls, signal: AbortSignal | undefined): Promis
 const retryIntervalMs = (ttlMs: number): number => Math.min(retryDelayMs, ttlMs / minAttemptsPerTtl)
 
 const renewalTimeoutMs = (ttlMs: number): number => Math.min(ttlMs / 3, maxRenewalTimeoutMs)
+
+const firstConfirmationTimeoutMs = (roundTripMs: number): number =>
+  Math.max(firstConfirmation.minTimeoutMs, firstConfirmation.roundTrips * roundTripMs)
 
 /** Renews a lease once. Throws an EtcdError with the code `leaseNotFound` if it does not exist. */
 export async function renewLeaseOnce(

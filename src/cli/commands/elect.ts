@@ -26,6 +26,7 @@ import {
   createSessionErrorReporter,
   reportOutages,
   scheduleWaitingNotice,
+  warnOfClockJump,
 } from '../framework/hints/waiting-notice.js'
 import { catchInterrupts, waitForAbort } from '../framework/process/interrupts.js'
 
@@ -47,7 +48,10 @@ export const electCommand = defineCommand({
     using _outages = reportOutages(ctx, connection)
     if (proposal === undefined) return await runListen(ctx, connection, argToBytes(name))
     const onError = createSessionErrorReporter(ctx, 'leadership')
-    const session = await openSession(connection, defaultSessionTtlSeconds, { onError })
+    const session = await openSession(connection, defaultSessionTtlSeconds, {
+      onError,
+      onLostAfterJump: () => warnOfClockJump(ctx),
+    })
     try {
       const candidacy = createCandidacy(connection, session, argToBytes(name))
       await runCampaign(ctx, { connection, session, candidacy }, argToBytes(proposal))

@@ -34,6 +34,7 @@ import {
   createSessionErrorReporter,
   reportOutages,
   scheduleWaitingNotice,
+  warnOfClockJump,
 } from '../framework/hints/waiting-notice.js'
 import { describeChildFailure } from '../framework/process/child-process.js'
 import {
@@ -89,6 +90,7 @@ export const lockCommand = defineCommand({
       ttlSeconds > 0 ? ttlSeconds : defaultSessionTtlSeconds,
       {
         onError: createSessionErrorReporter(ctx, 'the lock'),
+        onLostAfterJump: () => warnOfClockJump(ctx),
         deadlineMs: getLimit()?.joinTimeoutMs,
       },
     )

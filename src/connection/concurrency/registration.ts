@@ -16,7 +16,7 @@ import { isCanceledByCaller } from '../failure-rules.js'
 import { LinkedAbortController } from '../linked-abort.js'
 import { pause } from '../retry.js'
 import { eventsAfter, type KeyRead } from './key-events.js'
-import { openSession, revokeLease, type Session } from './session.js'
+import { openSession, revokeLease, type Session, type SessionListeners } from './session.js'
 
 /** The delay between attempts to write the key again. */
 const retryDelayMs = 500
@@ -24,7 +24,7 @@ const retryDelayMs = 500
 /** The timeout of each attempt. */
 const attemptTimeoutMs = 5000
 
-interface RegistrationOptions {
+interface RegistrationOptions extends Pick<SessionListeners, 'onLostAfterJump'> {
   key: Buffer
   value: Buffer
   ttlSeconds: number
@@ -145,7 +145,8 @@ export class KeyRegistration implements Registration {
   }
 
   async #openSession(call: CallOptions): Promise<Session> {
-    this.#session = await openSession(this.#connection, this.#options.ttlSeconds, call)
+    const { ttlSeconds, onLostAfterJump } = this.#options
+    this.#session = await openSession(this.#connection, ttlSeconds, { ...call, onLostAfterJump })
     this.#leaseIds.add(this.#session.leaseId)
     return this.#session
   }

@@ -57,6 +57,12 @@ export type SessionTask = 'renewal' | 'keyCheck'
 /** Receives each failure of a task. The task is retried until the session is lost. */
 export type SessionErrorListener = (error: unknown, task: SessionTask) => void
 
+export interface SessionListeners {
+  onError?: SessionErrorListener | undefined
+  /** Called before `lost` is aborted, if the lease was unconfirmed after a jump of the clock. */
+  onLostAfterJump?: (() => void) | undefined
+}
+
 /** The default session TTL of etcd's Go client. */
 export const defaultSessionTtlSeconds = 60
 
@@ -69,7 +75,7 @@ export async function openSession(
     abilities,
   }: Pick<Connection, 'lease' | 'keepAlive' | 'clock' | 'abilities'>,
   ttlSeconds: number,
-  { onError, ...grantOptions }: CallOptions & { onError?: SessionErrorListener } = {},
+  { onError, onLostAfterJump, ...grantOptions }: CallOptions & SessionListeners = {},
 ): Promise<TimedSession> {
   const sentAt = readClocks(clock)
   const { ID: leaseId, TTL } = await lease.leaseGrant({ TTL: String(ttlSeconds) }, grantOptions)
@@ -84,6 +90,7 @@ export async function openSession(
   let renewalError: unknown
   let lostReason: unknown
   const lose = (reason: unknown): void => {
+    if (lostReason === undefined && expiry.hasTtlElapsedByJump) onLostAfterJump?.()
     // A listener may read either signal, which calls this function again.
     lostReason ??= reason
     lostController.abort(lostReason)
@@ -91,7 +98,7 @@ export async function openSession(
   }
   const checkExpiry = (): void => {
     if (!expiry.isOver || closeController.signal.aborted) return
-    lose(leaseLostError(leaseId, { expiry, nowMs: clock.now() }, renewalError))
+    lose(leaseLostError(leaseId, expiry, renewalError))
   }
   const endUnlessHeld = (): void => {
     if (expiry.hasTtlElapsed) expiry.end()
@@ -167,17 +174,13 @@ export async function revokeLease(
   }
 }
 
-function leaseLostError(
-  id: string,
-  { expiry, nowMs }: { expiry: LeaseExpiry; nowMs: number },
-  cause: unknown,
-): EtcdError {
+function leaseLostError(id: string, expiry: LeaseExpiry, cause: unknown): EtcdError {
   const hexId = BigInt.asUintN(64, BigInt(id)).toString(16)
-  const { hasTtlElapsed, expiresAtMs } = expiry
+  const { hasTtlElapsed, hasTtlElapsedByJump } = expiry
   let reason = 'it was revoked, the cluster was restored without it, or the client was closed'
-  if (nowMs >= expiresAtMs) reason = 'not renewed in time'
-  else if (hasTtlElapsed)
+  if (hasTtlElapsedByJump)
     reason = 'not renewed in time after the machine slept or its clock was set'
+  else if (hasTtlElapsed) reason = 'not renewed in time'
   const hasCause = hasTtlElapsed && cause !== undefined
   const message = `lease ${hexId} is lost: ${reason}`
   return new EtcdError('leaseNotFound', { message, ...(hasCause && { cause }) })

@@ -112,6 +112,21 @@ test('no request is sent under a lease that etcd does not confirm', async () => 
   expect(await etcd.count('unconfirmed/')).toBe(0)
 })
 
+test('another endpoint confirms a lease if the one that renews it is silent', async () => {
+  const target = { host: '127.0.0.1', port: server.port }
+  await using other = await startCuttingProxy({ target })
+  other.refuse()
+  const { proxy, client } = await connectThroughProxy(`127.0.0.1:${other.port}`)
+  const { lost: signal } = await client.lease(ttl)
+  step(hourMs)
+  await etcd.get('key', { signal })
+  other.resume()
+  proxy.stall()
+  step(hourMs)
+  await etcd.get('key', { signal })
+  expect(signal.aborted).toBe(false)
+})
+
 test('a program that reads `lost` before the confirmation gives up the lease', async () => {
   await using lease = await etcd.lease(ttl)
   step(hourMs)

@@ -3,7 +3,7 @@
 
 import { register } from '../../../connection/concurrency/registration.js'
 import { argToBytes, type CommandContext } from '../../framework/command.js'
-import { reportOutages } from '../../framework/hints/waiting-notice.js'
+import { reportOutages, warnOfClockJump } from '../../framework/hints/waiting-notice.js'
 import { throwIfFailed } from '../../framework/process/child-process.js'
 import { supervise } from '../../framework/process/supervisor.js'
 import { displayText } from '../../output/display-text.js'
@@ -30,6 +30,7 @@ export async function putWhile(ctx: CommandContext, options: PutWhileOptions): P
     ttlSeconds,
     failsIfExists: true,
     call: budget(),
+    onLostAfterJump: () => warnOfClockJump(ctx),
     onChange: (exists) =>
       exists
         ? ctx.hint(`${name} was restored`)

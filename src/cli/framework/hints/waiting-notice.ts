@@ -108,3 +108,8 @@ export function createSessionErrorReporter(
     warning(`Warning: cannot ${taskDescriptions[task]}${risk}, retrying: ${error.message}`)
   }
 }
+
+/** Explains the loss of a lease that was unconfirmed after a jump of the clock. */
+export function warnOfClockJump({ warning }: Pick<CommandContext, 'warning'>): void {
+  warning('the machine slept or its clock was set forward, and etcd did not confirm the lease')
+}

@@ -16,6 +16,7 @@ import { type Position, PositionFormatError, withoutAgent } from '../position.js
 import { readPosition, type StoredPosition, updatePosition } from '../position-store.js'
 import { checkClusters } from '../source-checks.js'
 import { requireAllowed } from '../state.js'
+import { ReachedTimes } from './reached-times.js'
 import { runSession, type SessionDeps } from './session.js'
 
 /** A standby takes over when the position has not changed for three heartbeats. */
@@ -29,17 +30,24 @@ const maxRejections = 5
 export const maxTimeoutMs = 160_000
 /** An unreachable destination delays the exit of an agent by this time. */
 const releaseTimeoutMs = 2000
+/** The interval at which an agent without a session looks for a step back of its clock. */
+const correctionIntervalMs = 250
 
 /**
  * Resolves when `mirror.call.signal` is aborted or the mirror is promoted while the agent runs.
  * Throws errors that a retry cannot fix.
  */
-export async function runMirrorAgent(deps: SessionDeps): Promise<void> {
+export async function runMirrorAgent(agentDeps: Omit<SessionDeps, 'times'>): Promise<void> {
+  const { clock } = agentDeps.mirror
+  const deps = { ...agentDeps, times: new ReachedTimes(clock) }
+  const agent = new MirrorAgent(deps)
+  const timer = clock.every(correctionIntervalMs, () => agent.correctTimeWithoutSession())
   try {
-    await new MirrorAgent(deps).run()
+    await agent.run()
   } catch (error) {
     if (!deps.mirror.call.signal?.aborted) throw error
   } finally {
+    timer.cancel()
     const mirror = { ...deps.mirror, call: { deadlineMs: releaseTimeoutMs } }
     await release({ ...deps, mirror }, {}).catch((error) => {
       if (!isRetryable(error)) return
@@ -56,6 +64,9 @@ class MirrorAgent {
   #failureCount = 0
   #rejectionCount = 0
   #reachedMs: number | undefined
+  /** The last known position, unless a session or another agent is writing it. */
+  #idlePosition: Position | undefined
+  #isCorrecting = false
   /** The last write of another agent, and when it was first seen. */
   #seen: { agentId: string; writeId: string; sinceMs: number } | undefined
   /** Why the mirror must stop, until that has been stored. */
@@ -80,6 +91,41 @@ class MirrorAgent {
       }
     }
     this.#deps.log.info('`mirror promote` has ended the mirror, so no more changes are copied')
+  }
+
+  /**
+   * Corrects the stored time after a step back of the clock, while no session does so, for example
+   * because the source is unreachable. After a failure, the next call tries again.
+   */
+  correctTimeWithoutSession(): void {
+    const position = this.#idlePosition
+    if (position === undefined || this.#isCorrecting) return
+    if (this.#deps.times.correct(position).reachedMs === position.reachedMs) return
+    this.#isCorrecting = true
+    const finish = (): void => {
+      this.#isCorrecting = false
+    }
+    this.#correctTime(position).then(finish, finish)
+  }
+
+  async #correctTime(known: Position): Promise<void> {
+    const { mirror, times, onPosition } = this.#deps
+    const stored = await readPosition(mirror)
+    // A session may have started meanwhile.
+    if (this.#idlePosition !== known) return
+    if (stored === undefined || !this.#mayCorrect(stored.position)) {
+      this.#idlePosition = undefined
+      return
+    }
+    const commit = await updatePosition(mirror, stored, times.correct(stored.position))
+    if (commit === undefined || this.#idlePosition !== known) return
+    this.#idlePosition = commit.position
+    onPosition(commit.position)
+  }
+
+  #mayCorrect({ state, agentId }: Position): boolean {
+    const isRunning = state === 'copying' || state === 'following'
+    return isRunning && (agentId === undefined || agentId === this.#deps.owner.agentId)
   }
 
   /** Returns the position once no other agent is working on it. */
@@ -133,8 +179,12 @@ class MirrorAgent {
 
   async #runSession(stored: StoredPosition | undefined): Promise<void> {
     let isOwner = false
+    let lastPosition = stored?.position
+    this.#idlePosition = lastPosition
     const onPosition = (position: Position): void => {
       isOwner = true
+      lastPosition = position
+      this.#idlePosition = undefined
       this.#hasSeenPosition = true
       this.#deps.onPosition(position)
       if (position.reachedMs === this.#reachedMs) return
@@ -143,6 +193,7 @@ class MirrorAgent {
       this.#rejectionCount = 0
     }
     await runSession({ ...this.#deps, onPosition }, stored).catch(async (error) => {
+      if (isOwner) this.#idlePosition = lastPosition
       if (!(error instanceof ResetRequiredError)) throw error
       if (isOwner) this.#stop = { reason: error.message, cause: error.stopCause }
       // If two agents start a new mirror together, one may see the first keys of the other.
@@ -170,11 +221,15 @@ const isRetryable = (error: unknown): boolean =>
   isEtcdError(error, 'noSpace', 'tooManyRequests', 'compacted', 'futureRevision')
 
 /** Gives up the mirror and sets `fields`, if this agent owns it. */
-async function release({ mirror, owner }: SessionDeps, fields: Partial<Position>): Promise<void> {
+async function release(
+  { mirror, owner, times }: SessionDeps,
+  fields: Partial<Position>,
+): Promise<void> {
   // An attempt fails only if the agent's last transaction arrives late or the owner changes.
   for (;;) {
     const stored = await readPosition(mirror)
     if (stored?.position.agentId !== owner.agentId) return
-    if (await updatePosition(mirror, stored, { ...fields, ...withoutAgent })) return
+    const released = { ...times.correct(stored.position), ...fields, ...withoutAgent }
+    if (await updatePosition(mirror, stored, released)) return
   }
 }

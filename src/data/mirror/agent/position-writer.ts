@@ -2,6 +2,7 @@
 // changed keys, it waits until the watch of the destination has delivered them. At most one write
 // of the mirror is therefore unchecked, which lets the next session recognize the writes of other
 // clients by their mod revisions, even if the destination has been compacted.
+
 import { InterruptedError, type KeyChange } from '../mirror.js'
 import type { Position } from '../position.js'
 import {
@@ -11,6 +12,7 @@ import {
   type StoredPosition,
 } from '../position-store.js'
 import type { DestinationWatch } from './destination-watch.js'
+import type { ReachedTimes } from './reached-times.js'
 import type { SessionScope } from './session-scope.js'
 import type { SourceMonitor } from './source-monitor.js'
 
@@ -23,6 +25,7 @@ export interface WriterDeps {
   readonly scope: SessionScope
   readonly monitor: SourceMonitor
   readonly watch: DestinationWatch
+  readonly times: ReachedTimes
   onPosition(position: Position): void
 }
 
@@ -53,7 +56,15 @@ export class PositionWriter {
 
   async sendHeartbeatIfDue(): Promise<void> {
     const idleMs = this.#deps.scope.mirror.clock.now() - this.#lastWriteMs
-    if (idleMs >= heartbeatIntervalMs) await this.write([], {})
+    if (idleMs >= heartbeatIntervalMs || this.#isTimeOutdated()) await this.write([], {})
+  }
+
+  /** After a jump of the clock, the stored time may be too late, or older than any heartbeat's. */
+  #isTimeOutdated(): boolean {
+    const { reachedMs: storedMs } = this.#stored.position
+    const { reachedMs } = this.#nextPosition({})
+    if (storedMs === undefined || reachedMs === undefined) return false
+    return reachedMs < storedMs || reachedMs - storedMs > heartbeatIntervalMs
   }
 
   /** Returns false if the destination rejects the changes because of their number or size. */
@@ -91,16 +102,16 @@ export class PositionWriter {
   }
 
   #nextPosition(progress: Progress): Position {
-    const { monitor, watch } = this.#deps
+    const { monitor, watch, times } = this.#deps
     const { position } = this.#stored
-    if (!this.#isCopyVerified) return position
+    if (!this.#isCopyVerified) return { ...position, ...times.correct(position) }
     const { revision = this.#revision } = progress
     return {
       ...position,
       ...monitor.identity,
       ...progress,
       revision,
-      reachedMs: monitor.reachedMsAt(revision),
+      reachedMs: times.toStored(monitor.reachedMsAt(revision)),
       checkedRevision: watch.checkedRevision,
       writeRevision: undefined,
     }

@@ -1,6 +1,7 @@
 // A session is the work of an agent between two interruptions. It takes over the position, verifies
 // the copy, writes the differences if changes were missed, and then follows the source. A watch of
 // each cluster is open from its start, so a restore of either cluster ends the session.
+import { ClockJumps } from '../../../connection/clock-jumps.js'
 import { pause } from '../../../connection/retry.js'
 import type { Log } from '../../../platform/log.js'
 import {
@@ -19,6 +20,7 @@ import { checkClusters, createPosition, rejectOtherName, sampleSource } from '..
 import { BatchWriter } from './batch-writer.js'
 import { DestinationWatch } from './destination-watch.js'
 import { PositionWriter, positionChangedError } from './position-writer.js'
+import type { ReachedTimes } from './reached-times.js'
 import { SessionScope } from './session-scope.js'
 import { SourceFeed } from './source-feed.js'
 import { SourceMonitor } from './source-monitor.js'
@@ -28,6 +30,7 @@ export interface SessionDeps {
   readonly mirror: Mirror
   readonly log: Log
   readonly owner: { readonly agent: string; readonly agentId: string }
+  readonly times: ReachedTimes
   /** Receives each position that the agent has read or written. */
   onPosition(position: Position): void
 }
@@ -51,17 +54,27 @@ async function follow(
   scope: SessionScope,
   previous: StoredPosition | undefined,
 ): Promise<never> {
-  const { mirror, log, onPosition } = deps
+  const { mirror, log, times, onPosition } = deps
   const watch = new DestinationWatch(scope)
   // The filters NOPUT and NODELETE leave a watch that only reports a broken connection.
   await Promise.all([scope.watch('source', { filters: [0, 1] }, () => {}), watch.open()])
   const stored = await takeOver(deps, previous)
   onPosition(stored.position)
   watch.checkAfter(stored.modRevision)
-  const monitor = new SourceMonitor(mirror, stored.position)
-  const writer = new PositionWriter({ scope, monitor, watch, onPosition }, stored)
+  const monitor = new SourceMonitor(deps, stored.position)
+  const writer = new PositionWriter({ scope, monitor, watch, times, onPosition }, stored)
   scope.start(() => repeat(mirror, sampleIntervalMs, () => monitor.sample()))
   scope.start(() => repeat(mirror, heartbeatCheckIntervalMs, () => writer.sendHeartbeatIfDue()))
+  const unsubscribe = ClockJumps.of(mirror.clock).subscribe(() =>
+    scope.start(async () => {
+      // A step back is corrected without the source, whereas a jump forward needs a new sample.
+      await writer.sendHeartbeatIfDue()
+      await monitor.sample()
+      await writer.sendHeartbeatIfDue()
+    }),
+  )
+  if (scope.signal.aborted) unsubscribe()
+  else scope.signal.addEventListener('abort', unsubscribe)
 
   if (previous) log.info('verifying the copy', { revision: stored.position.revision })
   const { revisions, isEqual } = await verifyCopy(mirror, stored, monitor).catch((error) => {
@@ -103,7 +116,7 @@ async function repeat(mirror: Mirror, intervalMs: number, task: () => Promise<un
 
 /** Rewrites the position, after which no earlier transaction of any agent can succeed. */
 async function takeOver(
-  { mirror, owner }: SessionDeps,
+  { mirror, owner, times }: SessionDeps,
   previous: StoredPosition | undefined,
 ): Promise<StoredPosition> {
   // An agent that was started with the wrong source must not stop a healthy mirror.
@@ -111,7 +124,7 @@ async function takeOver(
   const stored =
     previous === undefined
       ? await createPosition(mirror, { ...(await findFirstPosition(mirror)), ...owner })
-      : await updatePosition(mirror, previous, owner)
+      : await updatePosition(mirror, previous, { ...owner, ...times.correct(previous.position) })
   if (stored === undefined) throw positionChangedError()
   return stored
 }

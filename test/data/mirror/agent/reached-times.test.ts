@@ -1,0 +1,68 @@
+// Tests the lag that a running agent stores when its clock is set. The agent's clock stands
+// still between steps, so no heartbeat is ever due.
+import { expect, onTestFinished, test } from 'vitest'
+import { systemClock } from '../../../../src/platform/clock.js'
+import { liveRun } from '../../../cli/framework/live-run.js'
+import { eventually } from '../../../support/cluster.js'
+import { startCuttingProxy } from '../../../support/cutting-proxy.js'
+import { ignoreStalls } from '../../../support/stalls.js'
+import { startMirroredServers } from '../mirrored-servers.js'
+
+ignoreStalls()
+
+const hourMs = 3_600_000
+const startMs = 100 * hourMs
+
+async function startAgent() {
+  const { source, destination } = await startMirroredServers()
+  await source.put('/app/a')
+  const proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port: source.server.port } })
+  const flags = ['--endpoints', `http://127.0.0.1:${proxy.port}`, '--to', destination.url]
+  let wallMs = startMs
+  const clock = { ...systemClock, now: () => 0, wall: () => wallMs }
+  const step = (ms: number): void => {
+    wallMs += ms
+  }
+  const argv = ['mirror', 'follow', '/app', ...flags, '--position-key', 'position']
+  const agent = liveRun(argv, {}, { clock })
+  const stop = (): Promise<number> => {
+    agent.interrupt()
+    return agent.code
+  }
+  onTestFinished(async () => {
+    await stop()
+    await proxy[Symbol.asyncDispose]()
+  })
+  await agent.waitForOutput(/following the source/)
+  const readReachedMs = async (): Promise<number> =>
+    JSON.parse((await destination.read('position')).position ?? '').reachedMs
+  /** Steps the clock, and returns the stored time once it has changed. */
+  const stepAndRead = async (ms: number): Promise<number> => {
+    const beforeMs = await readReachedMs()
+    step(ms)
+    return eventually('another time', async () => {
+      const reachedMs = await readReachedMs()
+      return reachedMs === beforeMs ? undefined : reachedMs
+    })
+  }
+  return { agent, proxy, step, stop, readReachedMs, stepAndRead }
+}
+
+test('an agent that cannot reach the source moves the time by each step back, once', async () => {
+  const { agent, proxy, step, stop, readReachedMs, stepAndRead } = await startAgent()
+  proxy.refuse()
+  await agent.waitForOutput(/mirror interrupted/)
+  expect(await stepAndRead(-30_000)).toBe(startMs - 30_000)
+  expect(await stepAndRead(-hourMs)).toBe(startMs - 30_000 - hourMs)
+  // The machine may have slept for this hour, so it stays a part of the lag.
+  step(hourMs)
+  expect(await stop()).toBe(0)
+  expect(await readReachedMs()).toBe(startMs - 30_000 - hourMs)
+})
+
+test('a session stores the time after a step, and needs no source for a step back', async () => {
+  const { proxy, stepAndRead } = await startAgent()
+  expect(await stepAndRead(hourMs)).toBe(startMs + hourMs)
+  proxy.stall()
+  expect(await stepAndRead(-30_000)).toBe(startMs + hourMs - 30_000)
+})
