@@ -108,7 +108,7 @@ async function saveContext(
     const message = `the context ${name} needs endpoints`
     throw new UsageError(`${message}: pass --endpoints, or set ETCDCTL_ENDPOINTS`)
   }
-  await updateContextsFile(locateContextsFile(ctx.env), { kind: 'set', name, fields })
+  await updateContextsFile(ctx, { kind: 'set', name, fields })
   await ctx.write(`context ${name} saved\n`)
 }
 
@@ -313,7 +313,7 @@ export const contextCommand = defineGroup({
       const contexts = await loadContexts(ctx)
       if (name !== undefined) contexts.getContext(name, true)
       else if (contexts.currentName === undefined) return ctx.write('no context is in use\n')
-      await updateContextsFile(locateContextsFile(ctx.env), { kind: 'use', name })
+      await updateContextsFile(ctx, { kind: 'use', name })
       await ctx.write(name === undefined ? 'no context is in use\n' : `context ${name} is in use\n`)
       warnOfOverride(ctx, name)
     },
@@ -346,7 +346,7 @@ export const contextCommand = defineGroup({
     async run(ctx, { name }) {
       const { names, currentName, file } = await loadContexts(ctx)
       if (!names.includes(name)) throw new UsageError(`no context ${name} in ${file}`, 'failure')
-      await updateContextsFile(locateContextsFile(ctx.env), { kind: 'remove', name })
+      await updateContextsFile(ctx, { kind: 'remove', name })
       await ctx.write(`context ${name} removed\n`)
       if (currentName === name && ctx.stderr.isTTY)
         ctx.warning('this was the default context, so commands now use none')

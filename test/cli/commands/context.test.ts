@@ -4,6 +4,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret-arguments.js'
 import { isWindows, usePlatform } from '../../support/other-systems.js'
+import { skippingClock } from '../../support/skipping-clock.js'
 import { connectOptionsFor, withContexts } from '../framework/contexts/with-contexts.js'
 
 const splitArgs = (line: string): string[] => line.split(' ')
@@ -346,4 +347,36 @@ test.each([
     connection: 'real',
   })
   expect([code, stderr]).toEqual([7, expect.stringContaining(hint)])
+})
+
+test.each([
+  [{ ETCDCTL_USER: 'root:pw' }, 'user: root\npassword: ***\n'],
+  [{}, 'auth-jwt-token: ***\n'],
+])('set saves the token of the environment only without a user: %j', async (user, saved) => {
+  using contexts = await withContexts()
+  const env = { ETCDCTL_ENDPOINTS: 'd:1', ETCDCTL_AUTH_JWT_TOKEN: 'token', ...user }
+  await contexts.run(splitArgs('context set dev'), { env })
+  const { stdout } = await contexts.run(splitArgs('context show dev'))
+  expect(`${stdout}`).toBe(`name: dev\nendpoints: [d:1]\n${saved}`)
+})
+
+test('concurrent commands lose no context', async () => {
+  using contexts = await withContexts()
+  const names = [...'abcdef']
+  const runs = await Promise.all(
+    names.map((name) => contexts.run(splitArgs(`context set ${name} --endpoints d:1`))),
+  )
+  const { stdout } = await contexts.run(splitArgs('context list'))
+  const savedNames = names.filter((_, index) => runs[index]?.code === 0)
+  expect(savedNames.length).toBeGreaterThan(1)
+  expect(`${stdout}`.trim().split('\n').sort()).toEqual(savedNames)
+})
+
+test('the lock file of a killed command is named, and nothing is changed', async () => {
+  using contexts = await withContexts('contexts: {}\n')
+  await writeFile(`${contexts.file}.lock`, '')
+  const clock = skippingClock()
+  const result = await contexts.run(splitArgs('context set a --endpoints d:1'), { clock })
+  expect(result).toMatchObject({ code: 1, stderr: expect.stringMatching(/remove .*yaml\.lock/) })
+  expect(contexts.text()).toBe('contexts: {}\n')
 })

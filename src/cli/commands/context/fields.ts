@@ -22,8 +22,11 @@ export interface ExplicitFlags {
 export const fieldsFromFlags = ({ explicitFlags, values }: ExplicitFlags): ContextFields =>
   collectFields((flag) => (explicitFlags.has(flag.name) ? values[flag.key] : undefined))
 
+/** A token soon expires, so it is saved only if there is no user who can log in. */
 export const fieldsFromEnv = (env: Environment): ContextFields =>
-  collectFields((flag) => parseEnvVariable(flag, env))
+  collectFields((flag) =>
+    flag.key === 'authJwtToken' && env.ETCDCTL_USER ? undefined : parseEnvVariable(flag, env),
+  )
 
 function collectFields(getValue: (flag: GlobalFlag) => unknown): ContextFields {
   const fields: Record<string, string | readonly string[] | undefined> = {}

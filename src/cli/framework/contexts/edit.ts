@@ -1,13 +1,16 @@
 // This module edits the contexts file, in which users save cluster configurations by name, while
-// preserving comments, order and unknown fields. The file is written under a temporary name and
-// renamed, so readers never see a partial file. Only its owner can read it, because it may contain
-// passwords.
+// preserving comments, order and unknown fields. As in Git, the new text is written to FILE.lock,
+// which only one command can create, and that file is then renamed. Concurrent edits are therefore
+// not lost, and readers never see a partial file. Only its owner can read the file, because it may
+// contain passwords.
 
-import { mkdir, open, realpath, rename, rm } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, realpath, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { type Document, isMap, isNode, isScalar, type YAMLMap } from 'yaml'
+import type { Clock } from '../../../platform/clock.js'
+import { OperatingError } from '../../../platform/operating-error.js'
 import { systemErrorText } from '../../../platform/system-error.js'
-import { UsageError } from '../command.js'
+import { type CommandContext, UsageError } from '../command.js'
 import {
   type ContextsDocument,
   createConfigError,
@@ -15,7 +18,7 @@ import {
   parseContextsDocument,
 } from './document.js'
 import { normalizeFieldName, readContextsText } from './file.js'
-import type { ContextsLocation } from './location.js'
+import { locateContextsFile } from './location.js'
 
 /** The fields of a context to set, by name. An undefined value removes the field. */
 export type ContextFields = Readonly<Record<string, string | readonly string[] | undefined>>
@@ -114,34 +117,56 @@ function setField(
 
 /** Reads the contexts file, applies `edit`, and replaces the file atomically. */
 export async function updateContextsFile(
-  { file }: ContextsLocation,
+  { env, clock }: Pick<CommandContext, 'env' | 'clock'>,
   edit: ContextEdit,
 ): Promise<void> {
+  const { file } = locateContextsFile(env)
   if (file === undefined) {
     throw new UsageError('cannot save contexts: neither HOME nor XDG_CONFIG_HOME is set', 'failure')
   }
-  const text = applyContextEdit(await readContextsText(file), edit, file)
   try {
-    await writeAtomically(file, text)
+    await replaceFile(file, clock, async () =>
+      applyContextEdit(await readContextsText(file), edit, file),
+    )
   } catch (error) {
+    if (error instanceof OperatingError) throw error
     throw new UsageError(`${file} cannot be written: ${systemErrorText(error) ?? error}`, 'failure')
   }
 }
 
-async function writeAtomically(file: string, text: string): Promise<void> {
+async function replaceFile(file: string, clock: Clock, getText: () => Promise<string>) {
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 })
   // The file may be a symbolic link, as with managed dotfiles, so replace its target.
   const target = await realpath(file).catch(() => file)
-  const tempPath = `${target}.${process.pid}`
-  const handle = await open(tempPath, 'w', 0o600)
+  const lockPath = `${target}.lock`
+  const handle = await createLockFile(lockPath, clock)
   try {
-    await handle.writeFile(text)
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
-  await rename(tempPath, target).catch(async (error) => {
-    await rm(tempPath, { force: true })
+    try {
+      await handle.writeFile(await getText())
+      await handle.sync()
+    } finally {
+      await handle.close()
+    }
+    await rename(lockPath, target)
+  } catch (error) {
+    await rm(lockPath, { force: true })
     throw error
-  })
+  }
+}
+
+/** An edit takes milliseconds, so 5 seconds suffice for many concurrent commands. */
+const lockAttemptsMax = 200
+const lockRetryMs = 25
+
+async function createLockFile(lockPath: string, clock: Clock): Promise<FileHandle> {
+  for (let attempt = 0; attempt < lockAttemptsMax; attempt++) {
+    try {
+      return await open(lockPath, 'wx', 0o600)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+    }
+    await new Promise<void>((resolve) => clock.after(lockRetryMs, resolve))
+  }
+  const problem = 'another command is changing the contexts'
+  throw new UsageError(`${problem}; if none is running, remove ${lockPath}`, 'failure')
 }
