@@ -36,7 +36,7 @@ export async function readPasswords(
   for (const user of users) {
     const source = file.users?.get(user)?.login
     if (typeof source !== 'object') continue
-    const location = source.kind === 'env' ? `the variable ${source.name}` : source.name
+    const location = source.kind === 'env' ? describeVariable(source.name, deps) : source.name
     const sourceError = (problem: string): Error =>
       lineError(file, source.line, `no usable password for user ${user}: ${location} ${problem}`)
     const password = await readSource(source, deps).catch((error: Error) => {
@@ -51,6 +51,12 @@ export async function readPasswords(
   }
   return passwords
 }
+
+/** An unusual name that is not set may be a password that a template has expanded. */
+const describeVariable = (name: string, { env }: PasswordDeps): string =>
+  Object.hasOwn(env, name) || /^[A-Z_][A-Z\d_]*$/.test(name)
+    ? `the variable ${name}`
+    : 'the variable that passwordFrom names'
 
 async function readSource(
   { kind, name }: PasswordSource,

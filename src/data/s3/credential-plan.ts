@@ -39,6 +39,9 @@ export function planVariables(env: Env): Outcome | undefined {
     aws_security_token: env.AWS_SECURITY_TOKEN?.trim(),
     aws_session_token: env.AWS_SESSION_TOKEN?.trim(),
   }
+  const [multiline] = Object.entries(fields).find(([, value]) => /[\r\n]/.test(value ?? '')) ?? []
+  if (fields.aws_access_key_id && multiline !== undefined)
+    return invalid(`${multiline.toUpperCase()} contains a line break`)
   return planLiteralKeys(fields, 'AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not')
 }
 

@@ -148,6 +148,12 @@ describe('the built program', () => {
   })
 })
 
+test('a line break within a variable is reported without its value', async () => {
+  const env = { AWS_ACCESS_KEY_ID: 'k', AWS_SECRET_ACCESS_KEY: 's', AWS_SESSION_TOKEN: 'Zq\n9' }
+  const fetching = testSettings({ env }).then(({ credentials }) => credentials.get())
+  await expect(fetching).rejects.toThrow(/^(?!.*Zq).*AWS_SESSION_TOKEN contains a line break/)
+})
+
 test('line breaks after the keys in variables are ignored', async () => {
   const env = { AWS_ACCESS_KEY_ID: 'k\n', AWS_SECRET_ACCESS_KEY: 's\r\n', AWS_SESSION_TOKEN: 't\n' }
   const credentials = await (await testSettings({ env })).credentials.get()

@@ -63,6 +63,11 @@ test('a server with a data directory loads the same files again', async () => {
 
 test.each([
   ['users:\n  a: { passwordFrom: { env: TSCTL_UNSET } }', 'line 2: no usable password for user a'],
+  ['users:\n  a: { passwordFrom: { env: TSCTL_UNSET } }', 'the variable TSCTL_UNSET is not set'],
+  [
+    'users:\n  a: { passwordFrom: { env: Zq9x } }',
+    'a: the variable that passwordFrom names is not',
+  ],
   ['users:\n  a: { certificateOnly: true, roles: [b] }', 'line 2: the role b of user a'],
 ])('a problem with %j rejects the start', async (content, cause) => {
   await writeFile(file('bad.yaml'), content)
