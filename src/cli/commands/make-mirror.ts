@@ -149,7 +149,10 @@ async function connectToDestination(
     (!hasFlags && (await ctx.hasContext(name))) || formatMoment(spec) !== undefined
   if (isOwnSyntax) return (await openDestination(ctx, spec)).connection
   const prompts = { password: (prompt: string) => ctx.promptPassword(prompt) }
-  const user = await resolveCredentials(credentials, prompts, 'Destination Password: ')
+  const login = await resolveCredentials(credentials, prompts, 'Destination Password: ')
+  // A user without a password does not log in, but the explanation of a failure names that user.
+  const { name: userName } = credentials.user
+  const user = login ?? (userName ? { name: userName, password: new Secret('') } : undefined)
   const cluster = { endpoints: endpoints.map(withoutUserInfo), access: { tls, user } }
   return ctx.connectTo(cluster, { isSpread: true })
 }

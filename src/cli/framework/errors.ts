@@ -30,6 +30,9 @@ export class CommandError extends OperatingError {
   }
 }
 
+/** The `passwordCommand` of a context has failed, so the command has not connected. */
+export class PasswordCommandError extends CommandError {}
+
 /**
  * Ends a command with an exit code that is its result, such as that of a comparison or of a child
  * process. Without a message nothing is printed, because the outcome already has been.

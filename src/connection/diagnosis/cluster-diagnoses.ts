@@ -52,19 +52,46 @@ export const clusterDiagnoses = {
         'remove {passwordSource}, or give only the name in {userSource}',
       ),
     ),
+    passwordLineBreak: variant(
+      'authFailed',
+      permanent(
+        'the rejected password of user {user} contains a line break',
+        'remove the line break, which often comes from the end of a file',
+      ),
+    ),
     userEmpty: permanent(
       'this cluster requires a user',
-      'log in with {userFlag}NAME (type the password at the prompt, or set ETCDCTL_PASSWORD)',
+      'log in with {userFlag}NAME (type the password at the prompt, or {givePassword}); ' +
+        'credentials in a URL are not used',
     ),
     passwordMissing: permanent(
       'the password of user {user} is missing or empty',
-      'set ETCDCTL_PASSWORD, or type the password at the prompt; in CI, ' +
+      '{givePassword}, or type the password at the prompt; in CI, ' +
         'check that the secret with the password is passed to the job',
+    ),
+    passwordIgnored: variant(
+      'passwordMissing',
+      permanent(
+        'ETCDCTL_PASSWORD is ignored, because it may be meant for another cluster or user',
+        'unset {variables}, or type the password of user {user} at the prompt',
+      ),
+    ),
+    passwordCommandFailed: permanent(
+      'the password cannot be read: {detail}',
+      'correct the command with `context set NAME --password-command COMMAND`',
     ),
     invalidAuthToken: permanent(
       'the cluster does not accept this token, which may have expired or be from another cluster',
       'get a new one with `auth token`, or remove ETCDCTL_AUTH_JWT_TOKEN and --auth-jwt-token ' +
         'and log in with {userFlag}NAME',
+    ),
+    loginTokenRejected: variant(
+      'invalidAuthToken',
+      permanent(
+        'a member does not accept the token from the login of user {user}',
+        'check that all endpoints belong to one cluster, and that its members have the same ' +
+          '--auth-token',
+      ),
     ),
     loginTimeout: transient(
       '{where} responds, but the login of user {user} does not finish in time',

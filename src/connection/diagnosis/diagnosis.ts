@@ -45,6 +45,7 @@ const placeholderDefaults: Readonly<Record<string, string>> = {
   peers: 'see member list',
   member: 'a member',
   user: 'NAME',
+  givePassword: 'set ETCDCTL_PASSWORD',
   keysHint: '`du` shows their size',
   what: 'permission for the keys that this request uses',
   whom: 'to a role of that user',

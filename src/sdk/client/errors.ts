@@ -63,6 +63,8 @@ export interface CallContext {
   timeoutMs: number
   /** Whether an attempt of one of the call's writes may have been applied. */
   isOutcomeUnknown?: boolean
+  /** Whether the client has a user, but does not log in because the password is empty. */
+  isPasswordMissing?: boolean
 }
 
 const unknownOutcomeAdvice =
@@ -79,8 +81,13 @@ const adviceByCode: Partial<Record<EtcdErrorCode, string>> = {
   permissionDenied: 'the user needs a role with a permission for these keys',
   requestTooLarge: 'etcd limits a request to 1.5 MiB by default (--max-request-bytes)',
   tooManyOps: 'etcd limits a transaction to 128 operations by default (--max-txn-ops)',
-  userEmpty: 'this etcd requires a user: set the `user` and `password` options',
+  userEmpty:
+    'this etcd requires a user: set the `user` and `password` options ' +
+    '(credentials in a URL are not used)',
 }
+
+const missingPasswordAdvice =
+  'the `password` option is missing or empty (`user` takes only the name)'
 
 /**
  * The errors that have already been converted, so that none is converted twice. That could happen
@@ -116,8 +123,11 @@ function convertError(error: unknown, call: CallContext): unknown {
   const { label } = call
   const inner = unwrapError(error)
   if (inner instanceof ContextError) return timeoutError(inner.cause, call)
-  if (inner instanceof EtcdError)
-    return etcdErrorWithAdvice(inner.code, inner.message, { label, cause: inner })
+  if (inner instanceof EtcdError) {
+    const lacksPassword = inner.code === 'userEmpty' && call.isPasswordMissing
+    const hint = lacksPassword ? missingPasswordAdvice : undefined
+    return etcdErrorWithAdvice(inner.code, inner.message, { label, cause: inner, hint })
+  }
   if (inner instanceof ConnectionError) {
     return new ConnectionError(`${label}: ${inner.message}`, { code: inner.code, cause: inner })
   }
@@ -156,9 +166,12 @@ const causeClasses = [EtcdError, ContextError, RpcError]
 function etcdErrorWithAdvice(
   code: EtcdErrorCode,
   text: string,
-  { label, cause }: { label: string; cause: Error },
+  {
+    label,
+    cause,
+    hint = adviceByCode[code],
+  }: { label: string; cause: Error; hint?: string | undefined },
 ): EtcdError {
-  const hint = adviceByCode[code]
   const message = `${label}: ${text}${hint === undefined ? '' : `; ${hint}`}`
   return new EtcdError(code, { message, cause: cause.cause ?? cause })
 }

@@ -194,10 +194,12 @@ export class ClientLink {
     const { isOutcomeUnknown = false } = call
     if (this.#closeController.signal.aborted)
       return isOutcomeUnknown ? withUnknownOutcomeAdvice(closedError()) : closedError()
-    const { endpoints } = this.#options
+    const { endpoints, user } = this.#options
     const label = typeof call.label === 'string' ? call.label : call.label()
     const timeoutMs = call.timeoutMs ?? this.#timeoutMs
-    const converted = toClientError(error, { label, endpoints, timeoutMs, isOutcomeUnknown })
+    const isPasswordMissing = Boolean(user?.name) && !user?.password
+    const context = { label, endpoints, timeoutMs, isOutcomeUnknown, isPasswordMissing }
+    const converted = toClientError(error, context)
     // Capture the stack here, so that it leads from the call to the user's line that made it.
     if (converted instanceof Error && converted !== error)
       Error.captureStackTrace(converted, this.convertError)

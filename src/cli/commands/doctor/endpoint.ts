@@ -18,6 +18,7 @@ import {
 import { inspectEndpoint, type PortInfo } from '../../../connection/diagnosis/http-probe.js'
 import { tlsSettingsFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
+import { PasswordCommandError } from '../../framework/errors.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 
 export interface EndpointReport {
@@ -43,6 +44,11 @@ export async function checkEndpoint(
   probeDeps: StatusQueryDeps,
 ): Promise<EndpointReport> {
   const view = await queryEndpoint(endpoint, probeDeps)
+  if (view.error instanceof PasswordCommandError) {
+    const facts = { detail: view.error.message }
+    const findings = [problemFinding({ symptom: 'passwordCommandFailed', facts }, endpoint)]
+    return { endpoint, view, port: undefined, findings, isReached: false, rejections: [] }
+  }
   const user = userNameOf(ctx.globals)
   const settings = tlsSettingsFromFlags(ctx.globals)
   const diagnosisDeps = { clock: ctx.clock, lookup: ctx.lookup, settings }

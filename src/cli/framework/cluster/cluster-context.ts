@@ -13,11 +13,14 @@ export async function contextForCluster(
   target: SecondCluster,
 ): Promise<CommandContext> {
   const settings = await ctx.settingsOf(target)
+  const { user, password } = settings.options
   const overrides = {
     connect: (changes) => ctx.connectTo(target, changes),
     endpoints: (cluster = target) => ctx.endpoints(cluster),
     isPasswordMissing: () =>
-      !('context' in target || 'access' in target) && ctx.isPasswordMissing(),
+      'context' in target || 'access' in target
+        ? !user.isEmpty && (user.password ?? password).isEmpty
+        : ctx.isPasswordMissing(),
     settings,
     globals: settings.options,
   } satisfies Partial<CommandContext>

@@ -8,13 +8,9 @@ import { spawn } from 'node:child_process'
 import type { ConnectOptions } from '../../../connection/connect.js'
 import type { GuardRules } from '../../../connection/guard.js'
 import { noSecret, Secret } from '../../../platform/secret.js'
-import {
-  type CommandContext,
-  CommandError,
-  type Environment,
-  type SecondCluster,
-} from '../command.js'
+import type { CommandContext, Environment, SecondCluster } from '../command.js'
 import { hasContextsFile, locateContextsFile } from '../contexts/location.js'
+import { PasswordCommandError } from '../errors.js'
 import type { ClusterContext, Setting, Settings } from '../flags/global-flags.js'
 import {
   parseEnvVariable,
@@ -172,8 +168,8 @@ async function runPasswordCommand(
   command: string,
   { context, env }: { context: string; env: Environment },
 ): Promise<string> {
-  const failure = (reason: string): CommandError =>
-    new CommandError(`the passwordCommand of the context ${context} ${reason}`)
+  const failure = (reason: string): Error =>
+    new PasswordCommandError(`the passwordCommand of the context ${context} ${reason}`)
   if (env[passwordCommandVariable] !== undefined)
     throw failure('runs tsctl with a context, which would run the passwordCommand again, endlessly')
   const child = spawn(command, {

@@ -106,9 +106,12 @@ async function findSymptoms(error: unknown, ctx: CommandContext): Promise<Observ
   return detailedSymptoms.map((symptom) => withProxyNote(symptom, ctx.env))
 }
 
+const hasToken = ({ globals, env }: CommandContext): boolean =>
+  !globals.authJwtToken.isEmpty || Boolean(env.ETCDCTL_AUTH_JWT_TOKEN)
+
 /** A member does not respond to a token that it cannot know yet, so the call times out. */
 async function diagnoseToken(ctx: CommandContext, facts: Observation['facts']) {
-  if (ctx.globals.authJwtToken.isEmpty && !ctx.env.ETCDCTL_AUTH_JWT_TOKEN) return []
+  if (!hasToken(ctx)) return []
   const connection = await ctx.connect().catch(() => undefined)
   try {
     await connection?.checkToken({ timeoutMs: probeTimeoutMs })
@@ -139,18 +142,35 @@ function formatLines(symptoms: readonly Observation[], ctx: CommandContext): str
     .join('')
 }
 
-/** Replaces a failed login with its cause, if that lies in how the password was given. */
+/** Replaces a failed login with its cause, if that lies in how the credentials were given. */
 export function withLoginCause(observation: Observation, ctx: CommandContext): Observation {
   const { symptom, facts } = observation
-  if (symptom === 'userEmpty' && ctx.isPasswordMissing())
-    return { ...observation, symptom: 'passwordMissing' }
-  if (symptom !== 'authFailed' || !hasTwoPasswords(ctx.globals)) return observation
+  if (symptom === 'userEmpty' && ctx.isPasswordMissing()) {
+    const variables = variablesHidingPassword(ctx).join(' and ')
+    if (variables === '') return { symptom: 'passwordMissing', facts }
+    return { symptom: 'passwordIgnored', facts: { ...facts, variables } }
+  }
+  const { user, password } = ctx.globals
+  if (symptom === 'invalidAuthToken' && !user.isEmpty && !hasToken(ctx))
+    return { symptom: 'loginTokenRejected', facts }
+  if (symptom !== 'authFailed' && symptom !== 'rootAuthFailed') return observation
+  if (!hasTwoPasswords(ctx.globals)) {
+    const hasLineBreak = /[\r\n]/.test((user.password ?? password).reveal())
+    return hasLineBreak ? { symptom: 'passwordLineBreak', facts } : observation
+  }
   const sourceOf = (key: 'user' | 'password'): string => {
     const { origin } = ctx.settings.all.find(({ flag }) => flag.key === key) ?? {}
     return `${origin === 'context' ? `the ${key} of ` : ''}${describeOrigin(key, ctx.settings)}`
   }
   const sources = { userSource: sourceOf('user'), passwordSource: sourceOf('password') }
   return { symptom: 'twoPasswords', facts: { ...facts, ...sources } }
+}
+
+/** Returns the variables because of which `resolveSettings` has ignored ETCDCTL_PASSWORD. */
+function variablesHidingPassword({ env, settings }: CommandContext): string[] {
+  if (!env.ETCDCTL_PASSWORD || describeOrigin('password', settings) !== 'default') return []
+  const names = ['ENDPOINTS', 'DISCOVERY_SRV', 'USER', 'AUTH_JWT_TOKEN']
+  return names.map((name) => `ETCDCTL_${name}`).filter((name) => env[name])
 }
 
 /** Probes the cluster to add details that the error itself does not contain. */

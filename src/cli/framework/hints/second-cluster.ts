@@ -11,6 +11,7 @@ const destinationFlags = {
   userFlag: '--dest-user=',
   userSource: '--dest-user',
   passwordSource: '--dest-password',
+  givePassword: 'pass --dest-password',
   cacertFlag: '--dest-cacert=',
   certFlag: '--dest-cert=',
   keyFlag: '--dest-key=',
@@ -26,13 +27,21 @@ export function explainForSecondCluster(
 ): string {
   if (symptoms.length === 0) return ''
   if ('context' in cluster) {
-    const text = `context ${cluster.context}: ${format(symptoms)}`
-    if (!symptoms.some(suggestsConnectionFlag)) return text
     const command = formatSuggestedCommand(['context', 'set', cluster.context])
+    const givePassword = `run \`${command} --password-command COMMAND\``
+    const text = `context ${cluster.context}: ${format(adapt(symptoms, { givePassword }))}`
+    if (!symptoms.some(suggestsConnectionFlag)) return text
     return `${text}pass such flags to \`${command}\`, not to this command\n`
   }
   // The address of this cluster is an argument, so a remedy names it without a flag.
   const flags = { endpointsFlag: '', serverNameFlag, ...('access' in cluster && destinationFlags) }
-  const adapted = symptoms.map((symptom) => ({ ...symptom, facts: { ...symptom.facts, ...flags } }))
-  return `cluster ${cluster.endpoints.join(',')}: ${format(adapted)}`
+  return `cluster ${cluster.endpoints.join(',')}: ${format(adapt(symptoms, flags))}`
 }
+
+/** A cluster with its own credentials never uses ETCDCTL_PASSWORD, whatever else is set. */
+const adapt = (symptoms: readonly Observation[], facts: Observation['facts']): Observation[] =>
+  symptoms.map((it) => ({
+    ...it,
+    symptom: it.symptom === 'passwordIgnored' ? 'passwordMissing' : it.symptom,
+    facts: { ...it.facts, ...facts },
+  }))
