@@ -38,7 +38,7 @@ export const isRefusal = (error: unknown): error is BucketError =>
   error instanceof BucketError &&
   [400, 403, 405].includes(error.status ?? 0) &&
   !error.isTransient &&
-  !/Token|AccessKeyId|Signature|Skewed/.test(error.code)
+  !/Token|AccessKeyId|Signature/.test(error.code)
 
 /** Returns whether the policy of the access key does not cover the request. */
 export const isDenied = (error: unknown): error is BucketError =>
@@ -144,6 +144,11 @@ export function toBucketError(failure: S3Failure): BucketError {
     const isTransient = failure.hasRenewableCredentials
     return create(`${text} (${reason})`, { code: 'ExpiredToken', isTransient })
   }
+  // Transient, because the request may only have been delayed, as by a suspension of the machine.
+  if (/^(RequestTimeTooSkewed|RequestExpired)$/.test(code)) {
+    const problem = `the local clock differs too much from the clock of ${host}`
+    return create(`${problem}: correct the system time (${reason})`, { isTransient: true })
+  }
   const explain = ownValue(explanationsByCode, code) ?? explanationsByCode[status]
   if (explain === undefined) return create(`${bucket}: ${host} responded with ${reason}`)
   return create(`${explain(failure)} (${reason})`)
@@ -153,9 +158,6 @@ const wrongRegion = ({ bucket, host, region, requestedRegion }: S3Failure): stri
   region === undefined || region === requestedRegion
     ? `${bucket} is not at ${host}: set AWS_REGION to its region`
     : `${bucket} is in region ${region}, not ${requestedRegion}: set AWS_REGION=${region}`
-
-const clockSkew = ({ host }: S3Failure): string =>
-  `the local clock differs too much from the clock of ${host}: correct the system time`
 
 const pathStyleForbidden = ({ host }: S3Failure): string =>
   `${host} expects the bucket in the host name: add --s3-virtual-hosted`
@@ -173,8 +175,6 @@ const explanationsByCode: Readonly<Record<string, (failure: S3Failure) => string
     `the secret of the access key "${accessKeyId}" is wrong: check AWS_SECRET_ACCESS_KEY`,
   InvalidObjectState: ({ bucket }) =>
     `an object in ${bucket} is archived (Glacier or similar): restore it in S3 first`,
-  RequestTimeTooSkewed: clockSkew,
-  RequestExpired: clockSkew,
   PermanentRedirect: wrongRegion,
   TemporaryRedirect: wrongRegion,
   AuthorizationHeaderMalformed: wrongRegion,

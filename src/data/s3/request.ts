@@ -22,6 +22,8 @@ import { type RequestHandler, stallCode } from './stall-timeout.js'
 /** With backoffs of 0.1 s, 0.3 s and so on, the server has about 12 s to recover. */
 const attemptsMax = 6
 const retryBackoff = { minMs: 100, maxMs: Number.POSITIVE_INFINITY, factor: 3 }
+/** A larger change of the signing time is a correction, and not the imprecision of `Date` headers. */
+const signingTimeNoiseMs = 60_000
 
 export class S3Requester {
   readonly #bucket: string
@@ -44,6 +46,7 @@ export class S3Requester {
     for (let attempt = 1; ; attempt++) {
       const used = await credentials.get()
       const { accessKeyId, sessionToken } = used
+      const { systemClockOffset } = this.#client.config
       try {
         return await request(this.#client)
       } catch (cause) {
@@ -62,9 +65,15 @@ export class S3Requester {
         if (shouldRenew) credentials.invalidate()
         const hasOtherSecret =
           failure.code === 'SignatureDoesNotMatch' && credentials.switchSecret(used)
+        // The SDK takes the signing time from the `Date` header of each response. The error code
+        // cannot decide, because the response to a HEAD request has none.
+        const correctionMs = Math.abs(this.#client.config.systemClockOffset - systemClockOffset)
+        const hasOtherTime =
+          correctionMs > signingTimeNoiseMs && [400, 403].includes(failure.status)
         // If the source has no new session yet, it may take long to get one. Only `backup follow`
         // waits for that.
-        const shouldRetry = shouldRenew || hasOtherSecret ? attempt === 1 : error.code === 'EAGAIN'
+        const shouldRetry =
+          hasOtherTime || (shouldRenew || hasOtherSecret ? attempt === 1 : error.code === 'EAGAIN')
         // A command that is stopping still retries its last uploads, but not for minutes.
         const isLast =
           attempt === attemptsMax || (stopSignal?.aborted && failure.code === stallCode)
@@ -92,8 +101,7 @@ function createClient(settings: BucketSettings): S3Client {
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
       expectContinueHeader: false,
-      // A wrong clock also falsifies the times in a backup, so it is reported instead of hidden.
-      disableClockSkewCorrection: true,
+      disableClockSkewCorrection: false,
     })
   // The first client in a process warns that later versions of the SDK need Node 22.
   const variables = { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' }

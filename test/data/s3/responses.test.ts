@@ -163,6 +163,30 @@ test.each([
   await expect((await open()).write('a', content, { ifAbsent: true })).rejects.toThrow(message)
 })
 
+test('requests are signed with the time of the server, whenever the clocks differ', async () => {
+  const bucket = await open()
+  for (const skewMs of [3_600_000, -3_600_000, 0]) {
+    server.script = ({ method, headers }) => {
+      const serverTime = Date.now() + skewMs
+      const signed = `${headers['x-amz-date']}`.replace(/(....)(..)(.....)(..)/, '$1-$2-$3:$4:')
+      const date = new Date(serverTime).toUTCString()
+      if (Math.abs(Date.parse(signed) - serverTime) > 900_000) {
+        return { ...s3Error(403, 'RequestTimeTooSkewed'), headers: { date } }
+      }
+      return { headers: { date, etag: '"1"' }, body: method === 'HEAD' ? content : '' }
+    }
+    if (skewMs >= 0) await bucket.write('a', content)
+    else expect(await bucket.stat('a')).toMatchObject({ size: content.length })
+  }
+  const methods = server.requests.map(({ method }) => method)
+  expect(methods).toEqual(['PUT', 'PUT', 'HEAD', 'HEAD', 'PUT', 'PUT'])
+})
+
+test('a time that is rejected without a difference of the clocks is a transient error', async () => {
+  respondWith(s3Error(403, 'RequestTimeTooSkewed'))
+  await expect((await open()).write('a', content)).rejects.toMatchObject({ isTransient: true })
+})
+
 test('an https endpoint without TLS is named as the cause', async () => {
   const bucket = await open({ endpoint: server.endpoint.replace('http:', 'https:') })
   await expect(bucket.list('')).rejects.toThrow('does not respond with TLS: check the scheme')
