@@ -21,17 +21,34 @@ export function formatSourceChoices(
     (arg) => /^(--(?:from|to|since|until))=(.*)$/s.exec(arg)?.slice(1) ?? arg,
   )
   const replace =
-    error instanceof AmbiguousSourceError ? replacePath(args, error) : replaceTime(args, error)
+    error instanceof AmbiguousSourceError
+      ? replacePath(args, error)
+      : replaceTime(withoutYes(args), error)
   if (replace === undefined) return ''
   const needsCluster =
     args[0] !== 'snapshot' ||
     args.some((arg) => /^s3:/i.test(arg)) ||
     (error instanceof UnknownElapsedTimeError && ctx.settings.context !== undefined)
-  const lines = error.choices.map(({ name, description }) => {
+  const choices = error.choices.filter(({ name }) => !hasEmptyPeriod(replace(name)))
+  const lines = choices.map(({ name, description }) => {
     const command = formatSuggestedCommand(replace(name), needsCluster ? ctx : undefined)
     return `to use ${description}:\n  ${command}\n`
   })
   return lines.join('')
+}
+
+/** A revision in place of a time is a guess, so the user must see the plan and confirm it. */
+function withoutYes(args: readonly string[]): string[] {
+  const end = args.includes('--') ? args.indexOf('--') : args.length
+  const flags = args.slice(0, end).filter((arg) => !/^(--yes|-y)(=|$)/.test(arg))
+  // Another letter may follow in the same argument, as in `-yw json`.
+  return [...flags.map((arg) => arg.replace(/^-y/, '-')), ...args.slice(end)]
+}
+
+/** Returns whether --since and --until are revisions that do not follow each other. */
+function hasEmptyPeriod(args: readonly string[]): boolean {
+  const revisionOf = (flag: string): number => Number(args.find((_, at) => args[at - 1] === flag))
+  return revisionOf('--since') >= revisionOf('--until')
 }
 
 /** Returns the arguments with the name of a choice in place of the ambiguous one. */

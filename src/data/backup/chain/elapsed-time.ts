@@ -73,15 +73,13 @@ export function findClockShifts(
 
 /**
  * Returns a time that the agent recorded at a revision, on the clock of the backup's end. It is an
- * estimate for measuring periods: jumps back are corrected for, and jumps forward count as elapsed.
+ * estimate for measuring periods, in which each pause has its shortest length.
  */
 export function estimateSteadyTime(
   segments: readonly Segment[],
   { history, revision, time }: { history: string; revision: number; time: number },
 ): number {
-  const last = segments.at(-1)
-  const pauses = measurePauses(segments, last === undefined ? time : endTimeOf(last))
-  const shifts = findClockShifts(pauses, ({ minMs, shownMs }) => Math.max(minMs, shownMs))
+  const shifts = findClockShifts(measureInnerPauses(segments), ({ minMs }) => minMs)
   const started = segments.filter(
     ({ header }) => header.history === history && header.after <= revision,
   )
@@ -90,6 +88,22 @@ export function estimateSteadyTime(
   const segment =
     started.find((one) => revision <= one.lastRevision && hasTime(one)) ?? started.at(-1)
   return time + (shifts.get(segment?.name ?? '') ?? 0)
+}
+
+const measureInnerPauses = (segments: readonly Segment[]): Pause[] =>
+  measurePauses(segments, 0).slice(0, -1)
+
+/** Returns whether more time may have elapsed between two results of `estimateSteadyTime`. */
+export function hasInexactPause(
+  segments: readonly Segment[],
+  { from, to }: { from: number; to: number },
+): boolean {
+  const pauses = measureInnerPauses(segments)
+  const shifts = findClockShifts(pauses, ({ minMs }) => minMs)
+  return pauses.some(({ segment, minMs, maxMs }) => {
+    const endTime = endTimeOf(segment) + (shifts.get(segment.name) ?? 0) + minMs
+    return minMs !== maxMs && from < endTime && endTime <= to
+  })
 }
 
 export interface ShiftedSegment extends Segment {

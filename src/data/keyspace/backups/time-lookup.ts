@@ -46,8 +46,9 @@ const causeDescriptions = {
 function toUnknownElapsedTimeError(
   chain: Chain,
   { path, text, role, history }: TimeQuery,
-  { cause, earliest = findFirstState(chain), latest }: UnknownElapsedTime,
+  unknown: UnknownElapsedTime,
 ): UnknownElapsedTimeError {
+  const { cause, earliest = findFirstState(chain), latest } = unknown
   const isOne = isSamePosition(earliest, latest)
   const bounds = [
     ...(earliest && !isOne ? [{ ...earliest, label: 'earliest' }] : []),
@@ -72,14 +73,18 @@ function toUnknownElapsedTimeError(
   const problem = `${path} cannot tell which revision was current ${age} ago`
   const range = names.length > 1 ? `, from ${names.join(' to ')}` : `, such as ${names[0]}`
   const advice = `use a revision instead${names.length > 0 ? range : ''}`
-  const message = `${problem}: ${causeDescriptions[cause]}; ${advice}`
+  const start = unknown.earliest === undefined ? ', and the backup may begin after that time' : ''
+  const message = `${problem}: ${causeDescriptions[cause]}${start}; ${advice}`
   return new UnknownElapsedTimeError(message, { time: text, role, choices })
 }
 
+/** Returns the first restorable state that has a time. A snapshot also contains older revisions. */
 function findFirstState({ histories }: Chain): Position | undefined {
-  return histories.flatMap(({ id, ranges }) =>
-    ranges.filter(isRestorable).map(({ from }) => ({ history: id, revision: from })),
-  )[0]
+  return histories.flatMap(({ id, ranges, runs }) => {
+    const start = runs[0]?.after ?? 0
+    const range = ranges.filter(isRestorable).find(({ to }) => to >= start)
+    return range === undefined ? [] : { history: id, revision: Math.max(range.from, start) }
+  })[0]
 }
 
 const pauseDescriptions = {

@@ -1,7 +1,7 @@
 // This module counts the writes in a past period from the changes in a continuous backup. A period
 // that reaches beyond what the backup knows is shortened, so that the rates stay correct.
 import type { Clock } from '../../../platform/clock.js'
-import { estimateSteadyTime } from '../../backup/chain/elapsed-time.js'
+import { estimateSteadyTime, hasInexactPause } from '../../backup/chain/elapsed-time.js'
 import { type History, segmentsOf } from '../../backup/chain/ranges.js'
 import { type TimedPosition, timeOfRevision } from '../../backup/read/timeline.js'
 import {
@@ -65,13 +65,19 @@ async function countInBackup(opened: Backup, query: PastWritesQuery): Promise<Pa
   const backup = { ...opened, history }
   const start = await findStart(backup, query.since)
   const notices = [...opened.warnings, ...[start, end].flatMap(({ notice }) => notice ?? [])]
+  const segments = segmentsOf(opened.chain.runs)
   const steadyTimeOf = (bound: Bound): number =>
-    bound.steadyTime ?? estimateSteadyTime(segmentsOf(opened.chain.runs), bound)
-  const durationMs = steadyTimeOf(end) - steadyTimeOf(start)
+    bound.steadyTime ?? estimateSteadyTime(segments, bound)
+  const period = { from: steadyTimeOf(start), to: steadyTimeOf(end) }
+  const durationMs = period.to - period.from
   if (durationMs <= 0 || start.revision > end.revision) {
     const [from, to] = [start, end].map(({ time }) => formatLocalTime(time))
     const reason = notices.at(-1) ?? `it would begin at ${from} and end at ${to}`
     throw new SourceError(`the period is empty: ${reason}`)
+  }
+  if (hasInexactPause(segments, period)) {
+    const cause = "the backup agent's clock was set or its machine was suspended"
+    notices.push(`the length of the period is not known, because ${cause}; rates may be too high`)
   }
   const counter = new WriteCounter(query)
   const { spans } = readBackupHistory(backup, { revision: end.revision, clock: backup.clock })

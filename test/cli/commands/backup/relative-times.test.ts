@@ -116,3 +116,33 @@ test('a backup that ends in the future has no known ages', async () => {
   const { stderr } = await cli('export --from B@90s')
   expect(stderr).toMatch(/ends in the future.* from @6 to @7\n/)
 })
+
+test('top leaves a jump forward out of the period, and says that its length is not known', async () => {
+  await writeBackup(3_600_000)
+  const reportOf = async (period: string) => (await cli(`top --from B -w json ${period}`)).stdout
+  const across = await reportOf('--since 4 --until 7')
+  expect(across).toMatch(/"seconds": ?180\b/)
+  expect(across.match(/length of the period is not known/g)).toHaveLength(1)
+  for (const period of ['--since 3 --until 4', '--since 6 --until 7']) {
+    expect(await reportOf(period)).not.toContain('not known')
+  }
+})
+
+test.each(['--yes', '-y', '--yes=true'])(
+  'a suggested revision is not from before the backup, and is not confirmed by %s',
+  async (yes) => {
+    await writeBackup(3_600_000)
+    const { stderr } = await cli(`snapshot save ${yes} copy --from B@10m`)
+    expect(stderr).toContain('the backup may begin after that time')
+    expect(stderr.match(/snapshot save .*/g)).toEqual([
+      'snapshot save copy --from B@h1:2',
+      'snapshot save copy --from B@h1:5',
+    ])
+  },
+)
+
+test('a suggested period is not empty', async () => {
+  await writeBackup(-3_600_000, { isRecorded: false })
+  const { stderr } = await cli('top --from B --since 270s --until 5')
+  expect(suggestionsIn(stderr)).toEqual(['top --from B --since 4 --until 5'])
+})
