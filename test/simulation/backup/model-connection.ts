@@ -25,6 +25,7 @@ export function connectToModel(
   cluster: ModelCluster,
   process: SimulatedProcess,
   random: (limit: number) => number,
+  isReachable = (): boolean => true,
 ): BackupConnection {
   const { clock } = process
   let known = { history: cluster.position.history, upAt: 0 }
@@ -32,7 +33,7 @@ export function connectToModel(
     await process.delay()
     const { history } = cluster.position
     if (history !== known.history) known = { history, upAt: clock.now() + downtimeMs }
-    if (clock.now() < known.upAt) throw new Error('connection refused')
+    if (clock.now() < known.upAt || !isReachable()) throw new Error('connection refused')
   }
   const sometimesWait = () => process.sleep(random(3) === 0 ? random(1500) : 0)
   const header = () => ({ cluster_id: `${cluster.id}`, revision: `${cluster.position.revision}` })

@@ -118,6 +118,24 @@ export const backupMutations: readonly SourceMutation[] = [
 
 export const relativeTimeMutations: readonly SourceMutation[] = [
   {
+    name: 'a jump is recorded only while the cluster is reachable',
+    file: 'backup/agent/backup-agent.ts',
+    original: 'await journal.recordClockJump()',
+    replacement: '',
+  },
+  {
+    name: 'a jump is not recorded at exit',
+    file: 'backup/agent/backup-agent.ts',
+    original: 'journal.recordClockJump({ isFinal: true })',
+    replacement: 'Promise.resolve()',
+  },
+  {
+    name: 'a jump back shortens the lag',
+    file: 'backup/maintenance/status.ts',
+    original: 'shiftMs += Math.min(0, header.clockJumpMs ?? 0)',
+    replacement: '',
+  },
+  {
     name: 'a recorded jump counts as elapsed time',
     file: 'backup/chain/elapsed-time.ts',
     original: 'const minMs = shownMs - jumpMs',

@@ -1,7 +1,7 @@
 // This module simulates reads at relative times from a seed, and compares them with the true
 // elapsed time. The agent's clock is set forward and back, its machine is suspended, the agent is
-// restarted, and some readers have a clock of their own. Even seeds use a folder, and odd ones
-// a bucket.
+// restarted or cut off from its cluster, and some readers have a clock of their own. Even seeds use
+// a folder, and odd ones a bucket.
 //
 // A step while no agent runs can be detected only if the times go backward, so no other is made.
 import assert from 'node:assert'
@@ -55,6 +55,8 @@ class RelativeTimeSimulation {
   readonly #storage: Storage
   readonly #cluster: ModelCluster
   #agent: SimulatedProcess | undefined
+  #abortController = new AbortController()
+  #isClusterReachable = true
   #wallOffsetMs = Date.parse('2026-12-23T14:00:00Z')
   /** The monotonic clock does not advance while the machine is suspended. */
   #suspendedMs = 0
@@ -123,6 +125,34 @@ class RelativeTimeSimulation {
       await this.#startAgent()
       this.#unknownUntil = this.#machine.time.now
     },
+    clusterOutage: async () => {
+      const { time, random } = this.#machine
+      const startedAt = time.now
+      this.#outages.push({ from: startedAt, to: Number.POSITIVE_INFINITY })
+      this.#isClusterReachable = false
+      for (let count = 1 + random(3); count > 0; count--) {
+        await this.#advance(recordingMs + random(10_000))
+        const stepMs = (random(3) - 1) * this.#randomStepMs()
+        this.#step(stepMs)
+        if (stepMs > 0) this.#unknownUntil = time.now + recordingMs
+        if (random(2) === 0) {
+          // The agent is told to stop before it has looked at its clock again.
+          this.#abortController.abort()
+          await this.#advance(recordingMs)
+          await this.#stopAgent()
+          await this.#startAgent()
+        } else await this.#advance(recordingMs)
+        for (let read = 0; read < readsPerStep; read++) await this.#checkRead()
+        await this.#checkMaintenance({ disconnectedAt: startedAt })
+      }
+      this.#isClusterReachable = true
+      await this.#advance(startupMs)
+      this.#endOutages()
+    },
+  }
+
+  #endOutages(): void {
+    for (const outage of this.#outages) outage.to = Math.min(outage.to, this.#machine.time.now)
   }
 
   #randomStepMs(): number {
@@ -140,14 +170,20 @@ class RelativeTimeSimulation {
     const process = new SimulatedProcess(this.#machine)
     const clock = { ...process.clock, now: () => time.now - this.#suspendedMs }
     const log = captureLog((line) => this.#log(`agent: ${line}`))
-    const deps = { clock, log, signal: new AbortController().signal }
+    this.#abortController = new AbortController()
+    const deps = { clock, log, signal: this.#abortController.signal }
     const access = this.#storage.access(process)
     lockStore(this.#storage.path, access, { ...deps, intervalMs: 200 })
       .then(({ store }) =>
         runBackupAgent({
           ...deps,
           store,
-          connection: connectToModel(this.#cluster, process, random),
+          connection: connectToModel(
+            this.#cluster,
+            process,
+            random,
+            () => this.#isClusterReachable,
+          ),
           random: { below: random, bytes: () => Buffer.of(0, random(256), random(256)) },
           snapshotEveryMs: 30_000,
         }),
@@ -157,7 +193,7 @@ class RelativeTimeSimulation {
       })
     this.#agent = process
     await this.#advance(startupMs)
-    for (const outage of this.#outages) outage.to = Math.min(outage.to, time.now)
+    if (this.#isClusterReachable) this.#endOutages()
   }
 
   async #stopAgent(): Promise<void> {
@@ -173,7 +209,7 @@ class RelativeTimeSimulation {
     const { time, random, wall } = this.#machine
     const ageMs = recordingMs + random(random(2) === 0 ? 15_000 : time.now)
     const target = time.now - ageMs
-    const isRemote = this.#agent !== undefined && random(4) === 0
+    const isRemote = this.#agent !== undefined && this.#isClusterReachable && random(4) === 0
     const skewMs = isRemote ? (random(2) === 0 ? 1 : -1) * (100_000 + random(hourMs)) : 0
     const { clock } = new SimulatedProcess({ ...this.#machine, wall: () => wall() + skewMs })
     const spec = { path: this.#storage.path, time: `${ageMs}ms` }
@@ -201,8 +237,8 @@ class RelativeTimeSimulation {
     assert(named.some(isRight), `${subject} names the wrong revisions: ${result.message}`)
   }
 
-  /** A backup whose agent runs is current, and no snapshot expires before its true time. */
-  async #checkMaintenance(): Promise<void> {
+  /** A backup is current only if its agent is connected, and no snapshot expires early. */
+  async #checkMaintenance({ disconnectedAt }: { disconnectedAt?: number } = {}): Promise<void> {
     const { time, random, wall } = this.#machine
     const store = await openStore(this.#storage.path, this.#storage.access())
     const chain = await this.#complete(readChain(store))
@@ -211,7 +247,12 @@ class RelativeTimeSimulation {
     const { failure, reachedSample } = summarizeChain(chain, { now, verification: undefined }) ?? {}
     assert.equal(failure, undefined)
     const lagMs = now - (reachedSample?.time ?? 0)
-    assert(lagMs >= 0 && lagMs <= recordingMs, `a current backup lags by ${lagMs} ms`)
+    if (disconnectedAt === undefined) {
+      assert(lagMs >= 0 && lagMs <= recordingMs, `a current backup lags by ${lagMs} ms`)
+    } else {
+      const outageMs = time.now - disconnectedAt
+      assert(lagMs >= outageMs, `the lag is ${lagMs} ms after an outage of ${outageMs} ms`)
+    }
     for (const { name } of chain.storedFiles) {
       if (!this.#creationTimes.has(name)) this.#creationTimes.set(name, this.#listedAt)
     }

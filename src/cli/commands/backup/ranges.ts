@@ -1,9 +1,10 @@
 // This module prints the ranges of a backup: what can be restored, and why the rest cannot.
 
-import type { Chain } from '../../../data/backup/chain/chain.js'
+import { type Chain, lastSegment } from '../../../data/backup/chain/chain.js'
 import type { ClockJump } from '../../../data/backup/chain/clock-jumps.js'
 import type { BackupRange, RangeState } from '../../../data/backup/chain/ranges.js'
 import { isAfterDamage } from '../../../data/backup/chain/ranges.js'
+import { isOnlyClockJump } from '../../../data/backup/chain/runs.js'
 import { maxClockSkewMs } from '../../../data/backup/read/timeline.js'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -72,7 +73,10 @@ const describeHistoryStart = ({ histories }: Chain, number: number): string =>
 /** Formats the ranges as aligned columns, with local times. */
 export function formatRangesTable(chain: Chain, now: number, terminal?: Terminal): string {
   const rows = toRows(chain)
-  const newest = rows.findLast(({ state }) => state !== 'clockJump')
+  const segment = lastSegment(chain)
+  // After a jump, the end of the newest range is no longer a time on the present clock.
+  const endsWithJump = segment !== undefined && isOnlyClockJump(segment)
+  const newest = endsWithJump ? undefined : rows.findLast(({ state }) => state !== 'clockJump')
   const cells = rows.map((row, index) => {
     const { history, fromTime, toTime, from, to, state, cause } = row
     const isCurrent = row === newest && toTime <= now && now - toTime < maxClockSkewMs

@@ -10,7 +10,7 @@ import { LargeAnswerError } from '../../../connection/watch/change-stream.js'
 import { backoffMs } from '../../../platform/backoff.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { requestTimeoutMs } from '../cluster/cluster-queries.js'
-import { throwIfFatal } from './agent-errors.js'
+import { mayBeFatal, throwIfFatal } from './agent-errors.js'
 import { BackupSession, RestartSession, type SessionDeps } from './backup-session.js'
 import { HistoryVerifier } from './history-verifier.js'
 import { Journal, type JournalDeps } from './journal.js'
@@ -31,6 +31,7 @@ export interface BackupAgentDeps
  * sessions make no progress.
  */
 const retryBackoff = { minMs: 100, maxMs: 5000 }
+const clockCheckIntervalMs = 500
 
 /**
  * Runs the backup agent. Resolves when the signal is aborted, and throws errors that a retry cannot
@@ -42,7 +43,7 @@ export async function runBackupAgent(agentDeps: BackupAgentDeps): Promise<void> 
   const journal = await Journal.open(deps)
   const monitor = new BackupMonitor(journal, deps)
   deps.onOpen?.(monitor)
-  const tasks = [runSessions(deps, journal), ...monitor.start()]
+  const tasks = [runSessions(deps, journal), watchClock(deps, journal), ...monitor.start()]
   try {
     await Promise.race(tasks)
   } catch (error) {
@@ -50,9 +51,29 @@ export async function runBackupAgent(agentDeps: BackupAgentDeps): Promise<void> 
   } finally {
     abortController.abort()
     await Promise.allSettled(tasks)
+    await journal.recordClockJump({ isFinal: true }).catch((error) => logUnrecorded(deps, error))
     await journal.close()
   }
 }
+
+/** Records the jumps of the clock, which the sessions do only while they reach the cluster. */
+async function watchClock(deps: BackupAgentDeps, journal: Journal): Promise<never> {
+  const { signal } = deps
+  for (let isFailing = false; ; ) {
+    await pause(deps, isFailing ? retryBackoff.maxMs : clockCheckIntervalMs, { signal })
+    try {
+      await journal.recordClockJump()
+      isFailing = false
+    } catch (error) {
+      if (signal.aborted || mayBeFatal(error)) throw error
+      if (!isFailing) logUnrecorded(deps, error)
+      isFailing = true
+    }
+  }
+}
+
+const logUnrecorded = ({ log }: BackupAgentDeps, error: unknown): void =>
+  log.warn('failed to record a jump of the clock', { error: errorMessage(error) })
 
 async function runSessions(deps: BackupAgentDeps, journal: Journal): Promise<void> {
   const { signal, clock, log } = deps

@@ -21,7 +21,6 @@ import {
   readChain,
   toFinishedFile,
 } from '../chain/chain.js'
-import { maxClockStepMs } from '../chain/clock-jumps.js'
 import { segmentsOf } from '../chain/ranges.js'
 import {
   type ClusterPosition,
@@ -33,6 +32,7 @@ import { newestMoment } from '../read/moment.js'
 import { fileKindOf, type StoredFile } from '../store/file-names.js'
 import { type AppendOnlyFile, removeIfAllowed, type Store } from '../store/store.js'
 import { ChainWriter, LostWritesError } from './chain-writer.js'
+import { JumpDetector } from './jump-detector.js'
 import { type BackupProgress, UploadProgress } from './upload-progress.js'
 import type { ChangeBatch } from './watch-lanes.js'
 
@@ -105,11 +105,11 @@ export class Journal {
   /** Only tasks of `#queue` replace the position, so none of them overwrites another's change. */
   #position: BackupPosition | undefined
   #queue: Promise<unknown> = Promise.resolve()
-  /**
-   * The wall clock minus the monotonic clock at the last write, and the sum of the wall clock's
-   * jumps since the open segment was started.
-   */
-  #wallClock: { readonly offsetMs: number; readonly jumpMs: number }
+  readonly #jumpDetector: JumpDetector
+  /** The sum of the wall clock's jumps that no header records yet. */
+  #jumpMs = 0
+  /** Whether the backup had problems when it was opened, and has not been resumed since. */
+  #hasUncheckedDamage: boolean
 
   static async open(deps: JournalDeps): Promise<Journal> {
     const { store } = deps
@@ -123,7 +123,8 @@ export class Journal {
     this.#writer = new ChainWriter(deps.store, chain, deps.clock.wall)
     this.#position = positionOf(chain)
     this.unindexedFiles = recentFiles(chain)
-    this.#wallClock = { offsetMs: deps.clock.wall() - deps.clock.now(), jumpMs: 0 }
+    this.#jumpDetector = new JumpDetector(deps.clock)
+    this.#hasUncheckedDamage = chain.problems.length > 0
   }
 
   /** The position at which the backup ends. Undefined before the first history is started. */
@@ -209,7 +210,7 @@ export class Journal {
         this.#position = { ...position, highestRevision }
         return
       }
-      const time = Math.round(sentAt + this.#wallClock.offsetMs)
+      const time = Math.round(sentAt + this.#jumpDetector.offsetMs)
       const sample = { time, revision, compactRevision }
       await this.#retryWhileFull(() => this.#writer.appendSample(sample))
       this.#position = { ...position, highestRevision, sample, verifiedRevision: undefined }
@@ -271,6 +272,24 @@ export class Journal {
     return this.#enqueue(async () => this.#writer.checkIsOnlyWriter(files))
   }
 
+  /**
+   * Records a jump of the wall clock, if there was one. It needs no cluster, because the new segment
+   * only repeats the last sample. With `isFinal`, an incomplete revision is abandoned for it.
+   */
+  recordClockJump({ isFinal = false } = {}): Promise<void> {
+    return this.#enqueue(async () => {
+      this.#observeClock()
+      const position = this.#position
+      // A segment after a damaged end would hide that later revisions may have been lost.
+      if (this.#jumpMs === 0 || position === undefined || this.#hasUncheckedDamage) return
+      if (position.segment !== 'closed' && !isFinal) await this.#rotateIfDue()
+      else {
+        await this.#startSegment({ ...position, pendingSnapshot: undefined })
+        this.#position = { ...this.#requiredPosition, segment: 'closed' }
+      }
+    })
+  }
+
   close(): Promise<void> {
     return this.#queue.then(() => this.#writer.close())
   }
@@ -288,7 +307,7 @@ export class Journal {
     const isDue =
       position.pendingSnapshot !== undefined ||
       position.segment === 'discarded' ||
-      this.#wallClock.jumpMs !== 0 ||
+      this.#jumpMs !== 0 ||
       this.#writer.size > maxSegmentBytes
     if (isDue && position.incompleteRevision === undefined) await this.#startSegment(position)
     return this.#requiredPosition
@@ -300,20 +319,17 @@ export class Journal {
    * time.
    */
   #observeClock(): void {
-    const { clock, log } = this.#deps
-    const offsetMs = clock.wall() - clock.now()
-    const stepMs = Math.round(offsetMs - this.#wallClock.offsetMs)
-    const isJump = Math.abs(stepMs) > maxClockStepMs
-    this.#wallClock = { offsetMs, jumpMs: this.#wallClock.jumpMs + (isJump ? stepMs : 0) }
-    if (!isJump) return
-    log.warn('the system clock jumped', { 'offset-seconds': stepMs / 1000 })
+    const jumpMs = this.#jumpDetector.observe()
+    if (jumpMs === 0) return
+    this.#jumpMs += jumpMs
+    this.#deps.log.warn('the system clock jumped', { 'offset-seconds': jumpMs / 1000 })
   }
 
   /** Starts a segment at `position`, which replaces the current position only if that succeeds. */
   async #startSegment(position: BackupPosition, { isAfterDamage = false } = {}): Promise<void> {
     this.#observeClock()
     const { lastRevision: after, sample, verifiedRevision, pendingSnapshot: snapshot } = position
-    const { jumpMs: clockJumpMs } = this.#wallClock
+    const clockJumpMs = this.#jumpMs
     const { uploadIntervalMs } = this.#deps.store
     const header = {
       history: position.history,
@@ -334,7 +350,8 @@ export class Journal {
     if (previous !== undefined)
       this.unindexedFiles.push({ name: previous.file, size: previous.size })
     if (snapshot !== undefined) this.unindexedFiles.push(toFinishedFile(snapshot))
-    this.#wallClock = { ...this.#wallClock, jumpMs: 0 }
+    this.#jumpMs = 0
+    this.#hasUncheckedDamage = false
     this.#position = {
       ...position,
       ...(snapshot && { snapshot, changedBytes: 0 }),

@@ -10,8 +10,9 @@ import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
 import { hourMs, minuteMs, secondMs } from '../../../platform/durations.js'
 import type { Log } from '../../../platform/log.js'
-import { type Chain, readChain, toChain, verifyFiles } from '../chain/chain.js'
+import { type Chain, lastSegment, readChain, toChain, verifyFiles } from '../chain/chain.js'
 import type { Inventory } from '../chain/inventory.js'
+import { endTimeOf } from '../chain/runs.js'
 import { NewerFormatError, type SnapshotInfo } from '../format/segment-header.js'
 import { readVerification } from '../format/verification-record.js'
 import { planPrune, removePrunedFiles } from '../maintenance/prune.js'
@@ -203,7 +204,8 @@ export class BackupMonitor {
     if (keepForMs === undefined) return
     // The last time in the backup stands for the present. The clock itself may have jumped since,
     // which the backup has not recorded yet.
-    const now = chain.histories.at(-1)?.ranges.at(-1)?.toTime ?? clock.wall()
+    const segment = lastSegment(chain)
+    const now = segment === undefined ? clock.wall() : endTimeOf(segment)
     const plan = await planPrune(this.#store, chain, { keepForMs, now })
     if (plan.files.length === 0) return
     const { removed, refusal } = await removePrunedFiles(store, plan)

@@ -7,7 +7,8 @@ import { maxClockSkewMs } from '../read/timeline.js'
 import type { Store } from '../store/store.js'
 import { type Chain, lastSegment, readChain } from './chain.js'
 import { maxClockStepMs } from './clock-jumps.js'
-import { endTimeOf, type Segment } from './runs.js'
+import { segmentsOf } from './ranges.js'
+import { contactTimeOf, endTimeOf, type Segment } from './runs.js'
 
 /** An agent that reaches its cluster writes a sample within this time, even after a slow poll. */
 const sampleWaitMs = 2500
@@ -28,7 +29,7 @@ export async function isBeingWritten(deps: ActivityDeps): Promise<boolean> {
   const segment = lastSegment(deps.chain)
   if (segment === undefined) return false
   const waitMs = waitMsFor(segment)
-  const ageMs = Math.abs(deps.clock.wall() - endTimeOf(segment))
+  const ageMs = Math.abs(deps.clock.wall() - (contactTimeOf(segmentsOf(deps.chain.runs)) ?? 0))
   if (waitMs > maxWaitMs) return ageMs <= waitMs
   if (ageMs > waitMs + maxClockSkewMs) return false
   const latest = await awaitNextSample(deps)
@@ -81,7 +82,8 @@ export async function observePresent(deps: ActivityDeps): Promise<Present> {
   // The first sample may be the result of a slow poll, but the second was requested after it.
   for (let count = 0; count < 2; count++) {
     const latest = await awaitNextSample({ store, chain, clock })
-    chain = latest ?? chain
+    // An agent that cannot reach its cluster writes no sample, but may have recorded a jump.
+    chain = latest ?? (await readChain(store))
     if (latest === undefined || isCurrent(chain)) return presentAt(clock.wall())
   }
   const segment = lastSegment(chain)

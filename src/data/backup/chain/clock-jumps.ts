@@ -3,7 +3,7 @@
 // correspond to two states, and after it was set forward, the skipped times correspond to no state.
 import type { Segment } from './runs.js'
 
-/** A smaller step of the clock is ignored, because samples are only that precise. */
+/** A smaller step of the clock is not a jump, because samples are only that precise. */
 export const maxClockStepMs = 1000
 
 /**
@@ -30,10 +30,14 @@ export interface ClockJump {
  */
 export function findClockJumps(segments: readonly Segment[]): ClockJump[] {
   const jumps: ClockJump[] = []
-  for (const segment of segments) {
+  for (const [index, segment] of segments.entries()) {
     const { header, time } = segment
     const { history, sample, after, clockJumpMs } = header
-    const fromTime = clockJumpMs === undefined ? (sample?.time ?? time) : time - clockJumpMs
+    // A sample that the previous header has too may predate a jump that is already listed.
+    const previous = segments[index - 1]
+    const isRepeated = sample !== undefined && sample.time === previous?.header.sample?.time
+    const lastTime = (isRepeated ? previous : sample)?.time ?? time
+    const fromTime = clockJumpMs === undefined ? lastTime : time - clockJumpMs
     if (clockJumpMs !== undefined || fromTime - time > maxClockStepMs) {
       jumps.push({ history, revision: sample?.revision ?? after, fromTime, toTime: time })
     }

@@ -10,7 +10,7 @@
 
 import type { SnapshotInfo } from '../format/segment-header.js'
 import type { Inventory } from './inventory.js'
-import { endTimeOf, findLossBefore, type Loss, type Run, type Segment } from './runs.js'
+import { contactTimeOf, findLossBefore, type Loss, type Run, type Segment } from './runs.js'
 
 /** An inclusive range of revisions. */
 export interface RevisionRange {
@@ -160,7 +160,8 @@ function findRanges(
   const to = lastWrittenRevision(runs)
   const openEnd = last.lossAfter?.isOpenEnded ? last.lossAfter : undefined
   if (from <= to || openEnd !== undefined) {
-    const span = { from, to: openEnd ? undefined : to, fromTime, toTime: endTimeOf(last) }
+    const toTime = contactTimeOf(segments) ?? last.time
+    const span = { from, to: openEnd ? undefined : to, fromTime, toTime }
     // A lost segment may have had the header that names the snapshot.
     const lost = segments.findLast(
       ({ lossAfter, lastRevision }) => lossAfter && lastRevision >= from,
@@ -189,8 +190,7 @@ const toRange = (span: Omit<BackupRange, keyof Reason>, { state, cause }: Reason
 function mergeCoverages(coverages: readonly Coverage[]): RestorableRange[] {
   const merged: RestorableRange[] = []
   for (const { from, to, snapshot, segments } of coverages.toSorted((a, b) => a.from - b.from)) {
-    const last = segments.at(-1)
-    const end = { to, toTime: last === undefined ? snapshot.time : endTimeOf(last) }
+    const end = { to, toTime: contactTimeOf(segments) ?? snapshot.time }
     const previous = merged.at(-1)
     if (previous === undefined || from > previous.to + 1) {
       merged.push({ state: 'restorable', cause: undefined, from, fromTime: snapshot.time, ...end })

@@ -273,3 +273,16 @@ export const hasOwnSample = ({ scan, lastSample, header }: Segment): boolean =>
 /** Returns the last time at which the agent is known to have been writing the segment. */
 export const endTimeOf = (segment: Segment): number =>
   (hasOwnSample(segment) ? segment.lastSample?.time : undefined) ?? segment.time
+
+/** Returns whether the segment only records a jump of the clock, which needs no cluster. */
+export const isOnlyClockJump = (segment: Segment): boolean =>
+  segment.header.clockJumpMs !== undefined &&
+  segment.header.snapshot === undefined &&
+  segment.lastRevision === segment.header.after &&
+  !hasOwnSample(segment)
+
+/** Returns the last time at which the agent is known to have been in contact with its cluster. */
+export function contactTimeOf(segments: readonly Segment[]): number | undefined {
+  const segment = segments.findLast((one) => !isOnlyClockJump(one))
+  return segment === undefined ? segments[0]?.header.sample?.time : endTimeOf(segment)
+}

@@ -2,6 +2,7 @@
 import { type Chain, lastSegment } from '../chain/chain.js'
 import { findMixedBackups } from '../chain/mixed-backups.js'
 import { type BackupRange, formatRevisions, isRestorable, segmentsOf } from '../chain/ranges.js'
+import { endTimeOf } from '../chain/runs.js'
 import type { RevisionSample, SnapshotInfo } from '../format/segment-header.js'
 import type { Verification } from '../format/verification-record.js'
 import { maxClockSkewMs } from '../read/timeline.js'
@@ -11,7 +12,10 @@ export interface BackupStatus {
   readonly cluster: string
   /** The last revision in the backup. */
   readonly revision: number
-  /** The newest poll of the cluster that the backup has caught up with, if there is one. */
+  /**
+   * The newest poll of the cluster that the backup has caught up with, if there is one. Its time is
+   * corrected for later jumps back. A jump forward counts as lag, because it may be a suspension.
+   */
   readonly reachedSample: RevisionSample | undefined
   /** The number of revisions by which the cluster was ahead when it was last polled. */
   readonly lagRevisions: number
@@ -56,9 +60,16 @@ function findReachedSample({ histories }: Chain): RevisionSample | undefined {
   const segments = segmentsOf(histories.at(-1)?.runs ?? [])
   const lastRevision = segments.at(-1)?.lastRevision ?? 0
   const isReached = ({ revision }: RevisionSample): boolean => revision <= lastRevision
-  for (const { scan, header } of segments.toReversed()) {
-    const sample = [header.sample ?? [], scan?.samples ?? []].flat().findLast(isReached)
-    if (sample !== undefined) return sample
+  let shiftMs = 0
+  for (const [index, { scan, header }] of [...segments.entries()].reverse()) {
+    const own = scan?.samples.findLast(isReached)
+    if (own !== undefined) return { ...own, time: own.time + shiftMs }
+    shiftMs += Math.min(0, header.clockJumpMs ?? 0)
+    const { sample } = header
+    // If the previous header has the same sample, its jump is later than the sample too.
+    const isRepeated = sample?.time === segments[index - 1]?.header.sample?.time
+    if (sample && isReached(sample) && !isRepeated)
+      return { ...sample, time: sample.time + shiftMs }
   }
   return undefined
 }
@@ -71,8 +82,9 @@ function findFailure(chain: Chain, now: number): string | undefined {
   if (end === undefined) return 'nothing can be restored: no change log file can be read'
   const where = chain.histories.length > 1 ? 'in the newest history, ' : ''
   if (!isRestorable(end)) return `${where}${formatRevisions(end)} cannot be restored: ${end.cause}`
-  if (end.toTime - now <= maxClockSkewMs) return undefined
-  const time = new Date(end.toTime).toISOString()
+  const segment = lastSegment(chain)
+  if (segment === undefined || endTimeOf(segment) - now <= maxClockSkewMs) return undefined
+  const time = new Date(endTimeOf(segment)).toISOString()
   return `the newest time in the backup, ${time}, is in the future: a clock is wrong`
 }
 

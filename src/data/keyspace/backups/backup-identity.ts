@@ -27,7 +27,6 @@ import {
   restrictToHistory,
 } from '../../backup/chain/mixed-backups.js'
 import type { History } from '../../backup/chain/ranges.js'
-import { endTimeOf } from '../../backup/chain/runs.js'
 import { requestTimeoutMs } from '../../backup/cluster/cluster-queries.js'
 import {
   fetchClusterPosition,
@@ -93,8 +92,8 @@ const clusterIdOf = (history: History | undefined): string | undefined =>
   history && lastSegment(history)?.header.clusterId
 
 function describeOrigin(history: History): string {
-  const segment = lastSegment(history)
-  const end = segment === undefined ? '' : `, which ends at ${formatLocalTime(endTimeOf(segment))}`
+  const time = history.ranges.at(-1)?.toTime
+  const end = time === undefined ? '' : `, which ends at ${formatLocalTime(time)}`
   return `cluster ID ${clusterIdOf(history)}${end}`
 }
 

@@ -1,10 +1,12 @@
 // Tests the journal of a backup: when changes arrive in fragments, only complete revisions count as
 // written.
 
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { Journal } from '../../../../src/data/backup/agent/journal.js'
 import { readChain } from '../../../../src/data/backup/chain/chain.js'
+import { summarizeChain } from '../../../../src/data/backup/maintenance/status.js'
 import { BucketStore } from '../../../../src/data/backup/store/bucket-store.js'
+import { formatFileName } from '../../../../src/data/backup/store/file-names.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { silentLog } from '../../../../src/platform/log.js'
@@ -94,4 +96,84 @@ test('a snapshot that is discarded while a segment starts stays discarded', asyn
   await journal.resume(cluster, { isSameHistory: true, hasAllRevisions: true, verifiedRevision: 4 })
   await discarding
   expect(journal.position).toMatchObject({ snapshot: undefined, segment: 'discarded' })
+})
+
+describe('a jump of the clock without the cluster', () => {
+  const startTime = Date.parse('2026-12-23T14:00:00Z')
+  const cluster = { clusterId: 'c', revision: 4, appliedIndexOffset: 0 }
+
+  /** Writes a backup whose last sample is at `startTime`, and lets 40 seconds pass. */
+  async function startBackup() {
+    const files = new FakeFiles({ random: seededRandom(1) })
+    await files.makeDir('/backup')
+    const store = createFolderStore('/backup', files)
+    const time = { now: -1000, offsetMs: startTime }
+    const clock = { ...systemClock, now: () => time.now, wall: () => time.now + time.offsetMs }
+    const { signal } = new AbortController()
+    const open = () => Journal.open({ store, signal, clock, random: systemRandom, log: silentLog })
+    const journal = await open()
+    await journal.resume(cluster, { isSameHistory: false })
+    time.now = 0
+    await journal.writeSample({ sentAt: 0, revision: 4, compactRevision: -1 })
+    time.now = 40_000
+    const recordedJumps = async () =>
+      (await readChain(store)).clockJumps.map(({ fromTime, toTime }) => toTime - fromTime)
+    return { files, store, time, clock, journal, open, recordedJumps }
+  }
+
+  test.each([
+    [-30_000, 40_000],
+    [30_000, 70_000],
+  ])('of %i ms is recorded, and does not make the backup current', async (stepMs, lagMs) => {
+    const { store, time, clock, journal, recordedJumps } = await startBackup()
+    time.offsetMs += stepMs
+    await journal.recordClockJump()
+    expect(await recordedJumps()).toEqual([stepMs])
+    const [chain, now] = [await readChain(store), clock.wall()]
+    const status = summarizeChain(chain, { now, verification: undefined })
+    expect(status?.reachedSample?.time).toBe(now - lagMs)
+    expect(chain.histories[0]?.ranges.at(-1)?.toTime).toBe(startTime)
+  })
+
+  test('is recorded at exit, even if a revision is incomplete', async () => {
+    const { time, journal, recordedJumps } = await startBackup()
+    await journal.write({ changes: changesFrom(5, 'a=5'), isComplete: false })
+    time.offsetMs += 5000
+    await journal.recordClockJump()
+    expect(await recordedJumps()).toEqual([])
+    await journal.recordClockJump({ isFinal: true })
+    expect([await recordedJumps(), journal.position?.lastRevision]).toEqual([[5000], 4])
+  })
+
+  test('is listed once if it happened while no agent ran', async () => {
+    const { time, journal, open, recordedJumps } = await startBackup()
+    await journal.close()
+    time.offsetMs -= 100_000
+    for (let count = 0; count < 2; count++) {
+      const next = await open()
+      await next.resume(cluster, {
+        isSameHistory: true,
+        hasAllRevisions: true,
+        verifiedRevision: 4,
+      })
+      await next.close()
+    }
+    expect(await recordedJumps()).toEqual([-60_000])
+  })
+
+  test('is not recorded after a damaged end until the backup is resumed', async () => {
+    const { files, store, time, journal, open, recordedJumps } = await startBackup()
+    await journal.close()
+    // A copy of a segment under another name is damage.
+    const [{ name } = { name: '' }] = await store.list()
+    const file = await store.create(formatFileName(2, startTime, 'changes'))
+    await file.append([await files.readFile(`/backup/${name}`)])
+    await file.close()
+    const next = await open()
+    time.offsetMs += 5000
+    await next.recordClockJump()
+    expect(await recordedJumps()).toEqual([])
+    await next.resume(cluster, { isSameHistory: false })
+    expect(await recordedJumps()).toEqual([5000])
+  })
 })
