@@ -22,7 +22,7 @@ import { type RequestHandler, stallCode } from './stall-timeout.js'
 /** With backoffs of 0.1 s, 0.3 s and so on, the server has about 12 s to recover. */
 const attemptsMax = 6
 const retryBackoff = { minMs: 100, maxMs: Number.POSITIVE_INFINITY, factor: 3 }
-/** A larger change of the signing time is a correction, and not the imprecision of `Date` headers. */
+/** A larger change of the signing time is a correction, not the imprecision of `Date`. */
 const signingTimeNoiseMs = 60_000
 
 export class S3Requester {

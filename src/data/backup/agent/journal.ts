@@ -273,8 +273,8 @@ export class Journal {
   }
 
   /**
-   * Records a jump of the wall clock, if there was one. It needs no cluster, because the new segment
-   * only repeats the last sample. With `isFinal`, an incomplete revision is abandoned for it.
+   * Records a jump of the wall clock, if there was one. It needs no cluster, because the new
+   * segment only repeats the last sample. With `isFinal`, an incomplete revision is abandoned.
    */
   recordClockJump({ isFinal = false } = {}): Promise<void> {
     return this.#enqueue(async () => {
