@@ -28,7 +28,7 @@ export interface DeletedObject {
 }
 
 /** How long before a deletion others count as a part of it. Only a backup records times. */
-const relatedPeriod = '1h'
+const relatedPeriodMs = 3_600_000
 
 /** Returns whether an object is lost unless it is exported, even if its owner returns. */
 export const needsRestoring = ({ summary }: Pick<DeletedObject, 'summary'>): boolean =>
@@ -69,7 +69,7 @@ async function searchRelated(
   { source }: ExportScope,
   { directory, time, label }: RelatedQuery,
 ): Promise<DeletedKeys | undefined> {
-  const since = time && { time: relatedPeriod }
+  const since = time && { time: new Date(time.from - relatedPeriodMs).toISOString() }
   try {
     return await findDeletedKeys(source, {
       directory,
