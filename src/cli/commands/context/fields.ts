@@ -23,10 +23,13 @@ export const fieldsFromFlags = ({ explicitFlags, values }: ExplicitFlags): Conte
   collectFields((flag) => (explicitFlags.has(flag.name) ? values[flag.key] : undefined))
 
 /** A token soon expires, so it is saved only if there is no user who can log in. */
-export const fieldsFromEnv = (env: Environment): ContextFields =>
-  collectFields((flag) =>
-    flag.key === 'authJwtToken' && env.ETCDCTL_USER ? undefined : parseEnvVariable(flag, env),
+export function fieldsFromEnv(env: Environment): ContextFields {
+  const { ETCDCTL_USER: user, ETCDCTL_PASSWORD: password } = env
+  const canLogIn = user && (password || new UserArg(user).password)
+  return collectFields((flag) =>
+    flag.key === 'authJwtToken' && canLogIn ? undefined : parseEnvVariable(flag, env),
   )
+}
 
 function collectFields(getValue: (flag: GlobalFlag) => unknown): ContextFields {
   const fields: Record<string, string | readonly string[] | undefined> = {}
