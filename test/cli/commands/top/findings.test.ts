@@ -4,6 +4,7 @@ import { activityCoverage } from '../../../../src/cli/commands/top/coverage.js'
 import { activityFindings } from '../../../../src/cli/commands/top/findings.js'
 import { type Activity, sumActivities } from '../../../../src/cli/commands/top/monitor.js'
 import type { CommandContext } from '../../../../src/cli/framework/command.js'
+import { resolveSettings } from '../../../../src/cli/framework/flags/settings.js'
 import { assessCluster } from '../../../../src/connection/diagnosis/cluster-health.js'
 import { WriteCounter } from '../../../../src/data/keyspace/writes/write-counter.js'
 import { WriteTally } from '../../../../src/data/keyspace/writes/write-tally.js'
@@ -14,7 +15,8 @@ import { periodsOf } from '../../../connection/metrics/sample-metrics.js'
 import { change, grouping } from '../../../data/keyspace/writes/sample-changes.js'
 
 // The findings need only the clock, and the settings that a suggested command repeats.
-const settings = { all: [], options: { endpoints: ['a:1'], discoverySrv: '' } }
+const parsed = { explicitFlags: new Set(['endpoints']), values: { endpoints: ['a:1'] } }
+const settings = resolveSettings({ parsed, env: {} })
 const ctx = { clock: systemClock, settings, env: {} } as unknown as CommandContext
 
 /** Returns the writes of five seconds, which are counted one by one as in `top`. */
