@@ -8,7 +8,7 @@ import {
   notAMomentMessage,
   type SourceSpec,
 } from '../../../data/keyspace/sources/source-spec.js'
-import { isTimeSpec } from '../../../data/keyspace/sources/time-spec.js'
+import { isTimeSpec } from '../../../data/keyspace/sources/time-syntax.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
 import type { CommandContext } from '../command.js'
 import { contextBackupSpec } from './context-backup.js'

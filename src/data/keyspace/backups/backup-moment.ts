@@ -32,7 +32,8 @@ import {
   SourceError,
 } from '../sources/source.js'
 import type { MomentSuffix } from '../sources/source-spec.js'
-import { formatLocalTime, parseAgeMs } from '../sources/time-spec.js'
+import { formatLocalTime } from '../sources/time-spec.js'
+import { parseAgeMs } from '../sources/time-syntax.js'
 import {
   type BackupOwner,
   checkBackupOwner,

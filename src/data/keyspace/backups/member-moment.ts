@@ -9,7 +9,7 @@ import { revisionAtTime, timeOfRevision } from '../../backup/read/timeline.js'
 import { fileKindOf } from '../../backup/store/file-names.js'
 import { SourceError } from '../sources/source.js'
 import { formatMoment } from '../sources/source-spec.js'
-import { isRelativeTime } from '../sources/time-spec.js'
+import { isRelativeTime } from '../sources/time-syntax.js'
 import type { MomentSelection, MomentSpec } from './backup-moment.js'
 
 /**

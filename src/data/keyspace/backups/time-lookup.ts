@@ -11,7 +11,8 @@ import {
 } from '../../backup/read/relative-time.js'
 import { type Position, revisionAtTime, type TimeLookup } from '../../backup/read/timeline.js'
 import { type TimeRole, UnknownElapsedTimeError } from '../sources/source.js'
-import { formatLocalTime, parseAgeMs, parseTime } from '../sources/time-spec.js'
+import { formatLocalTime, parseTime } from '../sources/time-spec.js'
+import { parseAgeMs } from '../sources/time-syntax.js'
 
 export interface TimeQuery {
   /** The location of the backup, for messages. */

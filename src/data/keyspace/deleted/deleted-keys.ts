@@ -16,7 +16,8 @@ import {
   SourceError,
 } from '../sources/source.js'
 import type { MomentSuffix } from '../sources/source-spec.js'
-import { formatLocalTime, parseAgeMs, parseTime } from '../sources/time-spec.js'
+import { formatLocalTime, parseTime } from '../sources/time-spec.js'
+import { parseAgeMs } from '../sources/time-syntax.js'
 import { type DeletedKey, DeletionWindow, type WindowOptions } from './deletion-window.js'
 import { gapPeriod, type Period, recordedPeriod } from './periods.js'
 import { borrowState, searchAroundDamage } from './recorded-history.js'

@@ -15,7 +15,7 @@
 import { listWithoutUserInfo } from '../../../platform/user-info.js'
 import { isAwsWebUrl, parseS3Location } from '../../s3/location.js'
 import type { BackupOwner } from '../backups/backup-identity.js'
-import { isTimeSpec } from './time-spec.js'
+import { isTimeSpec } from './time-syntax.js'
 
 /** A point in a source's history. If `time` is set, the other fields are not. */
 export interface MomentSuffix {

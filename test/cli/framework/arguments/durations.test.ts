@@ -6,7 +6,7 @@ import {
   parseLongDurationMs,
   parseShortDurationMs,
 } from '../../../../src/cli/framework/arguments/flag-values.js'
-import { isTimeSpec, parseAgeMs } from '../../../../src/data/keyspace/sources/time-spec.js'
+import { isTimeSpec, parseAgeMs } from '../../../../src/data/keyspace/sources/time-syntax.js'
 import { toMilliseconds } from '../../../../src/protocol/etcd/duration.js'
 
 test.each([

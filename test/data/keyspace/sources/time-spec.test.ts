@@ -3,10 +3,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import {
   formatLocalTime,
   formatZonedTime,
-  isTimeSpec,
-  parseAgeMs,
   parseTime,
 } from '../../../../src/data/keyspace/sources/time-spec.js'
+import { isTimeSpec, parseAgeMs } from '../../../../src/data/keyspace/sources/time-syntax.js'
 
 const { TZ } = process.env
 beforeAll(() => {
