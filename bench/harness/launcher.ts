@@ -8,8 +8,7 @@ import { shellQuote } from '../../src/cli/framework/hints/shell-quote.js'
 import { runTimeoutMs } from './processes.js'
 
 /** The commands take turns, so that a change in the machine's speed affects all of them. */
-const rounds = 10
-const runsPerRound = 5
+const rounds = 59
 
 export interface LaunchOptions {
   readonly env: NodeJS.ProcessEnv
@@ -55,7 +54,7 @@ async function runHyperfine(
   const stdout = endsAtFirstOutput ? openPipeWithoutReader(output) : openSync(output, 'w')
   const args = [
     ...['--shell=none', '--style=none', '--output=inherit', '--ignore-failure'],
-    ...[`--runs=${runsPerRound}`, `--export-json=${report}`],
+    ...['--runs=1', `--export-json=${report}`],
     ...commands.map((argv) => argv.map((arg) => shellQuote(arg)).join(' ')),
   ]
   const child = spawn('hyperfine', args, {
