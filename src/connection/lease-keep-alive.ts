@@ -16,7 +16,7 @@ import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions, Calls } from './calls.js'
 import { ClockJumps, type ClockReading } from './clock-jumps.js'
 import type { KeepAliveOptions } from './connection.js'
-import { isTokenInvalid } from './errors.js'
+import { ContextError, isTokenInvalid } from './errors.js'
 import { LeaseExpiry } from './lease-expiry.js'
 import { toCallSignal } from './lease-signal.js'
 import { LinkedAbortController } from './linked-abort.js'
@@ -226,10 +226,13 @@ async function retryRenewal(
         return response
       }
     } catch (error) {
+      // The deadline can also pass before the request is sent.
+      const isTimedOut =
+        error instanceof RpcError
+          ? error.code === Status.deadlineExceeded
+          : error instanceof ContextError && error.code === 'deadlineExceeded'
+      if (isTimedOut) throw lastServerError ?? error
       if (!(error instanceof RpcError)) throw error
-      const isTimedOut = error.code === Status.deadlineExceeded && lastServerError !== undefined
-      if (isTimedOut) throw lastServerError
-      if (error.code === Status.deadlineExceeded) throw error
       if (!calls.isTokenRenewable(error) && !calls.recoverStream(error)) throw error
       if (etcdErrorCode(error.details) !== undefined) lastServerError = error
     }

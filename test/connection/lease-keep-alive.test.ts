@@ -7,7 +7,7 @@ import {
   LeaseKeepAliveResponse,
 } from '../../src/protocol/etcd/gen/rpc.js'
 import type { ServerStream } from '../../src/protocol/grpc/server/server.js'
-import type { ManualClock } from '../support/manual-clock.js'
+import { createManualClock, type ManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure, onManualClock } from './connecting.js'
 import { startFakeServer, status, untilAborted } from './fake-server.js'
 
@@ -221,6 +221,27 @@ test('with once, fails if the lease does not exist', async () => {
     for await (const _response of connection.keepAlive('5', { once: true })) break
   }
   expect((await failure(once())).message).toBe('etcdserver: requested lease not found')
+})
+
+test("with once, reports the server's error if the deadline passes just before a retry", async () => {
+  await using server = await startLeaseServer(() =>
+    Promise.reject(status(14, 'etcdserver: no leader')),
+  )
+  const manual = createManualClock()
+  let tickMs = 0
+  let tickedMs = 0
+  const now = (): number => {
+    tickedMs += tickMs
+    return manual.now() + tickedMs
+  }
+  await using connection = await connected(server.endpoint, {}, { clock: { ...manual, now } })
+  const renewals = connection.keepAlive('5', { once: true, deadlineMs: 510 })
+  const failed = failure(renewals[Symbol.asyncIterator]().next())
+  while (!manual.pending().includes(500)) await new Promise(setImmediate)
+  // The retry begins with 2 ms left, and each reading of the clock takes longer.
+  tickMs = 8
+  manual.advance(500)
+  expect((await failed).message).toBe('etcdserver: no leader')
 })
 
 test('an abort stops the renewals without an error', async () => {
