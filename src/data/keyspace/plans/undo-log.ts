@@ -16,6 +16,7 @@ import { isUtf8 } from 'node:buffer'
 import path from 'node:path'
 import type { KeyRange } from '../../../connection/key-range.js'
 import type { Files } from '../../../platform/files.js'
+import { withoutUserInfo } from '../../../platform/user-info.js'
 import { type Row, readJsonRows, rowBytes, rowLease } from '../export/export-file.js'
 import { compareToRange } from '../export/export-source.js'
 import type { RevisionSpan } from '../history/touched-keys.js'
@@ -61,6 +62,10 @@ interface StoredUndoTrailer {
 /** Normalizes an endpoint, so that different spellings of the same address compare equal. */
 const normalizeEndpoint = (endpoint: string): string =>
   endpoint.replace(/^https?:\/\//, '').replace(/^localhost(?=:|$)/, '127.0.0.1')
+
+/** Earlier versions stored an endpoint with its user info. */
+const normalizeStored = (endpoint: string): string =>
+  /^unixs?:/i.test(endpoint) ? endpoint : normalizeEndpoint(withoutUserInfo(`http://${endpoint}`))
 
 interface UndoFile {
   readonly name: string
@@ -189,7 +194,7 @@ export async function findUndoLog(
 ): Promise<RecordedChanges | undefined> {
   const isRequested = (revision: number): boolean =>
     revisions.some(({ first, last }) => first <= revision && revision <= last)
-  const clusterEndpoints = new Set<unknown>(cluster.endpoints.map(normalizeEndpoint))
+  const clusterEndpoints = new Set(cluster.endpoints.map(normalizeEndpoint))
   const coveredRevisions = new Set<number>()
   const selectedFiles: { name: string; revisions: ReadonlySet<number> }[] = []
   for (const { name, coverage } of await listUndoFiles(undoFolder)) {
@@ -202,7 +207,7 @@ export async function findUndoLog(
       for (const row of rows) {
         const { endpoints } = row.fields
         if (Array.isArray(endpoints))
-          hasSameEndpoint = endpoints.some((endpoint) => clusterEndpoints.has(endpoint))
+          hasSameEndpoint = endpoints.some((it) => clusterEndpoints.has(normalizeStored(`${it}`)))
         else fileRevisions.add(rowRevision(row))
       }
     }

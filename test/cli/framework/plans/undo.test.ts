@@ -2,7 +2,7 @@
 // context, and after the affected history has been compacted.
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, statSync } from 'node:fs'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
@@ -95,6 +95,23 @@ test.each([
   const args = shellArgs(undoCommandOf(done))
   expect(args.slice(3, -4)).toEqual(expected)
   expect((await tsctl([...args, '--yes'])).text).toContain('0 written, 2 deleted')
+})
+
+test('old values that an earlier version saved for a URL with a password are found', async () => {
+  const state = { XDG_STATE_HOME: `${folder}/earlier` }
+  await tsctl(seed)
+  const before = await allKeys('here')
+  const done = await tsctl(['del', 'app/', '--prefix'], state)
+  const [name = ''] = readdirSync(`${folder}/earlier/tsctl`)
+  const file = `${folder}/earlier/tsctl/${name}`
+  const text = await readFile(file, 'utf8')
+  expect(text).toContain('{"endpoints":["')
+  await writeFile(file, text.replace('{"endpoints":["', '$&root:p@w@'))
+  await tsctl(['compaction', '--keep', '0'])
+  expect(await tsctl([...shellArgs(undoCommandOf(done)), '--yes'], state)).toMatchObject({
+    code: 0,
+  })
+  expect(await allKeys('here')).toEqual(before)
 })
 
 test('saved old values are readable only by the owner and are deleted after a week', async () => {
