@@ -6,20 +6,7 @@ import {
   withoutUserInfo,
 } from '../../src/platform/user-info.js'
 
-const passwords = [
-  'pw',
-  'p@w',
-  'p/w',
-  '12/w',
-  '12@w',
-  'p#w',
-  'p?w',
-  'p:w',
-  'p"w',
-  'p w',
-  'p\nw',
-  '',
-]
+const passwords = ['pw', 'p@w', 'p/w', '12@w', 'p#w', 'p?w', 'p:w', 'p"w', 'p w', 'p\nw', '']
 
 test.each([
   ['http://', 'host:2379'],
@@ -62,9 +49,16 @@ test('a password in a list may contain commas', () => {
   }
 })
 
-test('a password may begin with digits and a comma', () => {
-  expect(listWithoutUserInfo('a:1,http://u:12,w@b:2')).toBe('a:1,http://b:2')
-})
+test.each([
+  ['http://a:12/w@b:2', 'http://a:12'],
+  ['http://u:pw@a:12?w@b:2', 'http://a:12'],
+  ['http://a:12,w@b:2', 'http://a:12,***:***@b:2'],
+])(
+  '%s keeps the host that a URL parser finds, and loses what may be a password',
+  (list, result) => {
+    expect(listWithoutUserInfo(list)).toBe(result)
+  },
+)
 
 test.each([
   'http://a:1 http://u:pw@b:2',
@@ -78,6 +72,9 @@ test.each([
   ['--to=http://u:p@w@a:1@42', ['u:p@w@']],
   ['[https:/u:pw@a:1,http//v:x/y@b:2]', ['u:pw@', 'v:x/y@']],
   ['s3://key:pw@bucket/a', ['key:pw@']],
+  ['grpc://u:pw@a:1@h1:5', ['u:pw@']],
+  ['s3://key:pw@bucket/a@14:05', ['key:pw@']],
+  ['http://u:pw@10.0.0.7:2379', ['u:pw@']],
   ['http://a:1@14:05', []],
   ['s3://bucket/a@14:05', []],
   ['mailto:a@b', []],

@@ -81,7 +81,7 @@ export const copyCommand = defineCommand({
     if (prefix === undefined || newPrefix === undefined || rest.length > 0) {
       throw new UsageError('copy needs the old prefix and the new one')
     }
-    if (newPrefix !== prefix && findUrlLogins(newPrefix).length > 0)
+    if (to === undefined && /^http/i.test(newPrefix) && findUrlLogins(newPrefix).length > 0)
       throw new UsageError('the new prefix is a URL with a password; give a cluster with --to')
     const separator = parseSeparator(separatorText)
     const source = { prefix: argToBytes(prefix), separator }

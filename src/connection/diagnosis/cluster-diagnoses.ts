@@ -49,7 +49,8 @@ export const clusterDiagnoses = {
       permanent(
         '{userSource} and {passwordSource} both give a password, so all of {userSource} was ' +
           "sent as the user's name",
-        'remove {passwordSource}, or give only the name in {userSource}',
+        'remove {passwordSource}, or give only the name in {userSource}; if the name does have ' +
+          'a colon, check the password',
       ),
     ),
     passwordLineBreak: variant(

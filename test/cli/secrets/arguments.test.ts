@@ -18,8 +18,11 @@ test.each([
   [['ls', '--from', url.replace('://', ':/')], 'http:/127.0.0.1:1'],
   [['get', 'a', '--context', `--user=root:${mark}`], 'no context --user=***'],
   [['get', 'a', '-w', `--password=${mark}`], '--password=***'],
+  [['copy', '/app', '--to', url.replace('http', 'grpc')], '"grpc://127.0.0.1:1"'],
+  [['copy', '/app', '--to', 's3://bucket/a@14:05'], 'cannot be written'],
+  [['get', 'a', '--debug', `--key=${btoa(keyText)}`], 'ETCDCTL_KEY=***'],
   [['copy', '/app', url], 'give a cluster with --to'],
-])('%j is refused without the password', async (args, expected) => {
+])('command %# is refused without its secret', async (args, expected) => {
   const { code, shown } = await run(args)
   expect([code > 0, shown]).toEqual([true, expect.stringContaining(expected)])
   expect(shown).not.toContain(mark)

@@ -30,7 +30,9 @@ export async function openDestination(
   spec?: SourceSpec | Location,
   overrides?: Partial<ConnectOptions>,
 ): Promise<Destination> {
-  const location = await resolveLocation(ctx, spec)
+  // A bucket is never a cluster, so it is not contacted.
+  const isBucket = spec?.kind === 'path' && /^s3:/i.test(spec.path)
+  const location = isBucket ? { ...spec, ctx } : await resolveLocation(ctx, spec)
   const moment = formatMoment(location)
   const rule = 'the destination must be the URL or the context of a cluster'
   if (moment !== undefined) throw new UsageError(`${rule}: the past (@${moment}) cannot be written`)
