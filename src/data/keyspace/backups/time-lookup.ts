@@ -2,7 +2,7 @@
 // accepts a time uses it. It also explains why the revision at a time is not known.
 import type { ActivityDeps } from '../../backup/chain/activity.js'
 import type { Chain } from '../../backup/chain/chain.js'
-import { type History, isRestorable } from '../../backup/chain/ranges.js'
+import { type History, isRestorable, segmentsOf } from '../../backup/chain/ranges.js'
 import {
   isSamePosition,
   type ResolvedTime,
@@ -77,6 +77,23 @@ function toUnknownElapsedTimeError(
   const start = unknown.earliest === undefined ? ', and the backup may begin after that time' : ''
   const message = `${problem}: ${causeDescriptions[cause]}${start}; ${advice}`
   return new UnknownElapsedTimeError(message, { time: text, role, choices })
+}
+
+/** Returns the revision that the cluster had when the backup began to record a history. */
+export const startRevisionOf = ({ runs }: History): number => segmentsOf(runs)[0]?.header.after ?? 0
+
+/** Returns the refusal of a --since before `history`, which offers the start of that history. */
+export function toEarlierHistoryError({
+  path,
+  text,
+  history,
+}: TimeQuery & { readonly history: History }): UnknownElapsedTimeError {
+  const name = String(startRevisionOf(history) + 1)
+  const message =
+    `${path} cannot tell which changes were made since ${text}, because history ` +
+    `${history.number} began later; use a revision instead, such as ${name}, with which it begins`
+  const choices = [{ name, description: `the first revision of history ${history.number}` }]
+  return new UnknownElapsedTimeError(message, { time: text, role: 'since', choices })
 }
 
 /** Returns the first restorable state that has a time. A snapshot also contains older revisions. */

@@ -1,16 +1,25 @@
 // This module presents the restorable ranges of one history of a backup as a `RecordedHistory`.
 
 import { basename } from 'node:path'
+import { prefixRange } from '../../../connection/key-range.js'
 import type { Clock } from '../../../platform/clock.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { type Chain, finishedFiles, verifyFiles } from '../../backup/chain/chain.js'
-import { type Coverage, type History, segmentsOf } from '../../backup/chain/ranges.js'
+import type { Coverage, History } from '../../backup/chain/ranges.js'
 import { readKeyHistory, selectExtending } from '../../backup/read/key-history.js'
 import { momentAt, momentFrom, openMomentRecords } from '../../backup/read/moment.js'
+import type { Position } from '../../backup/read/timeline.js'
 import { isUnreadableError, type Store } from '../../backup/store/store.js'
 import { SnapshotError } from '../../snapshot/errors.js'
 import { describeEarlierHistory } from '../backups/backup-moment.js'
-import { describeMissingTime, lookUpTime } from '../backups/time-lookup.js'
+import {
+  describeMissingTime,
+  historyNumberOf,
+  lookUpTime,
+  startRevisionOf,
+  toEarlierHistoryError,
+} from '../backups/time-lookup.js'
+import { mergeByKey } from '../plans/compare.js'
 import { RecordsSource, toInterval } from '../sources/snapshot-source.js'
 import {
   type RecordedHistory,
@@ -120,25 +129,26 @@ async function readLeaseTtls(store: Store, coverage: Coverage, to: number) {
  * because they can be of any age.
  */
 async function findRevisionAt(
-  { path, store, chain, history }: BackupHistoryRef,
+  backup: BackupHistoryRef,
   { text, clock }: { text: string; clock: Clock },
 ): Promise<RevisionAtTime> {
+  const { path, store, chain, history } = backup
   const query = { path, text, role: 'since', history } as const
   const result = await lookUpTime({ store, chain, clock }, query)
   const { lookup, time } = result
   const problem = describeMissingTime({ path, chain }, result)
   if (lookup.kind === 'ambiguous') throw new SourceError(problem)
   if (lookup.kind === 'tooEarly') {
-    const revision = segmentsOf(history.runs)[0]?.header.after ?? 0
+    const revision = startRevisionOf(history)
     return { revision, time, warning: `${problem}; earlier changes are left out` }
   }
   const position =
     lookup.kind === 'found' ? lookup : lookup.kind === 'tooLate' ? lookup.last : lookup.before
-  const { number = 0 } = chain.histories.find(({ id }) => id === position.history) ?? {}
-  if (number !== history.number) {
-    return { revision: number < history.number ? 0 : history.highestRevision, time }
-  }
-  const { revision } = position
+  const number = historyNumberOf(chain, position)
+  if (number > history.number) return { revision: history.highestRevision, time }
+  const revision =
+    number < history.number ? await findInheritedRevision(backup, position) : position.revision
+  if (revision === undefined) throw toEarlierHistoryError(query)
   if (lookup.kind === 'found') return { revision, time }
   const consequence = `all deletions after revision ${revision} are included`
   return {
@@ -146,4 +156,36 @@ async function findRevisionAt(
     time,
     warning: `${problem}; ${consequence}`,
   }
+}
+
+/**
+ * Returns the last revision of the selected history that was written up to `earlier`, a position in
+ * an earlier history. A backup does not record from what a cluster was restored, so the result is
+ * undefined unless both histories have the same state after `earlier`, or at the restore.
+ */
+async function findInheritedRevision(
+  { path, store, chain, history }: BackupHistoryRef,
+  earlier: Position,
+): Promise<number | undefined> {
+  const start = startRevisionOf(history)
+  const oldest = history.ranges[0]?.from ?? start
+  // Without changes from before its start, the whole history is later than `earlier`.
+  if (oldest >= start) return start
+  const revision = Math.min(Math.max(earlier.revision + 1, oldest), start)
+  const earlierMoment = momentAt(chain, { history: earlier.history, revision })
+  const laterMoment = momentAt(chain, { history: history.id, revision })
+  if (earlierMoment === undefined || laterMoment === undefined) return undefined
+  await using older = await openMomentRecords(store, earlierMoment)
+  await using newer = await openMomentRecords(store, laterMoment)
+  const range = prefixRange(Buffer.alloc(0))
+  const readKeys = (records: typeof older) =>
+    new RecordsSource(path, records, revision).keyValues(range, { detail: 'values' })
+  for await (const entries of mergeByKey(readKeys(older), readKeys(newer))) {
+    const isSame = entries.every(
+      ({ before, after }) =>
+        before && before.modRevision === after?.modRevision && before.value.equals(after.value),
+    )
+    if (!isSame) return undefined
+  }
+  return Math.min(earlier.revision, start)
 }

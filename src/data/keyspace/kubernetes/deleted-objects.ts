@@ -15,7 +15,7 @@ import {
 import { type ObjectSummary, summarizeObject } from '../../kubernetes/manifest/selection.js'
 import { tryParseObject } from '../../kubernetes/stored-object.js'
 import { type DeletedKeys, type Deletion, findDeletedKeys } from '../deleted/deleted-keys.js'
-import { type KeyDirectory, SourceError } from '../sources/source.js'
+import { type KeyDirectory, SourceError, UnknownElapsedTimeError } from '../sources/source.js'
 import { createKeyListReader, type ExtraObjects } from './object-reader.js'
 import { type ExportNotices, type ExportScope, possibleRoots } from './scope.js'
 
@@ -66,18 +66,22 @@ interface RelatedQuery {
 /** The search only adds to an export, so a failure is a warning. */
 async function searchRelated(
   notices: ExportNotices,
-  { source }: ExportScope,
+  scope: ExportScope,
   { directory, time, label }: RelatedQuery,
 ): Promise<DeletedKeys | undefined> {
   const since = time && { time: new Date(time.from - relatedPeriodMs).toISOString() }
   try {
-    return await findDeletedKeys(source, {
+    return await findDeletedKeys(scope.source, {
       directory,
       since,
       now: time?.from ?? 0,
       withValues: true,
     })
   } catch (error) {
+    // The period began before a restore, so any deletion in this history may be a part of it.
+    if (error instanceof UnknownElapsedTimeError) {
+      return searchRelated(notices, scope, { directory, time: undefined, label })
+    }
     if (!(error instanceof SourceError || isEtcdError(error, 'permissionDenied'))) throw error
     notices.warning(
       `the export may lack ${label}, because the search failed: ${errorMessage(error)}`,

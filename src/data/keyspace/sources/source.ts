@@ -276,7 +276,7 @@ export class AmbiguousSourceError extends OperatingError {
 /** Where a time was given: as the moment of a source, or as the flag of that name. */
 export type TimeRole = 'source' | 'since' | 'until'
 
-/** The revision at the relative `time` is not known. Each of the `choices` can replace `time`. */
+/** The revision at `time` is not known. Each of the `choices` can replace `time`. */
 export class UnknownElapsedTimeError extends SourceError {
   readonly time: string
   readonly role: TimeRole

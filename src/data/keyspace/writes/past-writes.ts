@@ -11,7 +11,7 @@ import {
   readMomentTime,
   withMoment,
 } from '../backups/backup-moment.js'
-import { describeMissingTime, lookUpTime } from '../backups/time-lookup.js'
+import { describeMissingTime, historyNumberOf, lookUpTime } from '../backups/time-lookup.js'
 import { readBackupHistory } from '../deleted/backup-history.js'
 import { directoryRanges } from '../key-directory.js'
 import { futureRevisionMessage, SourceError } from '../sources/source.js'
@@ -132,8 +132,8 @@ async function findStart(backup: Backup, since: MomentSuffix | undefined): Promi
   const beginning = beginningOf(backup.history)
   if (since?.time !== undefined) {
     const start = await findTime(backup, since.time, 'since')
-    const isInHistory = start.history === beginning.history || start.time > beginning.time
-    return isInHistory ? start : withRestoreNotice(beginning)
+    const isEarlier = historyNumberOf(backup.chain, start) < backup.history.number
+    return isEarlier ? withRestoreNotice(beginning) : start
   }
   if (since === undefined && backup.chain.histories[0]?.id !== beginning.history) {
     return withRestoreNotice(beginning)

@@ -77,6 +77,21 @@ test.each([
   expect((await exportManifest('-n', name, '--deleted', '--from', dir)).stderr).toMatch(warning)
 })
 
+test('a deletion shortly before a restore of the cluster counts', async () => {
+  const dir = await mkdtemp(path.join(tmpdir(), 'related-'))
+  onTestFinished(() => rm(dir, { recursive: true }))
+  const start = Date.UTC(2026, 0, 2)
+  await put('namespaces/restored', 'v1 Namespace')
+  await put('configmaps/restored/early', 'v1 ConfigMap')
+  await (await startSyntheticBackup(dir, endpoint(), 'first')).follow(() => start)
+  await remove('configmaps/restored/early')
+  const backup = await startSyntheticBackup(dir, endpoint(), 'second')
+  await remove('namespaces/restored')
+  await backup.follow(() => start + 70 * 60_000)
+  const { stderr } = await exportManifest('-n', 'restored', '--deleted', '--from', dir)
+  expect(stderr).toMatch(/lacks 1 object .*\(ConfigMap early\)/)
+})
+
 test('objects that were deleted before their definition are named too', async () => {
   const definition = 'apiextensions.k8s.io/customresourcedefinitions/databases.example.com'
   const type = 'apiextensions.k8s.io/v1 CustomResourceDefinition'

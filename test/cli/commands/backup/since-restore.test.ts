@@ -1,0 +1,104 @@
+// Tests --since with a time before the restore of a cluster.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { ChainWriter } from '../../../../src/data/backup/agent/chain-writer.js'
+import { readChain } from '../../../../src/data/backup/chain/chain.js'
+import { createFolderStore } from '../../../../src/data/backup/store/store.js'
+import { systemClock } from '../../../../src/platform/clock.js'
+import { systemFiles } from '../../../../src/platform/files.js'
+import { addSnapshot, changesFrom } from '../../../data/backup/changes.js'
+import { run } from '../../framework/run.js'
+
+let folder: string
+let now: number
+
+beforeEach(async () => {
+  folder = await mkdtemp(path.join(tmpdir(), 'since-restore-'))
+  now = Date.parse('2026-12-23T14:00:00Z')
+})
+
+afterEach(() => rm(folder, { recursive: true }))
+
+const puts = ['/a=1', '/b=1', '/c=1', '/d=1']
+
+/**
+ * The first history deletes /a, /b and /c, at revisions 6 to 8, 45, 35 and 25 s before the end. The
+ * second one begins 20 s before the end with the changes `restored`, and then deletes /d.
+ */
+async function writeBackup(restored: string[], { pauseMs = 0, stepMs = 0 } = {}): Promise<void> {
+  const store = createFolderStore(folder, systemFiles)
+  const writer = new ChainWriter(store, await readChain(store), () => now)
+  async function writeHistory(historyNumber: number, initial: string[], changes: string[]) {
+    const texts = Object.fromEntries(initial.map((text, index) => [index + 2, text]))
+    const snapshot = { ...(await addSnapshot(writer, texts)), time: now }
+    const header = { history: `id${historyNumber}`, historyNumber, clusterId: '1' }
+    let sample = { time: now, revision: snapshot.revision, compactRevision: -1 }
+    await writer.startSegment({ ...header, after: sample.revision, snapshot, sample })
+    for (let second = 1; second <= 10 * changes.length; second++) {
+      now += 1000
+      let { revision } = sample
+      if (second % 10 === 5) {
+        const text = changes[(second - 5) / 10] ?? ''
+        await writer.append(changesFrom(++revision, text), { isComplete: true })
+      }
+      sample = { ...sample, time: now, revision }
+      await writer.appendSample(sample)
+    }
+    if (historyNumber > 1 || stepMs === 0) return
+    now += stepMs
+    await writer.startSegment({ ...header, after: sample.revision, sample, clockJumpMs: stepMs })
+  }
+  await writeHistory(1, puts, ['/a', '/b', '/c'])
+  now += pauseMs
+  await writeHistory(2, restored, ['/d', '/e=1'])
+  await writer.close()
+}
+
+/** Runs a command line on the backup, for which `B` stands. The wall clock stands still. */
+async function cli(line: string) {
+  const args = line.split(' ').map((arg) => (arg === 'B' ? folder : arg))
+  const { code, stdout, stderr } = await run(args, { clock: { ...systemClock, wall: () => now } })
+  return { code, stdout: String(stdout), stderr: String(stderr).replaceAll(folder, 'B') }
+}
+
+const findDeleted = 'find / --deleted --from B --since'
+const history = 'history / --from B --since'
+const suggestionsIn = (stderr: string): string[] =>
+  stderr.match(/(?<=^ {2}tsctl --endpoints \S+ ).*/gm) ?? []
+
+test.each([
+  ['before the snapshot', [...puts, '/a', '/b'], '40s', 7, '/b\n/d\n'],
+  [
+    'before the snapshot and an unrecorded write',
+    [...puts, '/a', '/b', '/x=1'],
+    '40s',
+    7,
+    '/b\n/d\n',
+  ],
+  ['after the snapshot', [...puts, '/a'], '22s', 7, '/d\n'],
+])('a time %s selects the later changes', async (_, restored, age, revision, keys) => {
+  await writeBackup(restored)
+  expect((await cli(`${findDeleted} ${age}`)).stdout).toBe(keys)
+  const { stdout } = await cli(`${history} ${revision}`)
+  expect(await cli(`${history} ${age}`)).toMatchObject({ code: 0, stdout })
+})
+
+test('a time is refused if the cluster was restored from other data', async () => {
+  await writeBackup(['/a=1', '/b=1', '/c=2', '/d=1', '/a', '/b'])
+  for (const line of [findDeleted, history]) {
+    const { code, stdout, stderr } = await cli(`${line} 40s`)
+    expect([code === 0, stdout]).toEqual([false, ''])
+    expect(stderr).toContain('use a revision instead, such as 8, with which it begins')
+    expect(suggestionsIn(stderr)).toEqual([`${line} 8`])
+  }
+  expect((await cli(`${findDeleted} 8`)).stdout).toBe('/d\n')
+})
+
+test('top begins at the restore, even if the clock was set back before it', async () => {
+  await writeBackup([...puts, '/a'], { pauseMs: -3_600_000 })
+  const { stdout } = await cli('top --from B -w json --since 2026-12-23T14:00:10Z')
+  expect(stdout).toContain('restored or replaced; only the writes since')
+  expect(stdout).toMatch(/"seconds": ?20\b/)
+})
