@@ -3,7 +3,8 @@
 // restarted or cut off from its cluster, and some readers have a clock of their own. Even seeds use
 // a folder, and odd ones a bucket.
 //
-// A step while no agent runs can be detected only if the times go backward, so no other is made.
+// A step while no agent runs can be detected only if the times go backward or the next agent sees
+// its correction, so no other is made.
 import assert from 'node:assert'
 import { runBackupAgent } from '../../../src/data/backup/agent/backup-agent.js'
 import { readChain } from '../../../src/data/backup/chain/chain.js'
@@ -62,6 +63,8 @@ class RelativeTimeSimulation {
   #suspendedMs = 0
   /** The true time until which the elapsed time may be unknown. */
   #unknownUntil = Number.NEGATIVE_INFINITY
+  /** The true time by which the agent had last been restarted. */
+  #restartedAt = Number.NEGATIVE_INFINITY
   /** The true times at which the backup may have no samples. */
   readonly #outages = [{ from: Number.NEGATIVE_INFINITY, to: Number.POSITIVE_INFINITY }]
   /** A true time at which each file did not exist yet, by its name. */
@@ -125,6 +128,23 @@ class RelativeTimeSimulation {
       await this.#startAgent()
       this.#unknownUntil = this.#machine.time.now
     },
+    restartOnWrongClock: async () => {
+      const { time, random } = this.#machine
+      const errorMs = (random(3) === 0 ? -1 : 1) * this.#randomStepMs()
+      await this.#stopAgent()
+      this.#step(errorMs)
+      this.#isClusterReachable = random(2) === 0
+      for (let count = random(2); count > 0; count--) {
+        await this.#startAgent()
+        await this.#stopAgent()
+      }
+      await this.#startAgent()
+      this.#step(-errorMs)
+      if (errorMs < 0) this.#unknownUntil = time.now + recordingMs
+      this.#isClusterReachable = true
+      await this.#advance(startupMs)
+      this.#endOutages()
+    },
     clusterOutage: async () => {
       const { time, random } = this.#machine
       const startedAt = time.now
@@ -162,6 +182,7 @@ class RelativeTimeSimulation {
 
   #step(stepMs: number): void {
     this.#wallOffsetMs += stepMs
+    if (stepMs < 0) this.#unknownUntil = Math.max(this.#unknownUntil, this.#restartedAt)
     this.#log(`the clock steps by ${stepMs} ms`)
   }
 
@@ -192,6 +213,7 @@ class RelativeTimeSimulation {
         this.#failure ??= error
       })
     this.#agent = process
+    if (time.now > 0) this.#restartedAt = time.now
     await this.#advance(startupMs)
     if (this.#isClusterReachable) this.#endOutages()
   }

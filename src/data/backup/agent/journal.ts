@@ -110,6 +110,7 @@ export class Journal {
   #jumpMs = 0
   /** Whether the backup had problems when it was opened, and has not been resumed since. */
   #hasUncheckedDamage: boolean
+  #hasStartedSegment = false
 
   static async open(deps: JournalDeps): Promise<Journal> {
     const { store } = deps
@@ -343,6 +344,7 @@ export class Journal {
       ...(isAfterDamage && { isAfterDamage }),
       ...(snapshot && { snapshot }),
       ...(clockJumpMs !== 0 && { clockJumpMs }),
+      ...(this.#hasStartedSegment && { isSameAgent: true }),
       ...(uploadIntervalMs !== undefined && { uploadIntervalMs }),
     }
     const previous = await this.#retryWhileFull(() => this.#writer.startSegment(header))
@@ -352,6 +354,7 @@ export class Journal {
     if (snapshot !== undefined) this.unindexedFiles.push(toFinishedFile(snapshot))
     this.#jumpMs = 0
     this.#hasUncheckedDamage = false
+    this.#hasStartedSegment = true
     this.#position = {
       ...position,
       ...(snapshot && { snapshot, changedBytes: 0 }),

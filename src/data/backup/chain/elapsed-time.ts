@@ -7,6 +7,9 @@
 //     a recorded jump back        the difference without the jump
 //     a recorded jump forward     with or without the jump: the machine may have been suspended
 //     an earlier time             unknown: the clock was set back while no agent observed it
+//
+// A jump after a restart may correct a clock that was wrong at that restart. A jump back therefore
+// makes the pause of the restart inexact. A jump forward is inexact by the same amount already.
 import type { RevisionSample } from '../format/segment-header.js'
 import { findBackwardSamples, maxClockStepMs, maxTrustedPauseMs } from './clock-jumps.js'
 import { endTimeOf, hasOwnSample, type Segment } from './runs.js'
@@ -17,22 +20,40 @@ export interface Pause {
   readonly segment: Segment
   /** The difference between the times on the clock. It is negative if they go backward. */
   readonly shownMs: number
+  /** How much of the pause may be the error of a fast clock that was set back later. */
+  readonly correctionMs: number
   /** The bounds of the elapsed time. `maxMs` may be infinite. */
   readonly minMs: number
   readonly maxMs: number
 }
 
+/** A pause up to this length is only the time between two samples. */
+const maxSamplePauseMs = 2 * maxClockStepMs
+
 /** Returns the pause after each segment. `now` is the present on the agent's clock. */
-export const measurePauses = (segments: readonly Segment[], now: number): Pause[] =>
-  segments.map((segment, index) => {
+export function measurePauses(segments: readonly Segment[], now: number): Pause[] {
+  const pauses: Pause[] = []
+  // The jumps back are deducted from the newest restarts before them, which gives the shortest
+  // possible time from any point to the present.
+  let setBackMs = 0
+  for (const [index, segment] of [...segments.entries()].reverse()) {
     const next = segments[index + 1]
     const jumpMs = next?.header.clockJumpMs ?? 0
     const shownMs = (next?.time ?? now) - endTimeOf(segment)
-    const minMs = shownMs - jumpMs
-    return minMs < -maxClockStepMs || hasBackwardTimes(segment)
-      ? { segment, shownMs, minMs: Math.max(0, minMs), maxMs: Number.POSITIVE_INFINITY }
-      : { segment, shownMs, minMs, maxMs: Math.max(minMs, shownMs) }
-  })
+    const lengthMs = shownMs - jumpMs
+    setBackMs += Math.max(0, -jumpMs)
+    const mayBeRestart = !next?.header.isSameAgent && lengthMs > maxSamplePauseMs
+    const correctionMs = mayBeRestart ? Math.min(setBackMs, lengthMs) : 0
+    setBackMs -= correctionMs
+    const minMs = lengthMs - correctionMs
+    const bounds =
+      lengthMs < -maxClockStepMs || hasBackwardTimes(segment)
+        ? { minMs: Math.max(0, minMs), maxMs: Number.POSITIVE_INFINITY }
+        : { minMs, maxMs: Math.max(lengthMs, shownMs) }
+    pauses.push({ segment, shownMs, correctionMs, ...bounds })
+  }
+  return pauses.reverse()
+}
 
 /** Early tsctl releases did not start a new segment when the clock was set back. */
 const hasBackwardTimes = (segment: Segment): boolean =>

@@ -43,6 +43,11 @@ export interface SegmentHeader {
    * was set back.
    */
   readonly clockJumpMs?: number
+  /**
+   * Set if the agent has been running since the previous segment, and so has seen every jump of its
+   * clock. Early tsctl releases did not record it.
+   */
+  readonly isSameAgent?: boolean
   /** The agent's interval between uploads, if it writes to a bucket. */
   readonly uploadIntervalMs?: number
   /**
@@ -142,6 +147,7 @@ interface StoredSegmentHeader {
   readonly file?: string | undefined
   readonly verifiedRevision?: number | undefined
   readonly isAfterDamage?: boolean | undefined
+  readonly isSameAgent?: boolean | undefined
 }
 
 /** Persisted format: the field `heard` of StoredSegmentHeader. */
@@ -217,6 +223,7 @@ function toStored(header: SegmentHeader): StoredSegmentHeader {
     file: header.file,
     verifiedRevision: header.verifiedRevision,
     isAfterDamage: header.isAfterDamage,
+    isSameAgent: header.isSameAgent,
   }
 }
 
@@ -263,6 +270,7 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
   if (stored.file !== undefined) header.file = stored.file
   if (stored.verifiedRevision !== undefined) header.verifiedRevision = stored.verifiedRevision
   if (stored.isAfterDamage !== undefined) header.isAfterDamage = stored.isAfterDamage
+  if (stored.isSameAgent !== undefined) header.isSameAgent = stored.isSameAgent
   return header
 }
 

@@ -20,7 +20,7 @@ export interface ResolvedTime {
 
 /** The revision depends on the length of a pause, which is not known. */
 export interface UnknownElapsedTime {
-  readonly cause: 'jumpOrSuspension' | 'unrecordedJump' | 'futureEnd'
+  readonly cause: 'jumpOrSuspension' | 'jumpAfterRestart' | 'unrecordedJump' | 'futureEnd'
   /** The bounds of the revision. `earliest` is undefined if the backup may begin too late. */
   readonly earliest: Position | undefined
   readonly latest: Position | undefined
@@ -95,6 +95,7 @@ function findInexactPause(pauses: readonly Pause[], time: number): Pause | undef
 }
 
 function causeOf(pause: Pause, pauses: readonly Pause[]): UnknownElapsedTime['cause'] {
+  if (pause.correctionMs > 0) return 'jumpAfterRestart'
   if (Number.isFinite(pause.maxMs)) return 'jumpOrSuspension'
   return pause === pauses.at(-1) && pause.shownMs < 0 ? 'futureEnd' : 'unrecordedJump'
 }

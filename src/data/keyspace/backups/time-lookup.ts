@@ -40,6 +40,7 @@ export async function lookUpTime(backup: ActivityDeps, query: TimeQuery): Promis
 
 const causeDescriptions = {
   jumpOrSuspension: "the backup agent's clock was set forward, or its machine was suspended",
+  jumpAfterRestart: "the backup agent's clock was set back, and may have been wrong at a restart",
   unrecordedJump: "the backup agent's clock was set back while the agent was not running",
   futureEnd: "the backup ends in the future, so this machine's clock or the agent's was wrong",
 } as const

@@ -4,6 +4,8 @@
 import { describe, expect, test } from 'vitest'
 import { Journal } from '../../../../src/data/backup/agent/journal.js'
 import { readChain } from '../../../../src/data/backup/chain/chain.js'
+import { measurePauses } from '../../../../src/data/backup/chain/elapsed-time.js'
+import { segmentsOf } from '../../../../src/data/backup/chain/ranges.js'
 import { summarizeChain } from '../../../../src/data/backup/maintenance/status.js'
 import { BucketStore } from '../../../../src/data/backup/store/bucket-store.js'
 import { formatFileName } from '../../../../src/data/backup/store/file-names.js'
@@ -133,6 +135,19 @@ describe('a jump of the clock without the cluster', () => {
     const status = summarizeChain(chain, { now, verification: undefined })
     expect(status?.reachedSample?.time).toBe(now - lagMs)
     expect(chain.histories[0]?.ranges.at(-1)?.toTime).toBe(startTime)
+  })
+
+  test.each([
+    { restarts: 0, bounds: [[55_000, 55_000]] },
+    { restarts: 1, bounds: [[40_000, 55_000]] },
+  ])('back may correct the pause of $restarts restarts', async ({ restarts, bounds }) => {
+    const { store, time, clock, journal, open } = await startBackup()
+    time.now += 15_000
+    const running = restarts === 0 ? journal : await journal.close().then(open)
+    time.offsetMs -= 15_000
+    await running.recordClockJump()
+    const pauses = measurePauses(segmentsOf((await readChain(store)).runs), clock.wall())
+    expect(pauses.slice(0, -1).map(({ minMs, maxMs }) => [minMs, maxMs])).toEqual(bounds)
   })
 
   test('is recorded at exit, even if a revision is incomplete', async () => {
