@@ -7,6 +7,7 @@
 // its correction, so no other is made.
 import assert from 'node:assert'
 import { runBackupAgent } from '../../../src/data/backup/agent/backup-agent.js'
+import { JumpDetector } from '../../../src/data/backup/agent/jump-detector.js'
 import { readChain } from '../../../src/data/backup/chain/chain.js'
 import { findExpiredSnapshots } from '../../../src/data/backup/maintenance/retention.js'
 import { summarizeChain } from '../../../src/data/backup/maintenance/status.js'
@@ -128,6 +129,13 @@ class RelativeTimeSimulation {
       await this.#startAgent()
       this.#unknownUntil = this.#machine.time.now
     },
+    stepDuringTakeover: async () => {
+      const { time, random } = this.#machine
+      await this.#stopAgent()
+      time.after(1000, () => this.#step((random(2) === 0 ? -1 : 1) * this.#randomStepMs()))
+      await this.#startAgent()
+      this.#unknownUntil = time.now
+    },
     restartOnWrongClock: async () => {
       const { time, random } = this.#machine
       const errorMs = (random(3) === 0 ? -1 : 1) * this.#randomStepMs()
@@ -194,11 +202,13 @@ class RelativeTimeSimulation {
     this.#abortController = new AbortController()
     const deps = { clock, log, signal: this.#abortController.signal }
     const access = this.#storage.access(process)
+    const jumpDetector = new JumpDetector(clock)
     lockStore(this.#storage.path, access, { ...deps, intervalMs: 200 })
       .then(({ store }) =>
         runBackupAgent({
           ...deps,
           store,
+          jumpDetector,
           connection: connectToModel(
             this.#cluster,
             process,

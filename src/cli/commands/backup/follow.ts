@@ -4,6 +4,7 @@
 import type { Server } from 'node:http'
 import { pause } from '../../../connection/retry.js'
 import { runBackupAgent } from '../../../data/backup/agent/backup-agent.js'
+import { JumpDetector } from '../../../data/backup/agent/jump-detector.js'
 import type { BackupMonitor } from '../../../data/backup/agent/monitor.js'
 import { lockStore } from '../../../data/backup/store/lock.js'
 import { openStore } from '../../../data/backup/store/open-store.js'
@@ -83,10 +84,12 @@ export const followCommand = defineCommand({
     ctx.catchInterrupts()
     await runWithLog(ctx, { name: 'backup agent', config: options.log }, async (log) => {
       const { signal } = ctx
+      // The clock may jump while the agent waits to open the backup.
+      const jumpDetector = new JumpDetector(ctx.clock)
       // A running agent retries by itself. This loop covers the requests that open the backup.
       while (!signal.aborted) {
         try {
-          return await follow(ctx, options, log)
+          return await follow(ctx, options, { log, jumpDetector })
         } catch (error) {
           if (signal.aborted || !isOutage(error)) throw error
           log.warn('failed to open the backup; retrying', { error: error.message })
@@ -97,7 +100,11 @@ export const followCommand = defineCommand({
   },
 })
 
-async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Promise<void> {
+async function follow(
+  ctx: CommandContext,
+  options: FollowOptions,
+  { log, jumpDetector }: { log: Log; jumpDetector: JumpDetector },
+): Promise<void> {
   const { folder, snapshotEveryMs, uploadEveryMs, keepForMs, isSingleWriter } = options
   const { clock, random, signal, files } = ctx
   const openBucket: CommandContext['openBucket'] = isSingleWriter
@@ -121,6 +128,7 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
       random,
       signal,
       log,
+      jumpDetector,
       snapshotEveryMs,
       keepForMs,
       onOpen(opened) {

@@ -42,6 +42,8 @@ export interface JournalDeps {
   readonly random: Random
   readonly signal: AbortSignal
   readonly log: Log
+  /** A detector that has been running since before the backup was opened. */
+  readonly jumpDetector?: JumpDetector
 }
 
 /** The point at which a backup ends: its history and its last complete revision. */
@@ -124,7 +126,7 @@ export class Journal {
     this.#writer = new ChainWriter(deps.store, chain, deps.clock.wall)
     this.#position = positionOf(chain)
     this.unindexedFiles = recentFiles(chain)
-    this.#jumpDetector = new JumpDetector(deps.clock)
+    this.#jumpDetector = deps.jumpDetector ?? new JumpDetector(deps.clock)
     this.#hasUncheckedDamage = chain.problems.length > 0
   }
 
