@@ -138,14 +138,20 @@ export const relativeTimeMutations: readonly SourceMutation[] = [
   {
     name: 'a recorded jump counts as elapsed time',
     file: 'backup/chain/elapsed-time.ts',
-    original: 'const minMs = shownMs - jumpMs',
-    replacement: 'const minMs = shownMs',
+    original: 'const lengthMs = shownMs - jumpMs',
+    replacement: 'const lengthMs = shownMs',
+  },
+  {
+    name: 'a jump back never corrects a restart',
+    file: 'backup/chain/elapsed-time.ts',
+    original: 'setBackMs += Math.max(0, -jumpMs)',
+    replacement: '',
   },
   {
     name: 'a suspension counts as a step of the clock',
     file: 'backup/chain/elapsed-time.ts',
-    original: 'maxMs: Math.max(minMs, shownMs)',
-    replacement: 'maxMs: minMs',
+    original: 'maxMs: Math.max(lengthMs, shownMs)',
+    replacement: 'maxMs: lengthMs',
   },
   {
     name: 'no time passes while the times go backward',
