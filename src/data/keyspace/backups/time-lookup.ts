@@ -10,7 +10,7 @@ import {
   type UnknownElapsedTime,
 } from '../../backup/read/relative-time.js'
 import { type Position, revisionAtTime, type TimeLookup } from '../../backup/read/timeline.js'
-import { type TimeRole, UnknownElapsedTimeError } from '../sources/source.js'
+import { type SourceChoice, type TimeRole, UnknownElapsedTimeError } from '../sources/source.js'
 import { formatLocalTime, parseTime } from '../sources/time-spec.js'
 import { parseAgeMs } from '../sources/time-syntax.js'
 
@@ -67,13 +67,18 @@ function toUnknownElapsedTimeError(
       }[role],
       description: `the ${bound.label} revision that the backup has for ${text}`,
     }))
+  // The revisions of an earlier history mean nothing in this one, so its start is offered instead.
+  const isEarlier = earliest && history && historyNumberOf(chain, earliest) < history.number
+  const first = role === 'since' && isEarlier ? toStartChoice(history) : undefined
+  if (first && first.name !== choices[0]?.name) choices.unshift(first)
   const names =
     role === 'source'
       ? bounds.map((bound) => formatPosition(chain, bound))
       : choices.map(({ name }) => name)
   const age = text.replace(/ ago$/, '')
   const problem = `${path} cannot tell which revision was current ${age} ago`
-  const range = names.length > 1 ? `, from ${names.join(' to ')}` : `, such as ${names[0]}`
+  const range =
+    names.length > 1 && !first ? `, from ${names.join(' to ')}` : `, such as ${names[0]}`
   const advice = `use a revision instead${names.length > 0 ? range : ''}`
   const start = unknown.earliest === undefined ? ', and the backup may begin after that time' : ''
   const message = `${problem}: ${causeDescriptions[cause]}${start}; ${advice}`
@@ -83,18 +88,23 @@ function toUnknownElapsedTimeError(
 /** Returns the revision that the cluster had when the backup began to record a history. */
 export const startRevisionOf = ({ runs }: History): number => segmentsOf(runs)[0]?.header.after ?? 0
 
+const toStartChoice = (history: History): SourceChoice => ({
+  name: String(startRevisionOf(history) + 1),
+  description: `the first revision of history ${history.number}`,
+})
+
 /** Returns the refusal of a --since before `history`, which offers the start of that history. */
 export function toEarlierHistoryError({
   path,
   text,
   history,
 }: TimeQuery & { readonly history: History }): UnknownElapsedTimeError {
-  const name = String(startRevisionOf(history) + 1)
+  const first = toStartChoice(history)
   const message =
     `${path} cannot tell which changes were made since ${text}, because history ` +
-    `${history.number} began later; use a revision instead, such as ${name}, with which it begins`
-  const choices = [{ name, description: `the first revision of history ${history.number}` }]
-  return new UnknownElapsedTimeError(message, { time: text, role: 'since', choices })
+    `${history.number} began later; use a revision instead, ` +
+    `such as ${first.name}, with which it begins`
+  return new UnknownElapsedTimeError(message, { time: text, role: 'since', choices: [first] })
 }
 
 /** Returns the first restorable state that has a time. A snapshot also contains older revisions. */

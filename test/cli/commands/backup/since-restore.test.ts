@@ -102,3 +102,14 @@ test('top begins at the restore, even if the clock was set back before it', asyn
   expect(stdout).toContain('restored or replaced; only the writes since')
   expect(stdout).toMatch(/"seconds": ?20\b/)
 })
+
+test.each([findDeleted, history, 'top --from B --since'])(
+  'across a jump forward, `%s` suggests the first revision after the restore',
+  async (line) => {
+    await writeBackup([...puts, '/a'], { stepMs: 3_600_000 })
+    const { stderr } = await cli(`${line} 40s`)
+    expect(stderr).toContain('suspended; use a revision instead, such as 7\n')
+    expect(suggestionsIn(stderr)).toEqual([`${line} 7`])
+    expect((await cli(`${line} 7`)).code).toBe(0)
+  },
+)
