@@ -130,14 +130,15 @@ class MirrorAgent {
 
   /** Returns the position once no other agent is working on it. */
   async #waitUntilUnowned(): Promise<StoredPosition | undefined> {
-    const { mirror, owner, log, onPosition } = this.#deps
+    const { mirror, owner, log, times, onPosition } = this.#deps
     const { clock } = mirror
     for (;;) {
       const stored = await readPosition(mirror)
       if (stored === undefined) return this.#requireFirstStart()
       const { position } = stored
       const { state, agent, agentId, writeId } = position
-      onPosition(position)
+      // `times` must see the value now, so that a step back during the wait counts at the takeover.
+      onPosition({ ...position, ...times.correct(position) })
       if (state === 'promoted') {
         if (this.#hasSeenPosition) return stored
         // After a failback, the advice for swapped clusters is the one that applies.

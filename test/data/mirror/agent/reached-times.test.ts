@@ -66,3 +66,29 @@ test('a session stores the time after a step, and needs no source for a step bac
   proxy.stall()
   expect(await stepAndRead(-30_000)).toBe(startMs + hourMs - 30_000)
 })
+
+test('a takeover moves the time by a step back during the wait', async () => {
+  const { source, destination, follow } = await startMirroredServers()
+  const first = await follow('/app', '--position-key', 'position')
+  const position = JSON.parse((await destination.read('position')).position ?? '')
+  await first.stop()
+  // An agent that was killed leaves its position behind without releasing it.
+  const abandoned = JSON.stringify({ ...position, reachedMs: startMs })
+  const { header } = await destination.put('position', abandoned)
+  let elapsedMs = 0
+  let stepMs = 0
+  const clock = { ...systemClock, now: () => elapsedMs, wall: () => startMs + elapsedMs + stepMs }
+  const flags = ['--endpoints', source.url, '--to', destination.url, '--position-key', 'position']
+  const agent = liveRun(['mirror', 'follow', '/app', ...flags], {}, { clock })
+  onTestFinished(async () => {
+    agent.interrupt()
+    await agent.code
+  })
+  await agent.waitForOutput(/another agent owns/)
+  stepMs = -20_000
+  elapsedMs = 30_000
+  await agent.waitForOutput(/verifying the copy/)
+  const revision = String(Number(header?.revision) + 1)
+  const { kvs } = await destination.connection.kv.range({ key: Buffer.from('position'), revision })
+  expect(JSON.parse(`${kvs[0]?.value}`).reachedMs).toBe(startMs - 20_000)
+})
