@@ -155,7 +155,9 @@ function explain(
     }
     case 'unknown': {
       const { before, after, reason } = lookup
-      const interval = `from ${formatTime(before.time)} to ${formatTime(after.time)}`
+      const [from, to] = [formatTime(before.time), formatTime(after.time)]
+      // After a step back of the clock, the end can look no later than the beginning.
+      const interval = from < to ? `from ${from} to ${to}` : `after ${from}`
       const nearest = `the nearest restorable states are ${name(before)} and ${name(after)}`
       return `${interval} ${pauseDescriptions[reason]}; ${nearest}`
     }

@@ -47,7 +47,7 @@ async function writeBackup(restored: string[], { pauseMs = 0, stepMs = 0 } = {})
       await writer.appendSample(sample)
     }
     if (historyNumber > 1 || stepMs === 0) return
-    now += stepMs
+    now += 1000 + stepMs
     await writer.startSegment({ ...header, after: sample.revision, sample, clockJumpMs: stepMs })
   }
   await writeHistory(1, puts, ['/a', '/b', '/c'])
@@ -58,7 +58,7 @@ async function writeBackup(restored: string[], { pauseMs = 0, stepMs = 0 } = {})
 
 /** Runs a command line on the backup, for which `B` stands. The wall clock stands still. */
 async function cli(line: string) {
-  const args = line.split(' ').map((arg) => (arg === 'B' ? folder : arg))
+  const args = line.split(' ').map((arg) => arg.replace(/^B\b/, folder))
   const { code, stdout, stderr } = await run(args, { clock: { ...systemClock, wall: () => now } })
   return { code, stdout: String(stdout), stderr: String(stderr).replaceAll(folder, 'B') }
 }
@@ -113,3 +113,9 @@ test.each([findDeleted, history, 'top --from B --since'])(
     expect((await cli(`${line} 7`)).code).toBe(0)
   },
 )
+
+test('a pause across a step back is not shown as ending before it begins', async () => {
+  await writeBackup([...puts, '/a'], { pauseMs: 10_000, stepMs: -3_600_000 })
+  const { stderr } = await cli('export --from B@25s')
+  expect(stderr).toMatch(/: after \S+ \d+:\d0:30 the .*; the nearest restorable states are @h1:8/)
+})
