@@ -1,7 +1,7 @@
 // This module simulates reads at relative times from a seed, and compares them with the true
 // elapsed time. The agent's clock is set forward and back, its machine is suspended, the agent is
-// restarted or cut off from its cluster, and some readers have a clock of their own. Even seeds use
-// a folder, and odd ones a bucket.
+// restarted or cut off from its cluster or bucket, and some readers have a clock of their own. Even
+// seeds use a folder, and odd ones a bucket.
 //
 // A step while no agent runs can be detected only if the times go backward or the next agent sees
 // its correction, so no other is made.
@@ -23,7 +23,7 @@ import { ModelCluster } from './model-cluster.js'
 import { connectToModel } from './model-connection.js'
 import { type Machine, SimulatedProcess } from './process.js'
 import type { BackupSimulationResult } from './simulation.js'
-import { createBucket, createFolder, type Storage } from './storage.js'
+import { createBucket, createFolder, type Storage, stallable } from './storage.js'
 
 const stepCount = 8
 const readsPerStep = 3
@@ -59,6 +59,7 @@ class RelativeTimeSimulation {
   #agent: SimulatedProcess | undefined
   #abortController = new AbortController()
   #isClusterReachable = true
+  #isBucketStalled = false
   #wallOffsetMs = Date.parse('2026-12-23T14:00:00Z')
   /** The monotonic clock does not advance while the machine is suspended. */
   #suspendedMs = 0
@@ -153,6 +154,21 @@ class RelativeTimeSimulation {
       await this.#advance(startupMs)
       this.#endOutages()
     },
+    bucketStall: async () => {
+      const { time, random } = this.#machine
+      // A snapshot that is due during the stall stops the samples.
+      this.#outages.push({ from: time.now, to: Number.POSITIVE_INFINITY })
+      this.#isBucketStalled = true
+      const stepsMs = [0, 1].map(() => (random(3) - 1) * this.#randomStepMs())
+      for (const stepMs of [...stepsMs, 0]) {
+        await this.#advance(recordingMs + random(5000))
+        this.#step(stepMs)
+      }
+      this.#isBucketStalled = false
+      await this.#advance(recordingMs)
+      if (stepsMs.some((stepMs) => stepMs > 0)) this.#unknownUntil = time.now
+      this.#endOutages()
+    },
     clusterOutage: async () => {
       const { time, random } = this.#machine
       const startedAt = time.now
@@ -201,7 +217,9 @@ class RelativeTimeSimulation {
     const log = captureLog((line) => this.#log(`agent: ${line}`))
     this.#abortController = new AbortController()
     const deps = { clock, log, signal: this.#abortController.signal }
-    const access = this.#storage.access(process)
+    const access = stallable(this.#storage.access(process), async () => {
+      while (this.#isBucketStalled) await process.sleep(tickMs)
+    })
     const jumpDetector = new JumpDetector(clock)
     lockStore(this.#storage.path, access, { ...deps, intervalMs: 200 })
       .then(({ store }) =>

@@ -78,6 +78,19 @@ export async function createBucket(): Promise<Storage> {
   }
 }
 
+/** Returns `access` with buckets in which each listing and upload first waits for `wait`. */
+export const stallable = (access: StoreDeps, wait: () => Promise<void>): StoreDeps => ({
+  ...access,
+  async openBucket(name) {
+    const bucket = await access.openBucket(name)
+    return {
+      ...bucket,
+      list: (...args) => wait().then(() => bucket.list(...args)),
+      write: (...args) => wait().then(() => bucket.write(...args)),
+    }
+  },
+})
+
 /** Copies the contents one by one, as rsync or rclone does, and waits before each with `pause`. */
 export async function copyContents(
   storage: Storage,

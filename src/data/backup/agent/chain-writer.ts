@@ -35,6 +35,8 @@ export class LostWritesError extends OperatingError {
   readonly code = 'lostWrites'
 }
 
+type NewHeader = Omit<SegmentHeader, 'file' | 'previous'>
+
 export class ChainWriter {
   readonly #store: Store
   readonly #wall: () => number
@@ -49,6 +51,10 @@ export class ChainWriter {
   #syncedExtent: SegmentExtent | undefined
   /** The last revision written, and the number of its records written so far. */
   #lastWritten = { revision: 0, count: 0 }
+  /** The segments whose successor was deferred and is not stored yet, oldest first. */
+  readonly #backlog: { readonly size: number; readonly stored: Promise<void> }[] = []
+  /** After a failed `startSegment`, a bucket may have chosen the name of the next segment. */
+  #hasFailedStart = false
 
   /** `wall` returns milliseconds since the Unix epoch. */
   constructor(store: Store, chain: Chain, wall: () => number) {
@@ -69,6 +75,16 @@ export class ChainWriter {
     return this.#file?.size ?? 0
   }
 
+  /** The size of the earlier segments that `deferSegment` keeps in memory, in bytes. */
+  get backlogSize(): number {
+    return this.#backlog.reduce((sum, { size }) => sum + size, 0)
+  }
+
+  /** Settles when the deferred segments are stored. It is undefined if there are none. */
+  get backlogStored(): Promise<void> | undefined {
+    return this.#backlog.at(-1)?.stored
+  }
+
   /** The number of bytes of the current segment that are visible to readers. */
   get uploadedSize(): number {
     return this.#file?.uploadedSize ?? this.size
@@ -83,18 +99,13 @@ export class ChainWriter {
    * Starts a new segment and returns the extent of the previous one, if there is any. If writing
    * the header fails, the new file is removed again.
    */
-  async startSegment(
-    header: Omit<SegmentHeader, 'file' | 'previous'>,
-  ): Promise<SegmentExtent | undefined> {
+  async startSegment(header: NewHeader): Promise<SegmentExtent | undefined> {
+    const time = this.#wall()
+    this.#hasFailedStart = true
     const previous = await this.#finishSegment()
     const file = await this.createFile('changes')
     try {
-      const content = encodeSegmentHeader({
-        ...header,
-        file: file.name,
-        ...(previous && { previous }),
-      })
-      await file.append(encodeFrame(frameKind.header, this.#wall(), [content]))
+      await appendHeader(file, { ...header, ...(previous && { previous }) }, time)
       await file.sync()
     } catch (error) {
       await file.close()
@@ -103,14 +114,46 @@ export class ChainWriter {
       throw error
     }
     await this.#file?.close()
-    this.#file = file
-    this.#syncedExtent = this.#completeExtent = {
-      file: file.name,
-      size: file.size,
-      lastRevision: header.after,
-    }
-    this.#lastWritten = { revision: header.after, count: 0 }
+    this.#syncedExtent = this.#continueIn(file, header)
+    this.#hasFailedStart = false
     return previous
+  }
+
+  /**
+   * Starts a new segment without waiting for the store, or returns false if that is not possible.
+   * `onStored` receives the extent of the previous segment. A failure surfaces at a later write.
+   */
+  async deferSegment(
+    header: NewHeader,
+    onStored: (previous: SegmentExtent) => void,
+  ): Promise<boolean> {
+    const previousFile = this.#file
+    const previous = this.#completeExtent
+    if (previousFile === undefined || previous === undefined || this.#hasFailedStart) return false
+    const time = this.#wall()
+    const name = formatFileName(this.#nextSequenceNumber, time, 'changes')
+    const file = this.#store.createDeferred?.(name)
+    if (file === undefined) return false
+    this.#nextSequenceNumber++
+    await appendHeader(file, { ...header, previous }, time)
+    const extent = this.#continueIn(file, header)
+    const stored = file.sync().then(async () => {
+      this.#backlog.shift()
+      this.#syncedExtent = extent
+      onStored(previous)
+      await previousFile.close()
+    })
+    stored.catch(() => {})
+    this.#backlog.push({ size: previous.size, stored })
+    return true
+  }
+
+  /** Makes `file`, which has only its header, the current segment, and returns its extent. */
+  #continueIn(file: AppendOnlyFile, { after }: NewHeader): SegmentExtent {
+    this.#file = file
+    this.#completeExtent = { file: file.name, size: file.size, lastRevision: after }
+    this.#lastWritten = { revision: after, count: 0 }
+    return this.#completeExtent
   }
 
   /** Creates the next file of the backup. For a snapshot, the caller fills and closes the file. */
@@ -226,6 +269,11 @@ export class ChainWriter {
     }
     return this.#completeExtent
   }
+}
+
+function appendHeader(file: AppendOnlyFile, header: SegmentHeader, time: number): Promise<void> {
+  const content = encodeSegmentHeader({ ...header, file: file.name })
+  return file.append(encodeFrame(frameKind.header, time, [content]))
 }
 
 function ignoreAlreadyExists(error: NodeJS.ErrnoException): undefined {

@@ -27,7 +27,7 @@ import {
   type RecordedPosition,
   recordedPositionOf,
 } from '../cluster/history-checks.js'
-import type { RevisionSample, SnapshotInfo } from '../format/segment-header.js'
+import type { RevisionSample, SegmentExtent, SnapshotInfo } from '../format/segment-header.js'
 import { newestMoment } from '../read/moment.js'
 import { fileKindOf, type StoredFile } from '../store/file-names.js'
 import { type AppendOnlyFile, removeIfAllowed, type Store } from '../store/store.js'
@@ -123,7 +123,9 @@ export class Journal {
 
   private constructor(deps: JournalDeps, chain: Chain) {
     this.#deps = deps
-    this.#writer = new ChainWriter(deps.store, chain, deps.clock.wall)
+    // A jump affects the times in the backup only once it is observed, and so starts a segment.
+    const wall = (): number => Math.round(deps.clock.now() + this.#jumpDetector.offsetMs)
+    this.#writer = new ChainWriter(deps.store, chain, wall)
     this.#position = positionOf(chain)
     this.unindexedFiles = recentFiles(chain)
     this.#jumpDetector = deps.jumpDetector ?? new JumpDetector(deps.clock)
@@ -241,12 +243,16 @@ export class Journal {
     return this.#enqueue(() => this.#writer.sync())
   }
 
-  createSnapshotFile(): Promise<AppendOnlyFile> {
-    return this.#enqueue(async () => {
+  async createSnapshotFile(): Promise<AppendOnlyFile> {
+    const file = await this.#enqueue(async () => {
       // The changes that arrive during the snapshot must not go to a discarded segment.
       await this.#rotateIfDue()
-      return this.#writer.createFile('db')
+      return this.#writer.backlogStored ? undefined : this.#writer.createFile('db')
     })
+    if (file !== undefined) return file
+    // A snapshot must not be stored before an earlier segment. Writes continue during this wait.
+    await this.#writer.backlogStored
+    return this.createSnapshotFile()
   }
 
   /** Records a completed snapshot in the header of a new segment, as soon as one can be started. */
@@ -310,9 +316,11 @@ export class Journal {
     const isDue =
       position.pendingSnapshot !== undefined ||
       position.segment === 'discarded' ||
-      this.#jumpMs !== 0 ||
-      this.#writer.size > maxSegmentBytes
-    if (isDue && position.incompleteRevision === undefined) await this.#startSegment(position)
+      this.#writer.size + this.#writer.backlogSize > maxSegmentBytes
+    if ((isDue || this.#jumpMs !== 0) && position.incompleteRevision === undefined) {
+      // A jump alone must not stop the buffering of changes while a bucket is unreachable.
+      await this.#startSegment(position, { mayDefer: !isDue })
+    }
     return this.#requiredPosition
   }
 
@@ -329,7 +337,10 @@ export class Journal {
   }
 
   /** Starts a segment at `position`, which replaces the current position only if that succeeds. */
-  async #startSegment(position: BackupPosition, { isAfterDamage = false } = {}): Promise<void> {
+  async #startSegment(
+    position: BackupPosition,
+    { isAfterDamage = false, mayDefer = false } = {},
+  ): Promise<void> {
     this.#observeClock()
     const { lastRevision: after, sample, verifiedRevision, pendingSnapshot: snapshot } = position
     const clockJumpMs = this.#jumpMs
@@ -349,10 +360,14 @@ export class Journal {
       ...(this.#hasStartedSegment && { isSameAgent: true }),
       ...(uploadIntervalMs !== undefined && { uploadIntervalMs }),
     }
-    const previous = await this.#retryWhileFull(() => this.#writer.startSegment(header))
-    this.#progress.finishSegment()
-    if (previous !== undefined)
-      this.unindexedFiles.push({ name: previous.file, size: previous.size })
+    const index = ({ file, size }: SegmentExtent) => this.unindexedFiles.push({ name: file, size })
+    if (mayDefer && (await this.#writer.deferSegment(header, index))) {
+      this.#progress.deferSegment()
+    } else {
+      const previous = await this.#retryWhileFull(() => this.#writer.startSegment(header))
+      this.#progress.finishSegment()
+      if (previous !== undefined) index(previous)
+    }
     if (snapshot !== undefined) this.unindexedFiles.push(toFinishedFile(snapshot))
     this.#jumpMs = 0
     this.#hasUncheckedDamage = false

@@ -48,6 +48,11 @@ export class UploadProgress {
     this.#visible = this.#pending.splice(0).at(-1)?.progress ?? this.#visible
   }
 
+  /** Delays all entries until the upload of a new segment begins, which follows theirs. */
+  deferSegment(): void {
+    for (const entry of this.#pending) entry.size = 1
+  }
+
   /** Drops the entries that are not visible, because their bytes were lost. */
   dropPending(): void {
     this.#pending.length = 0

@@ -2,6 +2,7 @@
 // file of changes) consists of several part objects followed by an end marker that names the next
 // segment. See `groupObjectsByFile` for the layout.
 
+import assert from 'node:assert'
 import type { FileHandle } from '../../../platform/files.js'
 import type { Bucket } from '../../s3/bucket.js'
 import { BucketError, isRefusal } from '../../s3/errors.js'
@@ -64,14 +65,22 @@ export class BucketStore implements Store {
     if (fileKindOf(name) !== 'changes') {
       return new UploadedFile(name, this.#bucket.createUpload(`${this.#keyPrefix}${name}`))
     }
-    if (this.#uploadOptions === undefined) throw new Error('the backup is open for reading only')
-    const segmentName = await this.#writeEndMarker(name)
-    const file = new SegmentUploader(
-      this.#bucket,
-      this.#keyPrefix,
-      segmentName,
-      this.#uploadOptions,
-    )
+    assert(this.#uploadOptions !== undefined, 'the backup is open for reading only')
+    return this.#addSegment(await this.#writeEndMarker(name), this.#uploadOptions)
+  }
+
+  createDeferred(name: string): AppendOnlyFile {
+    assert(this.#uploadOptions !== undefined, 'the backup is open for reading only')
+    const previous = this.#writtenSegments.at(-1)
+    const file = this.#addSegment(name, this.#uploadOptions)
+    file.startAfter(previous, async () => {
+      if ((await this.#writeEndMarker(name)) !== name) throw new SecondWriterError(this.name)
+    })
+    return file
+  }
+
+  #addSegment(name: string, options: UploadOptions): SegmentUploader {
+    const file = new SegmentUploader(this.#bucket, this.#keyPrefix, name, options)
     this.#writtenSegments.push(file)
     return file
   }

@@ -71,6 +71,15 @@ export class SegmentUploader implements AppendOnlyFile {
     return this.#uploadedSize
   }
 
+  /** Delays all uploads until `previous` is stored and `prepare` has succeeded. */
+  startAfter(previous: SegmentUploader | undefined, prepare: () => Promise<void>): void {
+    const syncing = previous?.sync()
+    void this.#enqueue(async () => {
+      await syncing
+      await this.#withRetry(prepare)
+    })
+  }
+
   async append(parts: readonly Uint8Array[]): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure
     const bytes = Buffer.concat(parts)

@@ -44,6 +44,11 @@ export interface Store {
   open(name: string): Promise<FileHandle>
   /** Creates a file. Fails with the code EEXIST if it exists. */
   create(name: string): Promise<AppendOnlyFile>
+  /**
+   * Creates a segment without waiting. It stays in memory until the last segment that this store
+   * created is stored, and failures are reported by the file. Only a bucket has this method.
+   */
+  createDeferred?(name: string): AppendOnlyFile
   /** Removes a file. A missing file is not an error. */
   remove(name: string): Promise<void>
   /** Returns whether an agent's lock file exists. It is absent in a bucket, which has none. */

@@ -7,13 +7,15 @@ import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import { measurePauses } from '../../../../src/data/backup/chain/elapsed-time.js'
 import { segmentsOf } from '../../../../src/data/backup/chain/ranges.js'
 import { summarizeChain } from '../../../../src/data/backup/maintenance/status.js'
+import { revisionAtTime } from '../../../../src/data/backup/read/timeline.js'
 import { BucketStore } from '../../../../src/data/backup/store/bucket-store.js'
 import { formatFileName } from '../../../../src/data/backup/store/file-names.js'
-import { createFolderStore } from '../../../../src/data/backup/store/store.js'
+import { createFolderStore, SecondWriterError } from '../../../../src/data/backup/store/store.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import type { Change } from '../../../../src/protocol/etcd/key-value-view.js'
+import { createBucket, stallable } from '../../../simulation/backup/storage.js'
 import { FakeBucket } from '../../../support/fake-bucket.js'
 import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
 import { changesFrom } from '../changes.js'
@@ -98,6 +100,67 @@ test('a snapshot that is discarded while a segment starts stays discarded', asyn
   await journal.resume(cluster, { isSameHistory: true, hasAllRevisions: true, verifiedRevision: 4 })
   await discarding
   expect(journal.position).toMatchObject({ snapshot: undefined, segment: 'discarded' })
+})
+
+describe('jumps of the clock while the bucket stalls', () => {
+  const startTime = Date.parse('2026-12-23T14:00:00Z')
+
+  /** Writes revision 5 at second 1 and so on, with steps before the seconds 3 and 6. */
+  async function writeDuringStall() {
+    const storage = await createBucket()
+    let stall = Promise.resolve()
+    let endStall = (): void => {}
+    const bucket = await stallable(storage.access(), () => stall).openBucket('fake')
+    const time = { now: 0, offsetMs: startTime }
+    const clock = { ...systemClock, now: () => time.now, wall: () => time.now + time.offsetMs }
+    const deps = { clock, signal: new AbortController().signal, log: silentLog }
+    const store = new BucketStore(bucket, 'prod', { ...deps, intervalMs: 3_600_000 })
+    const journal = await Journal.open({ ...deps, store, random: systemRandom })
+    await journal.resume(
+      { clusterId: 'c', revision: 4, appliedIndexOffset: 0 },
+      { isSameHistory: false },
+    )
+    stall = new Promise((resolve) => {
+      endStall = resolve
+    })
+    for (let second = 1; second <= 8; second++) {
+      time.now += 1000
+      time.offsetMs += { 3: 3_600_000, 6: -3_600_000 }[second] ?? 0
+      const revision = 4 + second
+      await journal.write({ changes: changesFrom(revision, 'a=1'), isComplete: true })
+      await journal.writeSample({ sentAt: time.now, revision, compactRevision: -1 })
+    }
+    return { storage, store, journal, endStall, deps }
+  }
+
+  test('do not stop the writes, and are placed where they were observed', async () => {
+    const { store, journal, endStall } = await writeDuringStall()
+    const creating = journal.createSnapshotFile()
+    await journal.write({ changes: changesFrom(13, 'a=1'), isComplete: true })
+    expect([journal.progress, journal.unindexedFiles]).toEqual([undefined, []])
+    endStall()
+    await creating
+    await journal.close()
+    const chain = await readChain(store)
+    expect([chain.problems, chain.runs.map(({ lastRevision }) => lastRevision)]).toEqual([[], [13]])
+    expect(chain.clockJumps).toMatchObject([
+      { revision: 6, fromTime: startTime + 3000, toTime: startTime + 3_603_000 },
+      { revision: 9, fromTime: startTime + 3_606_000, toTime: startTime + 6000 },
+    ])
+    const query = { time: startTime + 7500, now: startTime + 9000 }
+    expect(await revisionAtTime(store, chain, query)).toMatchObject({ revision: 11 })
+    expect(journal.unindexedFiles).toHaveLength(2)
+  })
+
+  test('are not uploaded if another agent has taken over', async () => {
+    const { storage, journal, endStall, deps } = await writeDuringStall()
+    const bucket = await storage.access().openBucket('fake')
+    await new BucketStore(bucket, 'prod', { ...deps, intervalMs: 1000 }).close()
+    const names = await storage.names()
+    endStall()
+    await expect(journal.close()).rejects.toThrow(SecondWriterError)
+    expect(await storage.names()).toEqual(names)
+  })
 })
 
 describe('a jump of the clock without the cluster', () => {
