@@ -92,6 +92,20 @@ describe('on a scripted server', () => {
     await s3[Symbol.asyncDispose]()
   })
 
+  test('follow notices a jump of the clock while it opens the backup', async () => {
+    let stepMs = 0
+    s3.script = () => {
+      stepMs = -10_000
+      return undefined
+    }
+    const clock = { ...systemClock, wall: () => systemClock.wall() + stepMs }
+    const agent = liveRun(['backup', 'follow', url], env, { clock })
+    await agent.waitForOutput(/took a snapshot/)
+    agent.interrupt()
+    await agent.code
+    expect(agent.stderr()).toMatch(/the system clock jumped.*"offset-seconds": -(10|9\.9)/)
+  })
+
   test.each(['deletions', 'overwrites and deletions'])(
     'follow continues if %s are refused, and prune says what is retained',
     async (refused) => {
