@@ -8,7 +8,9 @@ import { shellQuote } from '../../src/cli/framework/hints/shell-quote.js'
 import { runTimeoutMs } from './processes.js'
 
 /** The commands take turns, so that a change in the machine's speed affects all of them. */
-const rounds = 59
+const rounds = 10
+/** hyperfine's first start of a process takes longer than its later ones. */
+const runsPerRound = 5
 
 export interface LaunchOptions {
   readonly env: NodeJS.ProcessEnv
@@ -54,7 +56,7 @@ async function runHyperfine(
   const stdout = endsAtFirstOutput ? openPipeWithoutReader(output) : openSync(output, 'w')
   const args = [
     ...['--shell=none', '--style=none', '--output=inherit', '--ignore-failure'],
-    ...['--runs=1', `--export-json=${report}`],
+    ...[`--runs=${runsPerRound}`, `--export-json=${report}`],
     ...commands.map((argv) => argv.map((arg) => shellQuote(arg)).join(' ')),
   ]
   const child = spawn('hyperfine', args, {
