@@ -204,7 +204,9 @@ async function exhaustHeap(subject: Subject): Promise<void> {
   const refusal = 'etcdserver: no room left in the memory of this member'
   await subject.addUntilRefused()
   assert.equal(await subject.addUntilRefused(1), refusal, subject.server.log.join('\n'))
-  assert.match(subject.server.log.join('\n'), /memory is full/)
+  // The log arrives through a pipe, and on a busy machine after many warnings of slow requests.
+  const isLogged = () => subject.server.log.some((line) => line.includes('memory is full'))
+  await eventually('the warning about the memory', async () => isLogged() || undefined)
   await subject.kill()
   await subject.start()
   await subject.checkItems()
