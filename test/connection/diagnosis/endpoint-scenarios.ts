@@ -224,6 +224,15 @@ export const endpointScenarios: readonly Scenario[] = [
       withCorrectEndpoint(resources, endpointFlags(await resources.port(() => {}))),
   },
   {
+    // An etcd that waits for a quorum at its start behaves like this.
+    name: 'a port that accepts and never begins the TLS handshake',
+    get: 'silent',
+    waits: true,
+    doctor: 'silent',
+    setUp: async (resources) =>
+      withCorrectEndpoint(resources, endpointFlags(`https://${await resources.port(() => {})}`)),
+  },
+  {
     name: 'a port that hangs up',
     get: 'hungUp',
     waits: true,

@@ -69,6 +69,7 @@ export class ClientSession {
   /** The formatted address, for messages. */
   readonly name: string
   #state: 'dialing' | 'open' | 'ready' | 'draining' | 'closed' = 'dialing'
+  #wasAccepted = false
   #wasReady = false
   #wasUsed = false
   #closeReason: unknown
@@ -118,6 +119,9 @@ export class ClientSession {
       })
     }
     socket.setNoDelay(true)
+    socket.once('connect', () => {
+      this.#wasAccepted = true
+    })
     socket.once(secureSocket === undefined ? 'connect' : 'secureConnect', () => {
       const verificationError = secureSocket?.verifyServer(options.clock.wall())
       if (verificationError === undefined) this.#onConnected()
@@ -133,6 +137,11 @@ export class ClientSession {
 
   get state(): 'dialing' | 'open' | 'ready' | 'draining' | 'closed' {
     return this.#state
+  }
+
+  /** Whether the peer accepted the TCP connection, even if the TLS handshake never finished. */
+  get wasAccepted(): boolean {
+    return this.#wasAccepted
   }
 
   /** Whether the connection ever reached the `ready` state. */

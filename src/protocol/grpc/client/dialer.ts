@@ -364,8 +364,8 @@ export class Dialer {
     if (!this.#everConnected) void this.#diagnoseFailures()
   }
 
-  #noResponseError({ address, state }: ClientSession): DialError {
-    const fault = state === 'dialing' ? 'noAnswer' : 'silent'
+  #noResponseError({ address, wasAccepted }: ClientSession): DialError {
+    const fault = wasAccepted ? 'silent' : 'noAnswer'
     const usesTls = this.#options.tls !== undefined
     return new DialError(address, { fault, reason: 'does not respond', usesTls })
   }
