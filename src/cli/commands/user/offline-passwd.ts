@@ -5,7 +5,7 @@
 // members.
 
 import { setPassword } from '../../../data/snapshot/member/set-password.js'
-import type { CommandContext } from '../../framework/command.js'
+import { type CommandContext, UsageError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { withStoppedMember } from '../defrag/offline.js'
 
@@ -22,6 +22,8 @@ export async function changePasswordOffline(
   change: OfflinePasswordChange,
 ): Promise<void> {
   const { user, dataDir } = change
+  // Clients do not log in with an empty password, so it would lock the user out again.
+  if (change.password === '') throw new UsageError('empty password')
   const { memberCount, localMember } = await withStoppedMember(ctx, { dataDir }, (deps) =>
     setPassword(dataDir, change, { ...deps, random: ctx.random }),
   )
