@@ -23,7 +23,8 @@ export interface NewMember {
 /**
  * Returns the client URLs of the member that replaces `oldMember`. On the same machine they stay as
  * they are, because clients may use another network than members do. On a new machine, only the
- * host of its peer URL is known, which is combined with the old ports.
+ * host of its peer URL is known, which is combined with the old ports. A member that never started
+ * has no client URLs, so it gets the default port, with TLS if its peer URL has TLS.
  */
 export function replacementClientUrls(
   oldMember: Pick<Member, 'peerURLs' | 'clientURLs'>,
@@ -31,7 +32,8 @@ export function replacementClientUrls(
 ): readonly string[] {
   const [peerUrl = ''] = peerUrls
   const host = isUnixUrl(peerUrl) ? 'localhost' : urlHost(peerUrl)
-  if (oldMember.clientURLs.length === 0) return [`http://${host}:2379`]
+  if (oldMember.clientURLs.length === 0)
+    return [`${parseMemberUrl(peerUrl).scheme === 'https' ? 'https' : 'http'}://${host}:2379`]
   const oldHosts = oldMember.peerURLs.map(urlHost)
   if (peerUrls.some((url) => oldHosts.includes(urlHost(url)))) return oldMember.clientURLs
   const urls = oldMember.clientURLs.map((url) => {

@@ -18,6 +18,12 @@ test.each([
   expect(replacementClientUrls(oldMember, [peerUrl])).toEqual(clientUrls)
 })
 
+test.each(['http', 'https'])('a member that never started serves clients over %s', (scheme) => {
+  const peerURLs = [`${scheme}://10.0.0.9:2380`]
+  const clientUrls = replacementClientUrls({ peerURLs, clientURLs: [] }, peerURLs)
+  expect(clientUrls).toEqual([`${scheme}://10.0.0.9:2379`])
+})
+
 test('host names become one listen address, and Unix sockets stay as they are', () => {
   const clientUrls = ['http://a.example:2379', 'http://b.example:2379', 'unix:///run/etcd.sock']
   const args = serverStartArgs({ id: '1', name: 'm', peerUrls: oldMember.peerURLs, clientUrls }, [])
