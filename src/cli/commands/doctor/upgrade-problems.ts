@@ -142,7 +142,8 @@ function describeV2Data({ names, hasAccounts }: V2Data, clientUrl: string): File
     keys.length > 0 && `keys (${keys.join(', ')}${more})`,
     hasAccounts && 'users or roles',
   ]
-  const etcdctl = `ETCDCTL_API=2 etcdctl --endpoints ${quoteForLocalShell(clientUrl)}`
+  // Without --no-sync, etcdctl also uses the other members, which may not serve the v2 API.
+  const etcdctl = `ETCDCTL_API=2 etcdctl --no-sync --endpoints ${quoteForLocalShell(clientUrl)}`
   const remedy = [
     'before you upgrade to 3.6, move the v2 clients and the data that they need to the v3 API',
     'then start this member with --enable-v2, and delete the v2 data with etcdctl 3.4 or 3.5:',
