@@ -25,6 +25,7 @@ import {
 } from '../../test/support/kubernetes-drill/stories/next-deployment.js'
 import { drillPowerLoss } from '../../test/support/kubernetes-drill/stories/power-loss.js'
 import { drillSingleObject } from '../../test/support/kubernetes-drill/stories/single-object.js'
+import { drillSnapshotFile } from '../../test/support/kubernetes-drill/stories/snapshot-file.js'
 
 const { values: flags } = parseArgs({ options: { keep: { type: 'boolean', default: false } } })
 
@@ -46,5 +47,6 @@ await drillNextDeployment(node, await drillNamespace(node))
 await drillSingleObject(node)
 await drillBadChange(node)
 await drillDefinition(node)
+await drillSnapshotFile(node)
 await drillCluster(node)
 await drillPowerLoss(node)

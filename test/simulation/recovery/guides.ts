@@ -65,10 +65,10 @@ async function runBlock(
 }
 
 /** Runs the block that saves the file, copies that, and returns the number in its name. */
-async function saveAndCopy(site: Site, block: string | undefined, variables: Variables = {}) {
+async function saveAndCopy(site: Site, block: string | undefined) {
   const [home, ...others] = site.members
   assert(home !== undefined)
-  const output = await runBlock(site, block, { on: [home], variables })
+  const output = await runBlock(site, block, { on: [home] })
   const [file, REVISION] = /restore-(\d+)\.db/.exec(output) ?? []
   for (const other of others)
     cpSync(`${site.machineOf(home)}/${file}`, `${site.machineOf(other)}/${file}`)
@@ -110,25 +110,18 @@ async function restoreFrom(site: Site, source: 'backup' | 'snapshot'): Promise<n
   return revision
 }
 
-const kubernetesBlocks = (heading: string): string[] =>
-  readCodeBlocks('docs/guides/kubernetes.md', heading, 'sh')
-
 async function restoreKubernetesFromBackup(site: Site): Promise<number> {
-  const [variables, save] = kubernetesBlocks('Restore the whole cluster')
-  assert.deepEqual(namesIn(variables), ['MOMENT', 'NAME', 'PEER_URL', 'CLUSTER'])
   await site.backUp()
   const revision = site.lastRevision
   await site.writeKeys(10)
   await site.backUp()
   await stopAll(site)
 
-  await restoreControlPlane(site, await saveAndCopy(site, save, { MOMENT: `${revision}` }))
+  await restoreControlPlane(site, `/var/backups/etcd/prod@${revision}`)
   return revision
 }
 
 async function restoreKubernetesFromSnapshot(site: Site): Promise<number> {
-  const [variables, save] = kubernetesBlocks('Restore the cluster from a snapshot file')
-  assert.deepEqual(namesIn(variables), ['NAME', 'PEER_URL', 'CLUSTER'])
   const home = site.named('m1')
   const snapshot = `${site.machineOf(home)}/backup.db`
   await site.shell(`tsctl --endpoints ${home.clientUrl} snapshot save ${snapshot}`)
@@ -139,14 +132,19 @@ async function restoreKubernetesFromSnapshot(site: Site): Promise<number> {
   await stopAll(site)
   damages.disk.apply(site.choices.pick(site.members))
 
-  await restoreControlPlane(site, await saveAndCopy(site, save))
+  await restoreControlPlane(site, 'backup.db')
   assert(before.equals(readFileSync(snapshot)), 'the snapshot is unchanged')
   return revision
 }
 
-/** Runs the steps that both restores of Kubernetes share, once every machine has the file. */
-async function restoreControlPlane(site: Site, saved: Variables): Promise<void> {
-  const [, , stop, restore, start] = kubernetesBlocks('Restore the whole cluster')
+async function restoreControlPlane(site: Site, source: string): Promise<void> {
+  const [variables, save, stop, restore, start] = readCodeBlocks(
+    'docs/guides/kubernetes.md',
+    'Restore the whole cluster',
+    'sh',
+  )
+  assert.deepEqual(namesIn(variables), ['NAME', 'PEER_URL', 'CLUSTER'])
+  const saved = await saveAndCopy(site, save?.replace('backup.db', source))
   const manifestsOf = (member: Member) => `${site.machineOf(member)}/kubernetes/manifests`
   const components = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler']
   for (const dir of site.members.map(manifestsOf)) {

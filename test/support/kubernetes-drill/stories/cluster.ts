@@ -16,7 +16,6 @@ export async function drillCluster(node: ControlPlane): Promise<void> {
   await deleteShop(node)
   const [variables = '', ...steps] = codeBlocks('Restore the whole cluster', 'sh')
   const ownValues = {
-    MOMENT: moment,
     NAME: 'node-1',
     PEER_URL: node.peerUrl,
     CLUSTER: `node-1=${node.peerUrl}`,
@@ -24,7 +23,7 @@ export async function drillCluster(node: ControlPlane): Promise<void> {
   assert.deepEqual(variables.match(/^\w+(?==)/gm), Object.keys(ownValues))
   Object.assign(node.env, ownValues)
   // The steps share the shell variable REVISION.
-  await follow(node, steps.join(''))
+  await follow(node, steps.join('').replace('backup.db', `/var/backups/etcd/prod@${moment}`))
   assert((await currentRevision(node)) > 1_000_000_000, 'etcd does not serve the restored data')
   // A namespace is deleted only when the controllers are at work, so they have had their chance to
   // remove restored objects by then.
