@@ -129,19 +129,12 @@ async function section(
 /** No guide covers the examples of these commands, so the page shows all of them. */
 const commandsWithAllExamples = ['watch', 'completion']
 
-/**
- * Returns the examples that are run, because the page adds their output to what the help shows. If
- * there are none, it returns the first example, unless that has no flag and so repeats the usage.
- */
+/** Returns the examples that are run, because the page adds their output to what the help shows. */
 function selectExamples(name: string, { examples = [] }: ManualPage): readonly Example[] {
   // The output of `help` would repeat the section of another command.
   if (name === 'help') return []
   if (commandsWithAllExamples.includes(name)) return examples
-  const run = examples.filter(({ skipReason }) => skipReason === undefined)
-  if (run.length > 0) return run
-  return examples
-    .slice(0, 1)
-    .filter(({ commands }) => commands.some((line) => line.includes(' --')))
+  return examples.filter(({ skipReason }) => skipReason === undefined)
 }
 
 async function examplesOf(examples: readonly Example[], previousText: string): Promise<string[]> {

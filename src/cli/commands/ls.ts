@@ -22,7 +22,7 @@ export const lsCommand = defineCommand({
       .option('-l, --long', 'also print the number of keys under each entry', false)
       .option('--depth <int>', 'number of levels to print, as a tree', parseWholeNumber, 1)
       .option(...fromFlag)
-      .option('--separator <string>', 'separator between path segments', '/'),
+      .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('ls takes one prefix')

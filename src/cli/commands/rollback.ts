@@ -65,7 +65,7 @@ export const rollbackCommand = defineCommand({
         .option('--deleted', 'restore only the keys that no longer exist', false)
         .option(...sinceFlag)
         .option('--prune', 'delete keys that do not exist in the source', false)
-        .option('--separator <string>', 'separator between path segments', '/'),
+        .option('--separator <string>', 'separator between key path segments', '/'),
     ),
   options(flags, args) {
     const { from, changes, deleted, since, prune, separator, movedFrom, fingerprint } = flags

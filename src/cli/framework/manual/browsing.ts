@@ -20,13 +20,10 @@ $ tsctl ls /app --from backup.db
 * A prefix without keys prints nothing, and the exit code is 0.
 
 # find
-Prints the keys at and under PREFIX that match all conditions. Results are streamed, so memory use
-does not grow with the number of keys. With --sort-by, all keys are read before any is printed.
-Regular expressions have JavaScript's syntax, and ^ and $ match at every line break.
+Prints the keys at and under PREFIX that match all conditions. Regular expressions have JavaScript's
+syntax, and ^ and $ match at every line break.
 
-With --deleted, it searches the keys that no longer exist, with their last values. It searches the
-cluster's history and the context's backup, back to --since if that is set. Keys that had a lease
-are only counted, unless --include-leased is set.
+With --deleted, it searches the cluster's history and the context's backup.
 - match the last path segment of the key
 < tsctl put /app/db/host db1
 < tsctl put /app/db/port 5432
@@ -46,8 +43,7 @@ $ tsctl find --newer-than 2
 $ tsctl find /app --name 'h*' -0 | xargs -0 -n1 tsctl del
 - list deleted keys: the time and revision of the deletion, and the last size
 $ tsctl find /app --deleted -l
-* Keys may contain newlines. Use -0 to end each key with a NUL byte, or -w jsonl to print one object
-per line.
+* Keys may contain newlines, so use -0 or -w jsonl.
 * Size units match the output: 10k is 10,000 bytes, and 10Ki is 10,240.
 * Start a regular expression with \`(?i)\` to ignore case. An expression
 with lookaround or backreferences fails with exit code 1 if it needs too many steps, or more than
@@ -65,11 +61,9 @@ $ tsctl du /app
 < tsctl put /app/log short
 < tsctl snapshot save backup.db
 $ tsctl du /app --from backup.db -w table
-* -w jsonl prints sizes in bytes.
 
 # browse
-Opens a terminal UI for keys, their values and their history. Use the arrow keys to move, / to
-search, h to show the history of a key, and ? to list all shortcuts.
+Opens a terminal UI for keys, their values and their history. Press ? to list the shortcuts.
 
 Each change is previewed first, is written only if the key was not modified concurrently, and can be
 undone with u. With --from, it shows a backup or an earlier state, read-only.
@@ -86,8 +80,7 @@ Serves a web UI on this machine and prints its URL. The UI shows the key tree wi
 history, all retained revisions, space usage, member health and permissions. With --from, it shows a
 backup or the data directory of a stopped member.
 
-The UI is read-only unless --write is set. With --write, each change is previewed first, is written
-only if the key was not modified concurrently, and can be undone.
+The UI is read-only unless --write is set. Changes then work as in \`browse\`.
 - browse a cluster
 $ tsctl ui /app/
 ! runs until interrupted
@@ -105,9 +98,8 @@ under that prefix. etcd keeps changes until they are compacted; for a key that h
 the last compaction, only its latest change remains.
 
 With --who, it shows the user who made each change, if authentication was enabled. Only a member's
-log records this, so --from must be the data directory of a stopped member, or a copy of it. If the
-log does not show which of two users made a change, both are shown. For Kubernetes objects, it shows
-the program that last modified them.
+log records this, so --from must be the data directory of a stopped member, or a copy of it. For
+Kubernetes objects, it shows the program that last modified them.
 - show the history of one key
 < tsctl put /app/mode live
 < tsctl put /app/mode test
@@ -118,8 +110,7 @@ $ tsctl history /app/ --diff
 - show who made each change, using the log of a stopped member
 $ tsctl history /app/ --who --from /var/lib/etcd
 ! needs a data directory
-* Long values are truncated. -w jsonl prints them in full, with the same fields as \`watch\`; --diff
-adds the old value as \`previous\`.
+* Long values are truncated. -w jsonl prints them in full.
 
 # diff
 Compares the keys at and under PREFIX. \`+\` marks an added key, \`-\` a deleted key, and \`~\` a
@@ -130,8 +121,6 @@ With two prefixes, it compares the keys under them, and prints key names under t
 
 A side can also be any input of \`import\`. The names in a settings file, or in a folder (--files),
 are placed under PREFIX. Complete keys, as in the output of \`get\`, are used unchanged.
---file-prefix chooses another prefix for either kind. --format and --lists are those of \`import\`,
-and apply to both sides.
 - compare with an older revision
 < tsctl put /app/mode live
 < tsctl put /app/port 80
@@ -155,7 +144,4 @@ $ tsctl diff /app /test
 - compare with another cluster
 $ tsctl diff /app --from https://10.0.0.7:2379
 ! needs another cluster
-* With --exit-code, the exit code is 7 if there are differences. Errors use other codes.
-* -w jsonl prints \`change\` (added, removed, changed), \`key\`, and the values \`before\` and
-\`after\`.
 `

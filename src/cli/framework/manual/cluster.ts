@@ -3,14 +3,10 @@
 // `<` hidden setup, `$` example command, `!` reason why the example is not run for the docs, and
 // `*` note for scripts.
 export const clusterPages = `# status
-Prints the state of the whole cluster, whichever member --endpoints points to: the leader, the total
-and used size of each database, the log entries that each member has yet to apply, response times,
-and alarms. Members are queried in parallel, so one that is down does not delay the others. The last
-line shows how many more failures the cluster can tolerate.
-
-The members must agree on the cluster, its leader, its members and the revision. If they do not,
-they are queried again for 3 seconds, which outlasts an election. Only \`doctor\` compares their
-data.
+Prints the state of the whole cluster, whichever member --endpoints points to: each member's role,
+health, database size, lag and response time, the alarms, and how many more failures the cluster can
+tolerate. The members must agree on the cluster, its leader, its members and the revision. Only
+\`doctor\` compares their data.
 
 If the context names a backup, the output on a terminal also shows how up to date it is. A backup
 that has stopped or cannot be restored causes a warning on standard error, which does not change the
@@ -47,7 +43,6 @@ promote\` to make it a voting member later.
 - add a non-voting member
 $ tsctl member add host-2 --learner --peer-urls=http://10.0.0.2:2380
 * The lines that begin with ETCD_ can be sourced by the shell that starts the member.
-* On a terminal, it asks for confirmation if quorum would be lost. Declining exits with code 7.
 
 # member remove
 Permanently removes a member from the cluster. The member stops, and its data directory cannot be
@@ -55,14 +50,12 @@ reused. To add another member in its place, use \`member replace\`.
 - remove a member by name or ID
 $ tsctl member remove m3
 ! needs a cluster of three
-* On a terminal, it asks for confirmation if quorum would be lost. Declining exits with code 7.
 
 # member replace
-Removes a failed member and adds a learner with the same name. It then prints the commands that
-start and promote the new member. Without --peer-urls, the new member uses the old member's URLs,
-with an empty data directory. On the member's own machine, --data-dir empties that directory, and
-keeps the old files in a dated folder. With it, a member that was already removed can be named by
-its ID, and joins again.
+Removes a member, whether it has failed or not, and adds a learner with the same name. It then
+prints the commands that start and promote the new member. On the member's own machine, --data-dir
+also empties its data directory. With that flag, a member that was already removed can be named by
+its ID.
 - replace the lost machine of m3 with 10.0.0.9
 $ tsctl member replace m3 --peer-urls http://10.0.0.9:2380
 ! needs a cluster of three
@@ -71,7 +64,6 @@ $ tsctl member replace m3 --data-dir /var/lib/etcd
 ! needs a cluster of three
 * The commands are printed to standard error. If the old member was removed but the new one could
 not be added, the exit code is 1, and the printed command completes the replacement.
-* On a terminal, it asks for confirmation if quorum would be lost. Declining exits with code 7.
 
 # member update
 Changes the peer URLs at which the other members reach a member.
@@ -90,9 +82,8 @@ Queries each endpoint in --endpoints individually or, with --cluster, every memb
 
 # endpoint health
 Reads a key through each endpoint. An endpoint is healthy if it responds, its cluster has a leader
-and no alarm, and it does not report a full disk or full memory. With --local, it checks only that
-the member itself is alive, which needs neither credentials nor a leader. Use --local for liveness
-probes that restart members.
+and no alarm, and it does not report a full disk or full memory. Use --local for liveness probes
+that restart members.
 - check every member
 $ tsctl endpoint health --cluster -w table
 - run a liveness probe for one member
@@ -141,8 +132,7 @@ $ tsctl defrag --cluster --rolling --min-free 40%
 $ tsctl defrag --data-dir /var/lib/etcd
 ! needs a data directory
 * The exit code is 1 if any endpoint fails. The other endpoints are still defragmented.
-* --min-free lists the skipped members on standard error, and skipping is not a failure.
-* With --min-free, a member whose free space cannot be read is defragmented, with a warning.
+* A member that --min-free skips is not a failure. One whose free space is unknown is defragmented.
 * --rolling stops at the first failure and lists the remaining members.
 * --cluster waits for a member that is down, and then fails. With --skip-unreachable, it names that
 member on standard error and succeeds.

@@ -15,9 +15,6 @@ which you can also edit by hand.
 # context set
 Creates or updates a context from the global flags on the command line. An empty value removes a
 setting. Without flags, it saves the ETCDCTL_ environment variables that are set.
-
---read-only rejects every write before it is sent. --protect rejects every deletion that could
-affect a key under the prefix.
 - save a TLS cluster whose password is in a password manager
 $ tsctl context set prod --endpoints https://10.0.0.1:2379,https://10.0.0.2:2379 --cacert ca.crt
 --user root --password-command 'pass show etcd/prod'

@@ -5,12 +5,6 @@
 export const keyPages = `# get
 Prints keys and their values: a single key, the range from KEY up to but not including RANGE_END,
 or, with --prefix, all keys that begin with KEY.
-
-With --rev, it reads an older revision, unless that has been compacted. With --from, it reads from a
-point in time, a backup, a file or another cluster. --snapshot does the same for snapshots and
-backups.
-
-With --decode, it prints Kubernetes objects as YAML and pretty-prints JSON.
 - get one key
 < tsctl put /app/name shop
 $ tsctl get /app/name
@@ -31,7 +25,7 @@ $ tsctl get /app/port --rev 4 --print-value-only
 $ tsctl get /limits --raw > limits.json
 - test whether any key begins with /jobs/
 $ tsctl get /jobs/ --prefix --keys-only --limit 1 --exit-code || echo none
-* A missing key prints nothing, and the exit code is 0. With --exit-code, it is 7 if no key matches.
+* A missing key prints nothing, and the exit code is 0.
 * --raw prints one value without a final newline, whatever ETCDCTL_WRITE_OUT and ETCDCTL_HEX are.
 The exit code is 7 if the key is missing, and 0 if its value is empty.
 * Each key and each value is followed by a newline. If they may contain newlines, use -w jsonl,
@@ -106,8 +100,8 @@ $
 $ get leader
 $
 $ END
-* The first line of the output is SUCCESS or FAILURE. A failed comparison is not an error: the exit
-code is 0.
+* The first line of the output is SUCCESS or FAILURE. After a failed comparison, the exit code is 0,
+but 7 if there is an --if and no --else.
 * Invalid input exits with code 3 and changes nothing.
 
 # compaction
@@ -128,12 +122,12 @@ interrupted. After a cluster restart or a lost connection, it resumes without lo
 events.
 
 If a command follows \`--\`, it is run for each event, with ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY,
-ETCD_WATCH_VALUE and ETCD_WATCH_REVISION set. With \`-w jsonl\`, the command also receives the event
-on standard input as a line of JSON.
+ETCD_WATCH_VALUE and ETCD_WATCH_REVISION set. As in etcdctl, the first three include quotes. With
+\`-w jsonl\`, the command also receives the event on standard input as a line of JSON.
 
-With --state, the watch resumes where its previous run stopped. An event counts as handled once it
-has been printed and its command has exited. If the watch is killed, the last events may be
-repeated.
+With --state, the watch resumes where its previous run stopped; give each watch its own file. After
+a kill, the last events may be repeated. If the changes since the previous run are compacted, it
+exits with 1, or with --initial continues and may miss deletions.
 
 With -i, each line of standard input is \`progress\` or \`watch KEY\`. A line takes only --prefix,
 --rev, --prev-kv and --progress-notify. --decode goes on the command line.
@@ -149,11 +143,11 @@ $ tsctl watch /app/ --prefix --rev 100
 - reload a program when its settings change
 $ tsctl watch settings -- pkill -HUP nginx
 ! runs until interrupted
-- pass each event to a program, without missing any across restarts
+- pass each event to a program, and resume after a restart
 $ tsctl watch jobs/ --prefix --initial --state jobs.rev -w jsonl -- ./work
 ! runs until interrupted
 * Each event is three lines: PUT or DELETE, the key, and the value (empty for DELETE).
-* A start revision that has been compacted is an error, with exit code 5.
+* A compacted --rev gives exit code 5. A command that fails ends the watch with exit code 1.
 
 # edit
 Opens the value of a key in the editor set by VISUAL or EDITOR, and stores the result when the
@@ -161,8 +155,7 @@ editor exits. A value that was valid JSON or YAML must remain valid. If the key 
 concurrently, nothing is written, and the path of a file with your edit is printed.
 
 The key keeps its lease. If the value had no trailing newline, the one that editors add is removed.
-With --decode, single-line JSON is pretty-printed for editing and stored on one line again.
-Kubernetes objects cannot be edited, even with --decode; use \`kubectl edit\`.
+For Kubernetes objects, use \`kubectl edit\`.
 - use a graphical editor, which needs a flag to wait
 $ export EDITOR="code --wait"
 $ tsctl edit app/settings
@@ -175,8 +168,7 @@ $ tsctl get limits
 is unchanged.
 
 # wait
-Waits until a key exists. With --deleted, it waits until the key is deleted; with --value, until it
-has that value. Use it in scripts that start services in order.
+Waits until a key exists, is deleted or has a value. Use it in scripts that start services in order.
 - return immediately if the key already exists
 < tsctl put db/ready yes
 $ tsctl wait db/ready
@@ -200,7 +192,7 @@ Revokes a lease immediately and deletes its keys.
 $ tsctl lease revoke 32695410dcc0ca06
 
 # lease timetolive
-Prints the remaining TTL of a lease in seconds. With --keys, it also lists the attached keys.
+Prints the remaining TTL of a lease in seconds.
 - show the remaining TTL and the attached keys
 < tsctl put --lease=32695410dcc0ca06 worker/1 alive
 $ tsctl lease timetolive 32695410dcc0ca06 --keys
@@ -212,8 +204,7 @@ Prints the IDs of all leases.
 $ tsctl lease list
 
 # lease keep-alive
-Renews a lease until the command is interrupted or the lease expires. With --once, it renews the
-lease once and exits.
+Renews a lease until the command is interrupted or the lease expires.
 - renew once
 $ tsctl lease keep-alive --once 32695410dcc0ca06
 `

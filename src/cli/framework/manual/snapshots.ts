@@ -9,9 +9,8 @@ it at any point in time: FOLDER@14:05, FOLDER@20m, FOLDER@1756. For a single-fil
 # backup follow
 Runs the backup agent, which takes a snapshot and then records every change until it is stopped.
 After a crash, it resumes where it left off. It verifies each new snapshot, replaces one that can no
-longer be used, and with --keep-for prunes the backup. It logs to standard error, with the log flags
-and formats of the server. The backup can also be in an S3 bucket: s3://BUCKET/PREFIX (see
---s3-endpoint).
+longer be used, and with --keep-for prunes the backup. The backup can also be in an S3 bucket:
+s3://BUCKET/PREFIX.
 - back up to a directory
 $ tsctl backup follow /backup/prod --keep-for 14d
 ! needs a running backup agent
@@ -81,9 +80,9 @@ $ tsctl snapshot save s3://backups/prod.db
 $ tsctl snapshot save salvaged.db --from /var/lib/etcd --salvage
 ! needs a stopped member
 * If the command is interrupted, it leaves no file behind and exits with code 5.
-* An existing file is replaced. With --if-absent it is kept, and the exit code is 7.
+* An existing file is replaced, unless --if-absent is set.
 * If a backup's cluster has lost its data and started empty, --from needs a moment, such as
-FOLDER@h1. Without one, the command prints the choices and exits with code 7.
+FOLDER@h1. Without one, the exit code is 7.
 * --salvage never writes to its source. If the saved snapshot may lack something, it prints what,
 and exits with code 7.
 
@@ -112,25 +111,20 @@ Prints the hash that \`endpoint hashkv\` would report for a member with the same
 $ tsctl snapshot hashkv backup.db
 
 # snapshot restore
-Creates the data directory of a new member from a snapshot file. For a multi-member cluster, restore
-the same file once per member, each with its own --name and --initial-advertise-peer-urls. Give all
-of them the same --initial-cluster, and the same new --initial-cluster-token, so that a member that
-was not restored cannot join. The old cluster must be stopped.
-A file that is compressed with gzip or zip is unpacked in TMPDIR.
-The file may also be a continuous backup, such as /backup/prod@20m. All members of a cluster must be
-restored to the same revision, such as /backup/prod@h1:1756, so for several members a relative time
-is refused and its revision is printed. Users and roles are those of the backup's last snapshot
-before that revision. If that snapshot is lost and its users differ from those of the snapshot that
-replaces it, the restore needs a confirmation or --yes.
-Clients may have seen revisions that the snapshot lacks. With --start-revision, none is used again:
-the member starts at that revision, and all earlier ones are compacted. \`clock\` is the time in
-microseconds since 1970, which is also above the revisions of every earlier restore. Several members
-need the same number, so for them \`clock\` is refused and the number is printed.
+Creates the data directory of a new member from a snapshot file, or from a continuous backup such as
+/backup/prod@20m.
+
+For several members, stop the old cluster, and restore the same file once for each, with its own
+--name and --initial-advertise-peer-urls. Give all of them the same --initial-cluster and
+--start-revision, and the same new --initial-cluster-token, so that a member that was not restored
+cannot join. docs/guides/disaster-recovery.md has the procedure.
+
+Clients may have seen revisions that the snapshot lacks. With --start-revision, none is used again.
+
 With --replace, a stopped member is restored in its own data directory, which must exist. Give the
---wal-dir that etcd runs with, if any. The old files move to member.DATE in the data directory;
-owner, mode, links and mount points stay. If the command is interrupted while it moves files, etcd
-does not start until you run it again. It refuses a --start-revision that the old member has passed,
-and the --name of another member of the old cluster.
+--wal-dir that etcd runs with, if any. The old files move to member.DATE in that directory; owner,
+mode, links and mount points stay. If the command is interrupted while it moves files, etcd does not
+start until you run it again.
 - restore a single member
 < tsctl snapshot save backup.db
 $ tsctl snapshot restore backup.db --data-dir restored.etcd

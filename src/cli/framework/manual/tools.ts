@@ -38,17 +38,12 @@ $ tsctl check datascale --load s
 ! takes a minute
 
 # top
-Shows which prefixes are written most, and why the cluster is slow. For each member, it shows reads,
-writes and sent bytes per second, disk latency, watchers and the size of the database, and it shows
-the rate of each kind of call. For each prefix, it shows writes and bytes per second, the number of
-keys written, the share of writes that did not change the value, the growth of its current keys, and
-any key that receives most of the writes. Warnings and missing measurements are listed below the
-tables.
+Shows which prefixes are written most, and why the cluster is slow: the load and the disk latency of
+each member, the writes and the growth of each prefix, and findings with their remedies.
 
-On a terminal, it shows the last 10 seconds and redraws every second. Press / to filter, p to pause
-and ? to list all shortcuts. With --for, with another format or in a pipe, it measures once (10
-seconds by default) and prints a report. With --from or --since, it reports on the prefixes in a
-past period of a continuous backup.
+On a terminal, it shows the last 10 seconds and redraws every second. Press ? to list the shortcuts.
+With --for, with another format or in a pipe, it measures once (10 seconds by default) and prints a
+report.
 
 It changes nothing: it reads the members' /metrics and the alarms, and watches the prefix. etcd's
 API shows neither which keys are read nor which client writes.
@@ -62,41 +57,28 @@ $ tsctl top /registry --for 30s -w markdown
 $ tsctl top --from /backup/prod --since 02:00 --until 03:00
 ! needs a backup
 * Findings do not change the exit code. It is 1 if nothing could be measured.
-* json and yaml print one object. jsonl, csv and --columns print one list of rows, whose column
-\`kind\` gives the type of each.
+* docs/guides/monitoring.md describes the columns and the fields of a report.
 
 # doctor
-Diagnoses connection and cluster problems. It checks each step of a request: name, address, TCP,
-TLS, HTTP/2, version, login, permissions, quorum, leader, a read, a write, quota, fragmentation,
-alarms, clock, history, and the backup that the context names. For a problem, it prints the command
-or flag that fixes it. On a terminal, it leaves out the checks that passed and ends with a verdict,
-which says what was examined and what could not be measured. All endpoints are checked in parallel.
-If the database is full or nearly full, it reads the keys for up to 20 seconds to find the cause.
+Diagnoses connection and cluster problems, and prints the command or flag that fixes each. It checks
+every step of a request: name, address, TCP, TLS, HTTP/2, version, login, permissions, quorum,
+leader, a read and a write. It then checks the quota, fragmentation, alarms, clock, history, and the
+backup that the context names. The members' metrics reveal slow disks, slow peers and unusual load.
 
-From the members' metrics, it finds slow disks, slow peers, a stalling leader, frequent elections,
-slow watchers, and load such as too many logins. If something looks slow, it repeats its test write
-for up to 3 seconds to confirm it. If these checks pass, they are listed only with --all or --for.
-Their warnings make --strict fail only with --for.
+It also compares the members' data, which needs the role root and makes each member in turn read its
+whole database. If the database is nearly full, it reads the keys for up to 20 seconds to find the
+cause.
 
-It assesses the members as \`status\` does, and also compares the hashes of their data at one
-revision. For that, each member in turn reads its whole database, which needs the role root.
-
-It changes nothing. The test write is a transaction whose condition is always false. It is committed
-to the log of a majority of the members, but uses no quota, creates no key or revision, and works
-even if the database is full.
+It changes nothing. The test write is a transaction whose condition is always false: it is committed
+to the log, but uses no quota, creates no revision, and works even if the database is full.
 
 With --from, it checks without a server whether etcd will start on the data directory of a stopped
-member, and with the right data. It checks the structure of the database and the WAL, compares the
-values with the WAL, and checks the free space, the owners of the files, and whether the member was
-removed. With --endpoints or --context, it checks that the running members have this one's writes.
-It says which values are too old to verify. It also reports which etcd versions can open the files,
-and what would break an upgrade: members that reappear or lose their vote, data and requests of the
-v2 API, and Kubernetes objects that are malformed or stored in a removed API version. For a snapshot
-or backup, it verifies the checksums, and runs the checks that need no WAL.
+member, and with the right data. It also reports which etcd versions can open the files, and what
+would break an upgrade. With --endpoints or --context, it checks that the running members have this
+one's writes. For a snapshot or backup, it runs the checks that need no WAL.
 
-For a damaged data directory, it plans the recovery. It checks whether the other members have a
-quorum. If they do not, it compares the copies of their directories (--member-dir) and the context's
-backup, says what each would lose, and prints the commands that restore every member from the best.
+For a damaged data directory, it plans the recovery from the source that loses least.
+docs/guides/disaster-recovery.md has the procedures.
 - diagnose the cluster
 $ tsctl doctor
 ! prints times and sizes that vary
@@ -191,13 +173,10 @@ $ tsctl lock nightly -- echo working
 $ tsctl lock nightly --wait 0 -- echo working
 * tsctl exits with the command's exit code, or with 7 if --wait has passed. However short --wait is,
 the cluster has --command-timeout to respond. If it does not, the exit code is 1.
-* After a signal, the lock is held until the command and the processes that it started have ended.
-A daemon that has detached itself with setsid is neither signaled nor waited for.
-* If the command exits by itself, the lock is released and its background processes keep running.
 * The command receives the lock's key in ETCD_LOCK_KEY and its revision in ETCD_LOCK_REV.
-* If the lease cannot be renewed, the command and the processes that it started receive SIGTERM, and
-then SIGKILL before the lease expires. If it is revoked, SIGKILL follows after two seconds. On
-Windows they are killed immediately.
+* The lock is released when the command exits, even if its background processes keep running.
+* If the lease is lost, the command and the processes that it started receive SIGTERM, and then
+SIGKILL. docs/reference/exit-codes.md has the times, and what follows a signal.
 * If only the lock's key is deleted, tsctl prints a warning and the command continues without the
 lock.
 

@@ -42,8 +42,7 @@ is set. The user root and the user who runs the command are never deleted and ne
 root. docs/reference/file-formats.md describes the file. This command requires the root role.
 
 A password is read from the variable or file that \`passwordFrom\` names, when the user is created.
-Existing users keep their passwords, unless --reset-passwords is set. That flag also recreates a
-\`certificateOnly\` user who has a password; without it, such a user gets a warning.
+Existing users keep their passwords, unless --reset-passwords is set.
 
 The whole file is checked before the first change. Additions are applied first, and authentication
 is enabled last. After an interruption, run the same command again to finish.
@@ -53,7 +52,6 @@ is enabled last. After an interruption, run the same command again to finish.
 $ tsctl auth import access.yaml --dry-run
 - apply them, and delete all other users and roles
 $ tsctl auth import access.yaml --prune --yes
-* With --dry-run --exit-code, the exit code is 7 if the plan has changes.
 * In a script, deleting users or roles and disabling authentication need --yes. Without it, nothing
 is changed and the exit code is 7.
 
@@ -66,9 +64,8 @@ $ tsctl auth status
 Logs in and prints a token. A login takes about 100 ms in every command, so a script is several
 times faster if it sets ETCDCTL_AUTH_JWT_TOKEN once. The token then replaces the user and password.
 
-By default, a token lasts 5 minutes: a simple token from its last use on each member, and a JWT from
-the login. It is not renewed, so give commands that run longer a user instead.
-docs/reference/contexts.md lists what else ends a token.
+By default, a token lasts 5 minutes. It is not renewed, so give commands that run longer a user
+instead. docs/reference/contexts.md lists what ends a token.
 - log in once for a whole script
 $ export ETCDCTL_AUTH_JWT_TOKEN=$(tsctl --user root:secret auth token)
 $ tsctl get /app/name
@@ -116,7 +113,7 @@ Deletes a user.
 $ tsctl user delete ann
 
 # user get
-Prints the roles of a user. With --detail, it also prints their permissions.
+Prints the roles of a user.
 - show ann's permissions
 < tsctl user add ann:secret
 < tsctl role add reader
@@ -135,9 +132,8 @@ Changes a user's password. It prompts for the password or, with --interactive=fa
 standard input.
 
 With --data-dir, it changes the password in the data directory of a stopped member, which lets you
-reset a lost root password. In a multi-member cluster, only that member then has the new password:
-start it, and change the password again through its endpoint, as the command's output describes. If
-the member uses --wal-dir, pass that flag too.
+reset a lost root password. It prints the steps that set the password on the other members. If the
+member uses --wal-dir, pass that flag too.
 - reset a lost root password
 $ tsctl user passwd root --data-dir /var/lib/etcd
 ! needs a data directory

@@ -48,9 +48,10 @@ test('reverts many compacted revision ranges without opening a snapshot for each
   const contextFlags = ['--endpoints', server.endpoint, '--backup', backup.dir]
   await run(['context', 'set', 'prod', ...contextFlags], environment)
   const args = ['--context', 'prod', 'rollback', 'app/', '--changes', revisions.join()]
-  const { stdout, stderr } = await run(args, environment)
+  const { code, stdout, stderr } = await run(args, environment)
 
-  expect([`${stdout}`, stderr]).toEqual([
+  expect([code, `${stdout}`, stderr]).toEqual([
+    0,
     '29 written, 0 deleted\n',
     '1 key is not reverted, because it has been modified again since:\n  app/105\n',
   ])
