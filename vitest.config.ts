@@ -2,6 +2,7 @@ import { availableParallelism, totalmem } from 'node:os'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { compiledSource } from './test/support/compiled-source.js'
+import { isFullSuite } from './test/support/repetitions.js'
 import { SummaryReporter } from './test/support/summary-reporter.js'
 import { listTier } from './test/support/tiers.js'
 
@@ -112,6 +113,7 @@ export default defineConfig(({ mode }) => ({
   plugins: isSingleRun ? [compiledSource] : [],
   test: {
     include: listTier(mode)?.map((name) => `test/${name}`) ?? ['test/**/*.test.ts'],
+    exclude: isFullSuite ? [] : ['**/*.scheduled.test.ts'],
     setupFiles: [
       'test/support/aws-isolation.mjs',
       'test/support/seed.ts',

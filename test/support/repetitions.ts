@@ -1,10 +1,12 @@
-// This module divides the repetitions of a test, such as further seeds or the rest of a matrix,
-// between `npm test` and the scheduled run, which sets REPETITIONS=all. Every kind of case belongs
-// in `npm test`.
+// This module divides the tests between `npm test` and the full suite, which the scheduled run
+// selects with SUITE=full. The full suite adds the files named `*.scheduled.test.ts`, and the
+// further repetitions of other tests, such as more seeds or the rest of a matrix.
 
-/** Returns the count or the list that applies to this run. */
+export const isFullSuite = process.env.SUITE === 'full'
+
+/** Returns the count or the list that applies to this run. `always` has every kind of case. */
 export function repetitions<T>({ always, all }: { always: T; all: T }): T {
-  return process.env.REPETITIONS === 'all' ? all : always
+  return isFullSuite ? all : always
 }
 
 /** Returns `count` consecutive seeds, beginning with 1. */
