@@ -7,12 +7,16 @@ export type Scratch = Pick<FileHandle, 'read' | 'write'>
 /** `MemoryScratch` throws this to end a replay that needs more than its capacity. */
 export const scratchIsFull = new Error('the replayed records do not fit in memory')
 
+/** Most replays fit in this size. Allocating the whole capacity forces a garbage collection. */
+const initialBytes = 256 * 1024
+
 export class MemoryScratch implements Scratch {
-  readonly #bytes: Buffer
+  readonly #capacityBytes: number
+  #bytes: Buffer
 
   constructor(capacityBytes: number) {
-    // The system provides the memory page by page, as it is written.
-    this.#bytes = Buffer.allocUnsafeSlow(capacityBytes)
+    this.#capacityBytes = capacityBytes
+    this.#bytes = Buffer.allocUnsafeSlow(Math.min(initialBytes, capacityBytes))
   }
 
   async read(buffer: Uint8Array, position: number): Promise<number> {
@@ -22,9 +26,18 @@ export class MemoryScratch implements Scratch {
   async write(buffers: readonly Uint8Array[], position: number): Promise<void> {
     let offset = position
     for (const buffer of buffers) {
-      if (offset + buffer.length > this.#bytes.length) throw scratchIsFull
+      const end = offset + buffer.length
+      if (end > this.#capacityBytes) throw scratchIsFull
+      if (end > this.#bytes.length) this.#growToCapacity()
       this.#bytes.set(buffer, offset)
-      offset += buffer.length
+      offset = end
     }
+  }
+
+  #growToCapacity(): void {
+    // The system provides the memory page by page, as it is written.
+    const bytes = Buffer.allocUnsafeSlow(this.#capacityBytes)
+    bytes.set(this.#bytes)
+    this.#bytes = bytes
   }
 }
