@@ -29,8 +29,10 @@ export function mustBeExact(scenario: Scenario): boolean {
 }
 
 /**
- * Whether a salvage doubts only where a compacted history begins. Nothing else describes the root
- * page of the previous commit, so it needs the last commit's first record as a confirmation.
+ * Whether a salvage loses no more than the doubt about where a compacted history begins. Nothing
+ * else describes the root page of the previous commit, so it needs the last commit's first record
+ * as a confirmation. Without that, the revisions before its first record are unverified, and the
+ * salvage rightly prefers an older commit in free pages if that lacks fewer revisions.
  */
 export function doubtsOnlyStart({ undamaged, files }: Scenario, losses: Losses): boolean {
   const keysOf = (image: Buffer) =>
@@ -39,9 +41,10 @@ export function doubtsOnlyStart({ undamaged, files }: Scenario, losses: Losses):
   const [found] = keysOf(files.get(databaseName) ?? Buffer.of())
   if (first === undefined || found?.key.equals(first.key)) return false
   // After any loss, the revisions that are replayed at the end count as unverified too.
-  const [start, ...rest] = losses.revisions
-  const isBeforeFirst = start?.from === 2 && start.to <= mainRevision(first.key)
-  return isBeforeFirst && rest.every(({ to }) => to === Number.POSITIVE_INFINITY)
+  const lostCount = losses.revisions
+    .filter(({ to }) => to !== Number.POSITIVE_INFINITY)
+    .reduce((sum, { from, to }) => sum + to - from + 1, 0)
+  return lostCount > 0 && lostCount < mainRevision(first.key)
 }
 
 /** Whether the log leads up to a key, or the database has an intact leaf of keys. */
