@@ -23,11 +23,8 @@ import {
 /** etcd's default bcrypt cost. It also replaces a cost that is outside bcrypt's valid range. */
 export const defaultCost = 10
 
-/**
- * The maximum number of queued hashes, which is about a minute and a half of work at the default
- * cost.
- */
-const queuedHashesMax = 1_000
+/** This many queued hashes are about a minute and a half of work at the default cost. */
+const defaultQueuedHashesMax = 1_000
 
 /** Reports a password that is too long for bcrypt to hash in full. */
 export class PasswordError extends OperatingError {
@@ -47,13 +44,15 @@ export function decodePasswordHash(base64: string): Buffer | undefined {
 export class PasswordHasher {
   readonly #cost: number
   readonly #random: Random
+  readonly #queuedHashesMax: number
   #queuedCount = 0
   #queueTail: Promise<unknown> = Promise.resolve()
 
   /** `cost` is the bcrypt cost. Each increment doubles the work needed to guess a password. */
-  constructor(cost: number, random: Random) {
+  constructor(cost: number, random: Random, { queuedHashesMax = defaultQueuedHashesMax } = {}) {
     this.#cost = cost >= costMin && cost <= costMax ? cost : defaultCost
     this.#random = random
+    this.#queuedHashesMax = queuedHashesMax
   }
 
   /**
@@ -104,7 +103,7 @@ export class PasswordHasher {
   }
 
   #enqueue(createSteps: () => Generator<void, Buffer, void>): Promise<Buffer> {
-    if (this.#queuedCount >= queuedHashesMax)
+    if (this.#queuedCount >= this.#queuedHashesMax)
       return Promise.reject(new EtcdError('tooManyRequests'))
     this.#queuedCount++
     const result = this.#queueTail

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
 import { PasswordError, PasswordHasher } from '../../../src/storage/auth/password.js'
+import { repetitions } from '../../support/repetitions.js'
 
 const passwords = new PasswordHasher(5, systemRandom)
 
@@ -59,10 +60,15 @@ test('computes hashes one at a time, in call order', async () => {
 })
 
 test('rejects a request immediately when the queue is full', async () => {
-  const busy = new PasswordHasher(4, systemRandom)
-  const all = Array.from({ length: 1001 }, () => busy.hash('p'))
+  const options: { queuedHashesMax?: number } = repetitions({
+    always: { queuedHashesMax: 3 },
+    all: {},
+  })
+  const limit = options.queuedHashesMax ?? 1000
+  const busy = new PasswordHasher(4, systemRandom, options)
+  const all = Array.from({ length: limit + 1 }, () => busy.hash('p'))
   await expect(all.at(-1)).rejects.toMatchObject({ code: 'tooManyRequests' })
   expect(await all[0]).toMatch(/^\$2a/)
-  await Promise.all(all.slice(0, 1000))
+  await Promise.all(all.slice(0, limit))
   expect(await busy.hash('p')).toMatch(/^\$2a/)
 })
