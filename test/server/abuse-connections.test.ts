@@ -16,6 +16,7 @@ import { connectToServer, type ServerUnderTest } from '../conformance/imitations
 import { eventually } from '../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { callHeadersFrame, frameBytes, frameType, RawHttp2 } from '../support/raw-http2.js'
+import { repetitions } from '../support/repetitions.js'
 
 const range = '/etcdserverpb.KV/Range'
 const watch = '/etcdserverpb.Watch/Watch'
@@ -226,7 +227,8 @@ describe('clients that never read', () => {
     const value = Buffer.alloc(1_000_000, 'x')
     const store = server.server.service.store
     const first = store.revision + 1
-    for (let at = 0; at < 50; at++) {
+    const count = repetitions({ always: 16, all: 50 })
+    for (let at = 0; at < count; at++) {
       await ground.client.call('Put', PutRequest.fromPartial({ key, value }))
     }
     // Meanwhile, another watcher receives every event.
@@ -236,7 +238,7 @@ describe('clients that never read', () => {
     await other.write(WatchRequest.encode(WatchRequest.fromPartial(from)).finish())
     for await (const response of other) {
       if (response.length > 100) seen.push(response.length)
-      if (seen.reduce((sum, length) => sum + length, 0) >= 50 * value.length) break
+      if (seen.reduce((sum, length) => sum + length, 0) >= count * value.length) break
     }
     other.cancel()
     client.socket.destroy()
@@ -261,9 +263,10 @@ describe('clients that use another protocol', () => {
     expect(lines[0]).toContain('"remote-addr":"127.0.0.1:')
   })
 
-  test('1,000 connections that stall in the HTTP/2 preface do not affect other clients', async () => {
+  test('many connections that stall in the HTTP/2 preface do not affect other clients', async () => {
+    const count = repetitions({ always: 200, all: 1_000 })
     const sockets = await Promise.all(
-      Array.from({ length: 1_000 }, async (_, at) => {
+      Array.from({ length: count }, async (_, at) => {
         const socket = net.connect(server.port, '127.0.0.1').on('error', () => {})
         await once(socket, 'connect')
         socket.write('PRI * HTTP/2.0\r\n\r\nSM'.slice(0, at % 21))
@@ -271,7 +274,7 @@ describe('clients that use another protocol', () => {
       }),
     )
     await eventually('all are here', async () => {
-      return server.server.open.connections - baseline.connections === 1_000 || undefined
+      return server.server.open.connections - baseline.connections === count || undefined
     })
     await expectServing()
     for (const socket of sockets) socket.destroy()

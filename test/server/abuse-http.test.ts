@@ -4,7 +4,7 @@
 import { once } from 'node:events'
 import http from 'node:http'
 import net from 'node:net'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import {
   connectToServer,
   describeOnBothServers,
@@ -13,6 +13,7 @@ import {
 import { eventually } from '../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { freePorts } from '../support/real-etcd.js'
+import { repetitions } from '../support/repetitions.js'
 import { versionDifferences } from './version-differences.js'
 
 interface HttpRequestSpec {
@@ -80,7 +81,7 @@ let server: EmbeddedServer
 let peerPort: number
 let ground: ServerUnderTest & AsyncDisposable
 let baselineConnections: number
-beforeEach(async () => {
+beforeAll(async () => {
   const [port = 0] = await freePorts(1)
   const urls = [`http://127.0.0.1:${port}`]
   peerPort = port
@@ -97,6 +98,8 @@ afterEach(async () => {
   await eventually('no connection is left', async () => {
     return server.server.open.connections <= baselineConnections || undefined
   })
+})
+afterAll(async () => {
   await ground[Symbol.asyncDispose]()
   await server[Symbol.asyncDispose]()
 })
@@ -147,8 +150,9 @@ describe('the client port', () => {
   })
 
   test('releases connections whose body is truncated', async () => {
+    const count = repetitions({ always: 40, all: 200 })
     const sockets = await Promise.all(
-      Array.from({ length: 200 }, async () => {
+      Array.from({ length: count }, async () => {
         const socket = net.connect(server.port, '127.0.0.1').on('error', () => {})
         await once(socket, 'connect')
         socket.write(`${chunkedPostHead('/v3/watch')}5\r\n{"key\r\n`)
@@ -156,7 +160,7 @@ describe('the client port', () => {
       }),
     )
     await eventually('all are here', async () => {
-      return server.server.open.connections - baselineConnections === 200 || undefined
+      return server.server.open.connections - baselineConnections === count || undefined
     })
     await expectServing()
     for (const socket of sockets) socket.destroy()

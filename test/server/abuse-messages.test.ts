@@ -17,6 +17,7 @@ import {
 import { seededRandom } from '../support/cutting-proxy.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { isEtcdSince } from '../support/etcd-version.js'
+import { firstSeeds, repetitions } from '../support/repetitions.js'
 import { outcomeOf } from './token-client.js'
 import { versionDifferences } from './version-differences.js'
 
@@ -195,27 +196,32 @@ describe('well-formed requests with absurd fields', () => {
     (path) => methods[path]?.kind === 'unary' && !excludedMethods.test(path),
   )
 
-  test.each([1, 2, 3, 4])('get a response and leave the server healthy (seed %i)', async (seed) => {
-    const random = seededRandom(seed)
-    const outcomes = new Map<string, number>()
-    for (let round = 0; round < 8; round++) {
-      for (const path of paths) {
-        const type = methods[path]?.request ?? ''
-        const message = encodeFromJson(type, absurdMessage(type, random, 0))
-        const outcome = await outcomeOf(ground.channel.unary(path, message, { deadlineMs: 5_000 }))
-        outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
+  test.each(firstSeeds(repetitions({ always: 1, all: 4 })))(
+    'get a response and leave the server healthy (seed %i)',
+    async (seed) => {
+      const random = seededRandom(seed)
+      const outcomes = new Map<string, number>()
+      for (let round = 0; round < 8; round++) {
+        for (const path of paths) {
+          const type = methods[path]?.request ?? ''
+          const message = encodeFromJson(type, absurdMessage(type, random, 0))
+          const outcome = await outcomeOf(
+            ground.channel.unary(path, message, { deadlineMs: 5_000 }),
+          )
+          outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
+        }
       }
-    }
-    expect(fatalError).toBeUndefined()
-    expect(outcomes.get('ok')).toBeGreaterThan(paths.length)
-    // An Unknown status must carry one of etcd's texts, not the message of an exception in our
-    // decoder.
-    const unknown = [...outcomes.keys()].filter((outcome) => outcome.startsWith('Unknown'))
-    const etcdErrorPattern =
-      /^Unknown: (etcdserver: |election: |bcrypt: |"leader" field must be provided)/
-    expect(unknown.filter((outcome) => !etcdErrorPattern.test(outcome))).toEqual([])
-    expect(await ground.client.outcome('Put', { key: Buffer.from('k') })).toBe('ok')
-  })
+      expect(fatalError).toBeUndefined()
+      expect(outcomes.get('ok')).toBeGreaterThan(paths.length)
+      // An Unknown status must carry one of etcd's texts, not the message of an exception in our
+      // decoder.
+      const unknown = [...outcomes.keys()].filter((outcome) => outcome.startsWith('Unknown'))
+      const etcdErrorPattern =
+        /^Unknown: (etcdserver: |election: |bcrypt: |"leader" field must be provided)/
+      expect(unknown.filter((outcome) => !etcdErrorPattern.test(outcome))).toEqual([])
+      expect(await ground.client.outcome('Put', { key: Buffer.from('k') })).toBe('ok')
+    },
+  )
 
   test('leave a log that can be replayed after a restart', async () => {
     await server.restart()

@@ -51,7 +51,7 @@ describeWithEtcd('users of the bundled server and users of a real etcd', () => {
     await etcd?.[Symbol.asyncDispose]()
   })
 
-  test.each(firstSeeds(repetitions({ always: 2, all: 6 })))(
+  test.each(firstSeeds(repetitions({ always: 1, all: 6 })))(
     'get the same responses (seed %i)',
     async (seed) => {
       const random = seededRandom(seed)

@@ -9,9 +9,10 @@ import { requestField } from '../../src/server/proposer.js'
 import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { Store } from '../../src/storage/mvcc/store.js'
 import { copyLiveDataDir, startEmbedded } from '../support/embedded.js'
+import { repetitions } from '../support/repetitions.js'
 
 const txnsPerRound = 40
-const rounds = [0, 1, 2, 3, 4]
+const rounds = repetitions({ always: [0, 1, 2], all: [0, 1, 2, 3, 4] })
 
 /** Returns the proposals that write 4,000 keys, delete them and compact. */
 function roundOf({ proposer }: ServiceDeps, round: number): (() => Promise<unknown>)[] {

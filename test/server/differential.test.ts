@@ -33,7 +33,7 @@ describeWithEtcd('the bundled server and a real etcd', () => {
     await etcd?.[Symbol.asyncDispose]()
   })
 
-  test.each(firstSeeds(repetitions({ always: 3, all: 8 })))(
+  test.each(firstSeeds(repetitions({ always: 1, all: 8 })))(
     'return the same responses (seed %i)',
     async (seed) => {
       const random = seededRandom(seed)

@@ -64,6 +64,7 @@ async function startPair(settings: readonly Partial<ServerConfig>[]): Promise<Se
       name: `m${at}`,
       dataDir: path.join(dir, `m${at}`),
       initialCluster,
+      unsafeNoFsync: true,
       listenPeerUrls: [url],
       initialAdvertisePeerUrls: [url],
     }),

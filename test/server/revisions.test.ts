@@ -11,6 +11,7 @@ import { encodeFromJson } from '../../src/server/http/json.js'
 import { decodeToJson } from '../../src/server/http/json-response.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'
+import { repetitions } from '../support/repetitions.js'
 import { type ReplayedLog, replayedLog } from './replayed-log.js'
 
 /** A key-value in the gateway's JSON format, which omits zero values. */
@@ -276,7 +277,8 @@ async function logIn(client: Client): Promise<void> {
     const admin = new Client(at % 2 === 0)
     const login = { name, password: name }
     admin.token = (await admin.write(`authenticate ${name}`, 'auth/authenticate', login)).token
-    for (let id = 1; id <= 10; id++) await scenarios.keys?.(admin, 10_000 * (at + 1) + id)
+    for (let id = 1; id <= repetitions({ always: 2, all: 10 }); id++)
+      await scenarios.keys?.(admin, 10_000 * (at + 1) + id)
     return admin
   })
   const [root] = await Promise.all(logins)
@@ -322,7 +324,8 @@ test('every response reports the revision at which it was applied or read', asyn
   const clients = Object.values(scenarios).flatMap((scenario) =>
     [false, true].map(async (isGateway) => {
       const client = new Client(isGateway)
-      for (let round = 0; round < 3; round++) await scenario(client, id++)
+      for (let round = 0; round < repetitions({ always: 1, all: 3 }); round++)
+        await scenario(client, id++)
     }),
   )
   let isDone = false

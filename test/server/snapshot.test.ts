@@ -32,18 +32,23 @@ beforeAll(async () => {
   server = await startEmbedded()
   client = await connected(server.endpoint)
   await client.lease.leaseGrant({ ID: '77', TTL: '6000' })
-  const put = (at: number, round: number) =>
-    client.kv.put({
+  const put = (at: number, round: number) => ({
+    request_put: {
       key: Buffer.from(`key ${at}`),
       value: Buffer.alloc(at * 10, `${round}`),
       lease: at % 10 === 0 ? '77' : '0',
-    })
+    },
+  })
   for (const round of [1, 2]) {
-    await Promise.all(Array.from({ length: keyCount }, (_, at) => put(at, round)))
+    for (let first = 0; first < keyCount; first += 100) {
+      await client.kv.txn({
+        success: Array.from({ length: 100 }, (_, at) => put(first + at, round)),
+      })
+    }
   }
   await client.kv.put({ key: Buffer.from('large'), value: Buffer.alloc(1_000_000) })
   await client.kv.deleteRange({ key: Buffer.from('key 1'), range_end: Buffer.from('key 2') })
-  await client.kv.compact({ revision: '700', physical: true })
+  await client.kv.compact({ revision: '8', physical: true })
 })
 afterAll(async () => {
   await client?.close()
@@ -107,18 +112,20 @@ describeWithEtcd('etcdctl', () => {
   // treat them as abuse.
   test('receives a response that spans many flow-control windows', async () => {
     const value = Buffer.alloc(1_400_000, 'x')
-    for (let at = 0; at < 12; at++) await client.kv.put({ key: Buffer.from(`huge ${at}`), value })
+    await using own = await startEmbedded({ storage: 'memory' })
+    await using connection = await connected(own.endpoint)
+    for (let at = 0; at < 12; at++)
+      await connection.kv.put({ key: Buffer.from(`huge ${at}`), value })
     const { stdout } = await promisify(execFile)(
       'etcdctl',
-      ['get', 'huge', '--prefix', '--print-value-only'],
+      ['get', 'huge', '--prefix', '--print-value-only', `--endpoints=${own.endpoint}`],
       {
         timeout: 60_000,
         maxBuffer: 2 ** 26,
-        env: { PATH: process.env.PATH, ETCDCTL_API: '3', ETCDCTL_COMMAND_TIMEOUT: '60s', ...env() },
+        env: { PATH: process.env.PATH, ETCDCTL_API: '3', ETCDCTL_COMMAND_TIMEOUT: '60s' },
       },
     )
     expect(stdout.length).toBe(12 * (value.length + 1))
-    await client.kv.deleteRange({ key: Buffer.from('huge'), range_end: Buffer.from('hugf') })
   })
 
   test.each(['tsctl', 'etcdctl'])(

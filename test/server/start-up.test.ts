@@ -8,9 +8,11 @@ import net from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { run } from '../cli/framework/run.js'
 import { connected, failure } from '../connection/connecting.js'
 import { startEmbedded } from '../support/embedded.js'
 import { programArgv } from '../support/program.js'
+import { repetitions } from '../support/repetitions.js'
 import { runTsctl, startServerProcess } from '../support/server-process.js'
 import { needsLinux, skipWhen } from '../support/skipping.js'
 
@@ -24,15 +26,18 @@ afterEach(async () => {
 })
 
 const listen = '--listen-client-urls=http://127.0.0.1:0'
-const serve = (...flags: string[]) =>
-  runTsctl([
-    'server',
-    '--log-level=error',
-    listen,
-    '--listen-peer-urls=',
-    `--data-dir=${dir}/data`,
-    ...flags,
-  ])
+const serverArgs = (flags: readonly string[]) => [
+  ...['server', '--log-level=error', listen, '--listen-peer-urls=', `--data-dir=${dir}/data`],
+  ...flags,
+]
+const serveAsProcess = (...flags: string[]) => runTsctl(serverArgs(flags))
+
+async function serveInProcess(...flags: string[]) {
+  const { code, stdout, stderr } = await run(serverArgs(flags))
+  return { code, stdout: String(stdout), stderr }
+}
+
+const serve = repetitions({ always: serveInProcess, all: serveAsProcess })
 
 /** Asserts exit code 1, a single log line on standard error, and empty standard output. */
 function expectOneLine(result: { code: number; stdout: string; stderr: string }, error: RegExp) {
@@ -51,7 +56,8 @@ async function createFilledDataDir(): Promise<string> {
   const dataDir = `${dir}/data`
   const server = await startEmbedded({ dataDir })
   await using client = await connected(server.endpoint)
-  for (let at = 0; at < 50; at++) await client.kv.put({ key: Buffer.from(`k${at}`) })
+  const keys = Array.from({ length: 50 }, (_, at) => Buffer.from(`k${at}`))
+  await Promise.all(keys.map((key) => client.kv.put({ key })))
   await server.stop()
   return dataDir
 }
@@ -61,7 +67,7 @@ describe('the server does not start', () => {
     const portHolder = net.createServer()
     await new Promise<void>((resolve) => portHolder.listen(0, '127.0.0.1', resolve))
     const { port } = portHolder.address() as net.AddressInfo
-    const result = await serve(`--listen-client-urls=http://127.0.0.1:${port}`)
+    const result = await serveAsProcess(`--listen-client-urls=http://127.0.0.1:${port}`)
     const problem = `listen tcp 127.0.0.1:${port}: bind: address already in use`
     expectOneLine(result, new RegExp(`${problem}; ss -ltnp 'sport = :${port}' shows`))
     portHolder.close()

@@ -1,7 +1,7 @@
 // These tests run a sample of the simulations that `npm run sim` runs by the thousand. A failure
 // reports its seed, and `npm run sim -- --seed N` replays it with one trace line per event.
 import { describe, expect, test } from 'vitest'
-import { repetitions } from '../support/repetitions.js'
+import { firstSeeds, repetitions } from '../support/repetitions.js'
 import { allowSlowTests } from '../support/timeouts.js'
 import { checkRegister, type Operation } from './linearizable.js'
 import { findMutation, type Mutation } from './mutation.js'
@@ -10,7 +10,11 @@ import { simulate } from './simulation.js'
 
 allowSlowTests()
 
-const seeds = Array.from({ length: 15 }, (_, at) => at + 1)
+/**
+ * Between them, the seeds of `always` add and remove members, damage and lose disks, fill them, and
+ * follow scripted scenarios.
+ */
+const seeds = repetitions({ always: [3, 4, 6, 8, 9, 10, 15], all: firstSeeds(15) })
 
 test(`clusters of ${seeds.length} seeds satisfy all invariants and exercise every feature`, async () => {
   const totals = {
@@ -59,8 +63,9 @@ test(`clusters of ${seeds.length} seeds satisfy all invariants and exercise ever
 })
 
 test('a seed replays exactly, with and without a trace', async () => {
-  const one = await simulate(7)
-  const other = await simulate(7, { keepTrace: true })
+  const seed = repetitions({ always: 3, all: 7 })
+  const one = await simulate(seed)
+  const other = await simulate(seed, { keepTrace: true })
   expect(other.digest).toBe(one.digest)
   expect(other.statistics).toEqual(one.statistics)
   expect(one.trace).toEqual([])
@@ -72,8 +77,12 @@ describe('the simulation detects an injected bug', () => {
   const quick = mutations.filter(({ isRare }) => isRare !== true)
   const sample = quick.filter((_, index) => index % 4 === 0)
 
+  /** The search begins at a seed that is known to detect the bug, if that is not the first. */
+  const firstSeedByName: Record<string, number> = { 'the log is never synced': 6 }
+
   test.each(repetitions({ always: sample, all: quick }))('$name', async (mutation: Mutation) => {
-    const result = await findMutation(mutation, { first: 1, count: 60, plot: mutation.plot })
+    const first = firstSeedByName[mutation.name] ?? 1
+    const result = await findMutation(mutation, { first, count: 60, plot: mutation.plot })
     expect(result?.failure).toBeDefined()
   })
 })

@@ -4,6 +4,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { crc32c } from '../../src/storage/crc32c.js'
+import { repetitions } from '../support/repetitions.js'
 
 const knownVectors: [name: string, data: Uint8Array, crc: number][] = [
   ['nothing', Buffer.alloc(0), 0],
@@ -49,7 +50,7 @@ test('matches the bitwise definition for random long inputs, and leaves them unc
       expect(crc32c(data, previousCrc)).toBe(expected)
       expect(bitwiseCrc32c(data, previousCrc)).toBe(expected)
     }),
-    { numRuns: 20 },
+    { numRuns: repetitions({ always: 6, all: 20 }) },
   )
 })
 

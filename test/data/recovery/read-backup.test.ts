@@ -22,7 +22,7 @@ interface BackupOptions {
 /** Backs up a new cluster after `requests`, and returns its ID, which every such cluster has. */
 async function backUp(folder: string, requests: Request[], options: BackupOptions = {}) {
   const { earlier = 0, compacts = false } = options
-  await using server = await startEmbedded()
+  await using server = await startEmbedded({ storage: 'memory' })
   await using connection = await connected(server.endpoint)
   for (const { put } of requests.slice(0, earlier)) await connection.kv.put(put)
   if (compacts) await connection.kv.compact({ revision: `${earlier + 1}`, physical: true })

@@ -51,24 +51,34 @@ const queueFactories: Record<string, () => BufferQueue> = {
   },
 }
 
-test.each(Object.entries(queueFactories))(
-  '%s does not retain consumed items',
-  async (_name, make) => {
-    const bufferQueue = make()
-    const all: WeakRef<ArrayBufferLike>[] = []
-    const push = () => {
-      const item = Buffer.allocUnsafeSlow(10_000)
-      all.push(new WeakRef(item.buffer))
-      bufferQueue.push(item)
-    }
+/** Passes items through a queue that is never empty, and returns weak references to them. */
+async function passItems(queue: BufferQueue): Promise<WeakRef<ArrayBufferLike>[]> {
+  const items: WeakRef<ArrayBufferLike>[] = []
+  const push = () => {
+    const item = Buffer.allocUnsafeSlow(10_000)
+    items.push(new WeakRef(item.buffer))
+    queue.push(item)
+  }
+  push()
+  for (let i = 0; i < 300; i++) {
     push()
-    for (let i = 0; i < 300; i++) {
-      push()
-      await bufferQueue.take()
-    }
-    // The target of a WeakRef stays alive until the current event loop turn ends.
-    await new Promise((resolve) => setImmediate(resolve))
-    collectGarbage()
-    expect(all.filter((item) => item.deref() !== undefined).length).toBeLessThan(5)
-  },
-)
+    await queue.take()
+  }
+  return items
+}
+
+// The queues share one garbage collection, which is slow in a large heap.
+test('no queue retains consumed items', async () => {
+  const cases = await Promise.all(
+    Object.entries(queueFactories).map(async ([name, create]) => {
+      const queue = create()
+      return { name, queue, items: await passItems(queue) }
+    }),
+  )
+  // The target of a WeakRef stays alive until the current event loop turn ends.
+  await new Promise((resolve) => setImmediate(resolve))
+  collectGarbage()
+  for (const { name, items } of cases) {
+    expect(items.filter((item) => item.deref() !== undefined).length, name).toBeLessThan(5)
+  }
+})

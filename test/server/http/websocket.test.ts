@@ -14,6 +14,8 @@ import {
   type RealEtcd,
   startRealEtcd,
 } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
+import { TokenClient } from '../token-client.js'
 import { sendRawRequest } from './raw-response.js'
 import { clientFrame, openWebSocket, type WebSocketClient } from './websocket-client.js'
 
@@ -321,14 +323,15 @@ describe('frames', () => {
   })
 
   test('are held back for a client that does not read, and none is lost', async () => {
-    const count = 60
+    // The events must not fit in the socket's buffers, which hold a few megabytes.
+    const count = repetitions({ always: 30, all: 60 })
     const client = await openWebSocket(ours.endpoint, '/v3/watch')
     client.send(JSON.stringify({ create_request: { key: b64('slow') } }))
     await client.next()
     client.socket.pause()
-    const value = b64('v'.repeat(200_000))
-    for (let at = 0; at < count; at++)
-      await post(ours.endpoint, 'kv/put', { key: b64('slow'), value })
+    const put = { key: Buffer.from('slow'), value: Buffer.alloc(200_000, 'v') }
+    await using writer = new TokenClient(ours.port)
+    for (let at = 0; at < count; at++) await writer.call('Put', put)
     client.socket.resume()
     const versions: string[] = []
     while (versions.length < count) {

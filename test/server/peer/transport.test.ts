@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import type { SnapshotBody } from '../../../src/server/peer/transport.js'
 import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
+import { firstSeeds, repetitions } from '../../support/repetitions.js'
 import {
   connect,
   postMessage,
@@ -41,7 +42,7 @@ describe('messages between members', () => {
     await using left = await startTestMember({ id: a })
     await using right = await startTestMember({ id: b })
     await connect(left, right, { a, b })
-    const count = 40
+    const count = repetitions({ always: 10, all: 40 })
     for (let index = 0; index < count; index++) {
       const Data = Buffer.alloc(500_000, index)
       const entries = [{ Type: 0 as const, Term: 2, Index: index + 1, Data }]
@@ -72,7 +73,7 @@ describe('messages between members', () => {
 
   // A duplicate append is harmless to Raft, but a duplicate proposal would enter the log twice. So
   // a message that may or may not have been delivered is never sent again.
-  test.each([1, 2, 3])(
+  test.each(firstSeeds(repetitions({ always: 1, all: 3 })))(
     'arrive at most once, wherever connections break (seed %i)',
     async (seed) => {
       await using left = await startTestMember({ id: a })

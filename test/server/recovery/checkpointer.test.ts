@@ -21,6 +21,8 @@ import { repetitions } from '../../support/repetitions.js'
 
 const db = '/snap/db'
 const megabyte = 1024 * 1024
+/** The data of all entries, of which a checkpointer reads only the length. */
+const zeros = Buffer.alloc(32 * megabyte)
 
 /** Creates the state, files and checkpointer of a member without running a server. */
 async function createFixture({ entriesMax = 10_000 } = {}) {
@@ -58,7 +60,7 @@ async function createFixture({ entriesMax = 10_000 } = {}) {
   }
   function applied(bytes = 0): void {
     index++
-    checkpointer.onApplied([{ Type: 0, Term: 1, Index: index, Data: Buffer.alloc(bytes) }])
+    checkpointer.onApplied([{ Type: 0, Term: 1, Index: index, Data: zeros.subarray(0, bytes) }])
   }
   async function idleOneSecond(): Promise<void> {
     // Wait first, because time that passes during a checkpoint counts as its cost.
@@ -218,9 +220,9 @@ test('the database never lags by more than the configured entry count, however f
   expect(fixture.snapshots).toEqual([20, 40, 60, 80, 100, 120, 140, 160, 180, 200])
 })
 
-test('large values trigger a checkpoint before the entry count is reached', async () => {
+test('large entries trigger a checkpoint before the entry count is reached', async () => {
   const fixture = await createFixture()
-  for (let at = 0; at < 33; at++) fixture.put(1, Buffer.alloc(megabyte), at)
+  for (let at = 0; at < 33; at++) fixture.applied(megabyte)
   await fixture.checkpointer.waitUntilIdle()
   expect((await fixture.restored()).index).toBeGreaterThan(30)
 })
@@ -235,20 +237,21 @@ test('a checkpoint syncs in small chunks, so that it does not stall the WAL on t
     chunkSizes.push(syncedAt - files.spaceBytes)
     syncedAt = files.spaceBytes
   }
-  for (const firstKey of [0, 3000]) {
-    fixture.put(3000, Buffer.alloc(1000), firstKey)
+  for (const firstKey of [0, 600]) {
+    fixture.put(600, Buffer.alloc(4000), firstKey)
     await fixture.idleOneSecond()
   }
   expect(chunkSizes.reduce((sum, bytes) => sum + bytes, 0)).toBeGreaterThan(4 * megabyte)
   expect(Math.max(...chunkSizes)).toBeLessThan(megabyte)
 })
 
-test('a shutdown with 100,000 keys writes only the new changes', async () => {
+test('a shutdown with many keys writes only the new changes', async () => {
   const fixture = await createFixture()
-  fixture.put(100_000)
+  const keyCount = repetitions({ always: 10_000, all: 100_000 })
+  fixture.put(keyCount)
   await fixture.idleOneSecond()
   const before = await fixture.inode()
-  fixture.put(100, Buffer.from('new'), 99_950)
+  fixture.put(100, Buffer.from('new'), keyCount - 50)
   expect(await fixture.measureWrittenBytes(() => fixture.checkpointer.close())).toBeLessThan(
     100_000,
   )
@@ -258,7 +261,7 @@ test('a shutdown with 100,000 keys writes only the new changes', async () => {
 
 test('a shutdown skips a slow checkpoint and relies on the WAL', async () => {
   const fixture = await createFixture()
-  fixture.put(100_000, Buffer.alloc(100))
+  fixture.put(repetitions({ always: 10_000, all: 100_000 }), Buffer.alloc(100))
   const { restored } = fixture
   const now = fixture.clock.now
   // Simulate a busy disk by advancing the clock each time it is read.
@@ -273,10 +276,11 @@ test('a shutdown skips a slow checkpoint and relies on the WAL', async () => {
 
 test('compacting recent changes does not rewrite a large database', async () => {
   const fixture = await createFixture()
-  fixture.put(10_000, Buffer.alloc(1000))
+  // A database of up to 4 MiB is not large.
+  fixture.put(1200, Buffer.alloc(4000))
   await fixture.idleOneSecond()
   const before = await fixture.inode()
-  for (let round = 0; round < 5; round++) {
+  for (let round = 0; round < repetitions({ always: 2, all: 5 }); round++) {
     fixture.put(100, Buffer.alloc(100, round), 50 * round)
     fixture.store.compact(fixture.store.revision)
     fixture.applied()
@@ -291,19 +295,19 @@ test('compacting recent changes does not rewrite a large database', async () => 
 
 test('a database that is mostly unused space is rewritten', async () => {
   const fixture = await createFixture()
-  fixture.put(100, Buffer.alloc(100_000))
+  fixture.put(10, Buffer.alloc(100_000))
   await fixture.idleOneSecond()
   const before = await fixture.inode()
   for (let round = 0; round < 3; round++) {
-    fixture.put(100, Buffer.alloc(100_000))
+    fixture.put(10, Buffer.alloc(100_000))
     await fixture.idleOneSecond()
   }
-  expect([await fixture.inode(), (await fixture.size()) > 39e6]).toEqual([before, true])
+  expect([await fixture.inode(), (await fixture.size()) > 3.9e6]).toEqual([before, true])
   fixture.store.compact(fixture.store.revision)
   fixture.applied()
   for (const _ of fixture.store.compactionSteps()) void _
   await fixture.idleOneSecond()
-  expect(await fixture.size()).toBeLessThan(12e6)
+  expect(await fixture.size()).toBeLessThan(1.2e6)
   await fixture.expectSaved()
 })
 

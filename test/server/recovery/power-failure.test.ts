@@ -64,7 +64,7 @@ async function write(
 }
 
 describe('a power failure', () => {
-  test.each(firstSeeds(repetitions({ always: 6, all: 20 })))(
+  test.each(firstSeeds(repetitions({ always: 3, all: 20 })))(
     'loses no acknowledged write (seed %i)',
     async (seed) => {
       const random = seededRandom(seed)
@@ -125,6 +125,8 @@ describe('a power failure during the first start', () => {
 
 describe('a power failure during the shutdown checkpoint', () => {
   const keyCount = 250
+  /** This exceeds the snapshot count, so a checkpoint also begins before the shutdown. */
+  const txnCount = repetitions({ always: 25, all: 250 })
   /** The number of disk operations to test. It exceeds the number that a shutdown performs. */
   const steps = 25
   let survivedCount = 0
@@ -135,10 +137,13 @@ describe('a power failure during the shutdown checkpoint', () => {
       const files = new FakeFiles({ random: seededRandom(step) })
       const { server, endpoint } = await start(files)
       await using connection = await connected(endpoint)
-      const puts = Array.from({ length: keyCount }, (_, at) =>
-        connection.kv.put({ key: Buffer.from(`key ${at}`), value: Buffer.alloc(20) }),
-      )
-      await Promise.all(puts)
+      const txns = Array.from({ length: txnCount }, (_, txn) => {
+        const success = Array.from({ length: keyCount / txnCount }, (_, at) => ({
+          request_put: { key: Buffer.from(`key ${txn}.${at}`), value: Buffer.alloc(20) },
+        }))
+        return connection.kv.txn({ success })
+      })
+      await Promise.all(txns)
       const before = await connection.maintenance.hashKV({})
       await connection.close()
       files.powerFailsAfter(step)

@@ -1,12 +1,10 @@
 // Simulates relative times with a few seeds. `npm run sim:times -- --seeds 2000` runs many.
 import { expect, test } from 'vitest'
 import { repetitions } from '../../support/repetitions.js'
-import { allowSlowTests } from '../../support/timeouts.js'
 import { simulateRelativeTimes } from './relative-times.js'
 
-allowSlowTests()
-
-const seeds = repetitions({ always: [1, 2], all: [1, 2, 4, 6] })
+/** Between them, the seeds of `always` have every kind of fault. */
+const seeds = repetitions({ always: [2, 6], all: [1, 2, 4, 6] })
 
 test.each(seeds)('with seed %i, each read is right or refused', async (seed) => {
   const { failure, statistics } = await simulateRelativeTimes(seed)

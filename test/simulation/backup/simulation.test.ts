@@ -1,16 +1,13 @@
 // Runs a few seeds of the backup simulation. `npm run sim:backup -- --seeds 2000` runs many.
 import { expect, test } from 'vitest'
 import { firstSeeds, repetitions } from '../../support/repetitions.js'
-import { allowSlowTests } from '../../support/timeouts.js'
 import { simulateBackup } from './simulation.js'
 
-allowSlowTests()
+/** Between them, the seeds of `always` have every kind of fault. */
+const seeds = repetitions({ always: [6, 7], all: firstSeeds(8) })
 
-test.each(firstSeeds(repetitions({ always: 3, all: 8 })))(
-  'seed %i violates no invariant',
-  async (seed) => {
-    const { failure, statistics } = await simulateBackup(seed)
-    expect(failure).toBeUndefined()
-    expect(statistics.reads).toBeGreaterThan(0)
-  },
-)
+test.each(seeds)('seed %i violates no invariant', async (seed) => {
+  const { failure, statistics } = await simulateBackup(seed)
+  expect(failure).toBeUndefined()
+  expect(statistics.reads).toBeGreaterThan(0)
+})

@@ -1,6 +1,7 @@
 // Runs a few seeds of the lease simulation. `npm run sim:leases -- --seeds 5000` runs many.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { firstSeeds, repetitions } from '../../support/repetitions.js'
 import { bundledSimulation } from '../source-mutation.js'
 import { leaseMutations, leaseSimulation } from './mutations.js'
 
@@ -14,14 +15,15 @@ test('a seed repeats exactly', async () => {
 test('no healthy lease is lost, and no expired one is reported as held', async () => {
   let survivedEpisodes = 0
   let losses = 0
-  for (let seed = 1; seed <= 200; seed++) {
+  const seeds = firstSeeds(repetitions({ always: 80, all: 200 }))
+  for (const seed of seeds) {
     const { failure, statistics } = await simulateLeases(seed)
     expect(failure, `seed ${seed}`).toBeUndefined()
     survivedEpisodes += statistics.survivedEpisodes ?? 0
     losses += statistics.losses ?? 0
   }
-  expect(survivedEpisodes).toBeGreaterThan(100)
-  expect(losses).toBeGreaterThan(50)
+  expect(survivedEpisodes).toBeGreaterThan(seeds.length / 2)
+  expect(losses).toBeGreaterThan(seeds.length / 4)
 })
 
 test('a step back does not cancel the renewal that is about to confirm a lease', async () => {

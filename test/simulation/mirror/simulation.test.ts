@@ -11,18 +11,19 @@ const simulate = await bundledSimulation(mirrorSimulation).load()
 const simulateMirror = (seed: number) => simulate(seed, { keepTrace: true })
 
 test('a seed repeats exactly', async () => {
-  expect((await simulateMirror(1)).trace).toEqual((await simulateMirror(1)).trace)
+  const seed = repetitions({ always: 3, all: 1 })
+  expect((await simulateMirror(seed)).trace).toEqual((await simulateMirror(seed)).trace)
 })
 
-test.each(firstSeeds(repetitions({ always: 6, all: 20 })))(
-  'seed %i violates no invariant',
-  async (seed) => {
-    const { failure, statistics } = await simulateMirror(seed)
-    expect(failure).toBeUndefined()
-    expect(statistics.checkedRevisions).toBeGreaterThan(0)
-    expect(statistics.checkedCommandWrites).toBeGreaterThan(0)
-  },
-)
+/** The seeds of `always` have stops, resets, promotions and restores that cannot be detected. */
+const seeds = repetitions({ always: [2, 4, 5, 7], all: firstSeeds(20) })
+
+test.each(seeds)('seed %i violates no invariant', async (seed) => {
+  const { failure, statistics } = await simulateMirror(seed)
+  expect(failure).toBeUndefined()
+  expect(statistics.checkedRevisions).toBeGreaterThan(0)
+  expect(statistics.checkedCommandWrites).toBeGreaterThan(0)
+})
 
 test.each(mirrorMutations)('the mutation $name still applies', ({ file, original }) => {
   const source = readFileSync(new URL(`../../../src/data/${file}`, import.meta.url), 'utf8')

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { Permission_Type as Type } from '../../../src/protocol/etcd/gen/auth.js'
 import { buildPermittedKeys, isGrantable } from '../../../src/storage/auth/permission-range.js'
 import { bytes } from '../../support/bytes.js'
+import { repetitions } from '../../support/repetitions.js'
 
 const { READ, WRITE, READWRITE } = Type
 const permission = ([key, end]: readonly [string, string], permType: Type = READWRITE) => ({
@@ -153,6 +154,6 @@ describe('against a model', () => {
         expect(write.covers(bytes(requested[0]), bytes(requested[1]))).toBe(isPermitted)
       },
     )
-    fc.assert(property, { numRuns: 3000 })
+    fc.assert(property, { numRuns: repetitions({ always: 500, all: 3000 }) })
   })
 })

@@ -71,7 +71,9 @@ describe('appending works at every size of a small tree', () => {
   for (const { what, ...size } of kinds) {
     test(what, async () => {
       for (let before = 0; before <= 14; before++) {
-        for (const added of [0, 1, 2, 3, 7]) {
+        const all = [0, 1, 2, 3, 7]
+        const always = all.filter((_, index) => (index + before) % 2 === 0)
+        for (const added of repetitions({ always, all })) {
           await appendAndCompare([uniformItems(size, before, 0), uniformItems(size, added, before)])
         }
       }
@@ -98,7 +100,7 @@ test('appends random batches of items of all sizes', async () => {
         }),
       )
     }),
-    { numRuns: repetitions({ always: 12, all: 40 }) },
+    { numRuns: repetitions({ always: 5, all: 40 }) },
   )
 })
 
@@ -133,7 +135,8 @@ describe('a power failure', () => {
 
   test('at any step leaves either the old contents or the whole append', async () => {
     const outcomeCounts = { before: 0, after: 0 }
-    for (let seed = 0; seed < 4; seed++) {
+    const seedCount = repetitions({ always: 1, all: 4 })
+    for (let seed = 0; seed < seedCount; seed++) {
       for (let step = 0, isDone = false; !isDone; step++) {
         const files = new FakeFiles({ random: seededRandom(seed * 1000 + step) })
         await createDatabase('/db', bucketsForRound(0, first), { files, pageSizeBytes })
@@ -141,8 +144,8 @@ describe('a power failure', () => {
         isDone = await failAt(files, step, outcomeCounts)
       }
     }
-    expect(outcomeCounts.before).toBeGreaterThan(20)
-    expect(outcomeCounts.after).toBeGreaterThan(2)
+    expect(outcomeCounts.before).toBeGreaterThan(5 * seedCount)
+    expect(outcomeCounts.after).toBeGreaterThan(seedCount / 2)
   })
 
   /**

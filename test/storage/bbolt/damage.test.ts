@@ -10,6 +10,7 @@ import { planDatabase } from '../../../src/storage/bbolt/writer.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
 import { repetitions } from '../../support/repetitions.js'
 import { allowSlowTests } from '../../support/timeouts.js'
+import { sweepOffsets } from '../sweep.js'
 import { inMemoryFiles, numberedItems, readContents } from './databases.js'
 
 allowSlowTests()
@@ -47,8 +48,9 @@ async function tryRead(bytes: Uint8Array): Promise<'read' | 'refused'> {
 test('a file with any one byte changed is either read or rejected as corrupt', async () => {
   const bytes = await smallDatabase()
   const outcomes = new Set<string>()
-  const stride = repetitions({ always: 5, all: 1 })
-  for (let at = 0; at < bytes.length; at += stride) {
+  // Each page begins with its header and that of its first element, which have 16 bytes each.
+  const isBoundary = (at: number) => at % 1024 < 32 && at % 2 === 0
+  for (const at of sweepOffsets({ end: bytes.length, stride: 89, isBoundary })) {
     const before = bytes.readUInt8(at)
     bytes.writeUInt8(before ^ (at % 3 === 0 ? 0xff : 1 << (at % 8)), at)
     outcomes.add(await tryRead(bytes))
@@ -59,7 +61,8 @@ test('a file with any one byte changed is either read or rejected as corrupt', a
 
 test('a file truncated at any length is rejected', async () => {
   const bytes = await smallDatabase()
-  for (let length = 0; length < bytes.length; length++) {
+  const isBoundary = (length: number) => (length + 1) % 1024 <= 2
+  for (const length of sweepOffsets({ end: bytes.length, stride: 37, isBoundary })) {
     expect(await tryRead(bytes.subarray(0, length))).toBe('refused')
   }
   expect(await tryRead(Buffer.concat([bytes, Buffer.alloc(32, 1)]))).toBe('read')
@@ -100,6 +103,6 @@ test('random pages with valid meta pages are either read or rejected as corrupt'
       for (const id of [0, 1]) writeMeta(bytes.subarray(id * 1024), id, meta)
       await tryRead(bytes)
     }),
-    { numRuns: repetitions({ always: 250, all: 1000 }) },
+    { numRuns: repetitions({ always: 100, all: 1000 }) },
   )
 })

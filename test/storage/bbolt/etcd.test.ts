@@ -10,6 +10,7 @@ import { crc32c } from '../../../src/storage/crc32c.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
 import { isEtcdSince, needsSnapshotTool, runSnapshotTool } from '../../support/etcd-version.js'
 import { describeWithEtcd } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 import { bucketsArbitrary, files, numberedItems, temporaryDir } from './databases.js'
 
 async function etcdctlStatus(file: string) {
@@ -62,7 +63,7 @@ describeWithEtcd('etcd and databases written here', () => {
             totalSize: sizeBytes,
           })
         }),
-        { numRuns: 25 },
+        { numRuns: repetitions({ always: 5, all: 25 }) },
       )
     },
   )
@@ -77,8 +78,12 @@ describeWithEtcd('etcd and databases written here', () => {
       const marker = { name: 'key', items: [{ key: encodeRevision(7, 0), value: Buffer.alloc(0) }] }
       const bucketOf = (from: number, end: number) => ({ name: 'a', items: items.slice(from, end) })
       await saveDatabase(file, [bucketOf(0, 1), marker, meta], { files })
+      const counts = repetitions({
+        always: [1, 500, 1, 1000],
+        all: [1, 1, 2, 500, 1, 1000, 3, 700, 1],
+      })
       let added = 1
-      for (const count of [1, 1, 2, 500, 1, 1000, 3, 700, 1]) {
+      for (const count of counts) {
         const buckets = [bucketOf(added, added + count), marker, meta]
         await appendDatabase(file, buckets, { files, appendedBucket: 'a' })
         added += count
@@ -98,8 +103,8 @@ describeWithEtcd('etcd and databases written here', () => {
     ['a bucket just above the inline limit', 1, 985],
     ['items that fill pages exactly', 40, 1996],
     ['values one byte over a page', 40, 4065],
-    ['values of megabytes', 4, 1_500_000],
-    ['60,000 items', 60_000, 30],
+    ['values of megabytes', repetitions({ always: 2, all: 4 }), 1_500_000],
+    ['three levels of pages', repetitions({ always: 12_000, all: 60_000 }), 30],
     ['pages of 1024 bytes', 3000, 30, { pageSizeBytes: 1024 }],
     ['pages of 16384 bytes', 3000, 30, { pageSizeBytes: 16384 }],
   ]

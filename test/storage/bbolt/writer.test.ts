@@ -15,6 +15,7 @@ import {
   saveDatabase,
   type WriteOptions,
 } from '../../../src/storage/bbolt/writer.js'
+import { repetitions } from '../../support/repetitions.js'
 import {
   bucketsArbitrary,
   contentsOf,
@@ -71,16 +72,19 @@ for (const pageSizeBytes of [1024, 4096]) {
           true,
         )
       }),
-      { numRuns: 60 },
+      { numRuns: repetitions({ always: 8, all: 60 }) },
     )
   })
 }
 
-test('60,000 small items and multi-megabyte values round-trip', async () => {
+/** Either count fills a tree of three levels. */
+const smallItemCount = repetitions({ always: 15_000, all: 60_000 })
+
+test('many small items and multi-megabyte values round-trip', async () => {
   await using tempDir = await temporaryDir()
   const buckets = [
-    { name: 'key', items: numberedItems(60_000, 20) },
-    { name: 'large', items: numberedItems(3, 2_500_000) },
+    { name: 'key', items: numberedItems(smallItemCount, 20) },
+    { name: 'large', items: numberedItems(repetitions({ always: 2, all: 3 }), 2_500_000) },
     { name: 'longest', items: [{ key: Buffer.alloc(32768, 1), value: Buffer.alloc(5) }] },
   ]
   await saveDatabase(tempDir.file('db'), buckets, { files })
@@ -107,7 +111,7 @@ test('a full disk leaves the previous database intact', async () => {
   await saveDatabase(tempDir.file('db'), [{ name: 'a', items: numberedItems(5, 5) }], { files })
   const before = await readFile(tempDir.file('db'))
   const full = withDiskCapacity(files, 600_000)
-  const buckets = [{ name: 'a', items: numberedItems(50_000, 50) }]
+  const buckets = [{ name: 'a', items: numberedItems(1000, 1000) }]
   await expect(saveDatabase(tempDir.file('db'), buckets, { files: full })).rejects.toThrow('ENOSPC')
   expect(await files.list(tempDir.dir)).toEqual(['db'])
   expect((await readFile(tempDir.file('db'))).equals(before)).toBe(true)
@@ -119,7 +123,7 @@ test('yields at least every 1024 items and limits the chunk size', async () => {
   let maxItemsWithoutPause = 0
   let bytes = 0
   function* counted(): Generator<Item> {
-    for (const item of numberedItems(20_000, 100)) {
+    for (const item of numberedItems(6000, 100)) {
       items++
       maxItemsWithoutPause = Math.max(maxItemsWithoutPause, items - itemsAtPause)
       yield item

@@ -8,6 +8,7 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Store } from '../../../src/storage/mvcc/store.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 
 let etcd: RealEtcd | undefined
 
@@ -130,7 +131,8 @@ describeWithEtcd('HashKV and a real etcd', () => {
       if (lease !== 0n) await call('lease/grant', { ID: lease.toString(), TTL: '3600' })
     }
     const seed = 20_260_101
-    const transactions = fc.sample(transaction, { seed, numRuns: 240 })
+    const rounds = repetitions({ always: 2, all: 4 })
+    const transactions = fc.sample(transaction, { seed, numRuns: 60 * rounds })
     const compared: number[] = []
     for (const [number, ops] of transactions.entries()) {
       await apply(store, ops)
@@ -143,7 +145,7 @@ describeWithEtcd('HashKV and a real etcd', () => {
       await compact(store, store.revision - 20)
       expect(ourHash(store, 0)).toEqual(await realHash(0))
     }
-    expect(compared.length).toBe(12)
+    expect(compared.length).toBe(3 * rounds)
     // This is the case in which releases differ: a tombstone exactly at the compact revision.
     await apply(store, [
       { kind: 'put', key: Buffer.from('gone'), value: Buffer.from('1'), lease: 0n },

@@ -5,6 +5,7 @@ import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
 import { type BucketRecord, type RestoreOptions, Store } from '../../../src/storage/mvcc/store.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
+import { repetitions } from '../../support/repetitions.js'
 import { bucketRecord } from './bucket-record.js'
 
 interface KeyValueSpec {
@@ -111,15 +112,17 @@ test('resumes a compaction that was scheduled but not finished', () => {
 })
 
 test('does not keep in memory all the records that a scheduled compaction removes', () => {
-  const changes = Array.from({ length: 50_000 }, (_, at) => {
+  // A restore compacts whenever it has 10,000 records.
+  const count = repetitions({ always: 21_000, all: 50_000 })
+  const changes = Array.from({ length: count }, (_, at) => {
     const key = `key ${at % 3}`
     return at % 7 === 5 ? tombstone(at + 2, 0, key) : record(at + 2, 0, { key })
   })
-  const store = restoreStore(changes, { scheduledCompactRevision: 49_990 })
+  const store = restoreStore(changes, { scheduledCompactRevision: count - 10 })
   expect(store.recordCount).toBeLessThan(15_000)
   for (const _ of store.compactionSteps()) void _
   const other = restoreStore(changes)
-  other.compact(49_990)
+  other.compact(count - 10)
   for (const _ of other.compactionSteps()) void _
   expect(store.recordCount).toBe(other.recordCount)
   expect(store.sizeBytes).toBe(other.sizeBytes)

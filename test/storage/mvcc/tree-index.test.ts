@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { KeyIndex, StoredRecord } from '../../../src/storage/mvcc/key-index.js'
 import { SlabBlock } from '../../../src/storage/mvcc/slab.js'
 import { openEnd, TreeIndex } from '../../../src/storage/mvcc/tree-index.js'
+import { repetitions } from '../../support/repetitions.js'
 
 const emptyLocation = { block: new SlabBlock(0), offset: 0, size: 0 }
 let revision = 1
@@ -45,10 +46,12 @@ function keysIn(tree: TreeIndex, start: string, end: string): string[] {
   return keys
 }
 
+const sampleCount = repetitions({ always: 4, all: 8 })
+
 /** Checks every query of the tree against a sorted list of keys. */
 function check(tree: TreeIndex, all: Map<string, boolean>): void {
   const sorted = [...all.keys()].sort()
-  const sampleKeys = sorted.filter((_, i) => i % Math.ceil(sorted.length / 8) === 0)
+  const sampleKeys = sorted.filter((_, i) => i % Math.ceil(sorted.length / sampleCount) === 0)
   const bounds = ['', ...sampleKeys, 'm', '\xff', openEnd]
   expect(keysIn(tree, '', openEnd)).toEqual(sorted)
   expect(tree.size).toBe(sorted.length)
@@ -62,6 +65,8 @@ function check(tree: TreeIndex, all: Map<string, boolean>): void {
   expect(sorted.map((key) => tree.get(key)?.key)).toEqual(sorted)
   expect(tree.get('nobody')).toBeUndefined()
 }
+
+const checkInterval = repetitions({ always: 2400, all: 500 })
 
 test.each([
   ['rising', (i: number) => String(i).padStart(6, '0')],
@@ -89,7 +94,7 @@ test.each([
     deleteKey(tree, keyOf(i))
     tree.remove(keyOf(i))
     all.delete(keyOf(i))
-    if (i % 500 === 1) check(tree, all)
+    if (i % checkInterval === 1) check(tree, all)
   }
   check(tree, all)
   insertKey(tree, 'again')
@@ -120,6 +125,6 @@ test('any mix of inserts, deletes and removals after a restore matches a sorted 
       }
       check(tree, all)
     }),
-    { numRuns: 50 },
+    { numRuns: repetitions({ always: 12, all: 50 }) },
   )
 })

@@ -237,7 +237,7 @@ test('every watcher receives its history exactly once, in order', () => {
           expect(events).toEqual(all.slice(0, events.length).map(({ text }) => text))
       }
     }),
-    { numRuns: repetitions({ always: 80, all: 250 }) },
+    { numRuns: repetitions({ always: 30, all: 250 }) },
   )
   // The generated steps must actually produce unsynced and compacted watchers.
   expect([unsyncedTotal > 100, overtaken > 10]).toEqual([true, true])

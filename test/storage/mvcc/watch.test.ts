@@ -477,12 +477,13 @@ test('the history of a few keys is sent immediately, however many other keys cha
   const hub = new WatchHub(new Store())
   const { store } = hub
   put(store, 'few/b', '1')
-  for (let t = 0; t < 150; t++) putMany(store, 'other/', 1000)
+  // One pass scans 100,000 records.
+  for (let t = 0; t < 101; t++) putMany(store, 'other/', 1000)
   put(store, 'few/a', '2')
   remove(store, 'few/b')
   const stream = new WatchStream(hub)
   stream.create({ key: bytes('few/'), end: bytes('few0'), startRevision: 1 })
-  expect(takeLines(stream)).toEqual(['0 created @154', '0 @154 few/b=1 few/a=2 few/b†'])
+  expect(takeLines(stream)).toEqual(['0 created @105', '0 @105 few/b=1 few/a=2 few/b†'])
 })
 
 test('replaying a range of many keys visits each key only a few times', () => {

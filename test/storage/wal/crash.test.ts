@@ -170,12 +170,12 @@ async function simulate(seed: number): Promise<void> {
 
 test('no power failure loses an acknowledged save or produces one that was never submitted', async () => {
   await fc.assert(fc.asyncProperty(fc.nat(1_000_000_000), simulate), {
-    numRuns: repetitions({ always: 20, all: 60 }),
+    numRuns: repetitions({ always: 10, all: 60 }),
   })
 })
 
 test('a partial write on a full disk is never mixed with the next write', async () => {
-  for (let seed = 0; seed < 300; seed++) {
+  for (let seed = 0; seed < repetitions({ always: 60, all: 300 }); seed++) {
     const random = seededRandom(seed)
     const disk = await emptyDisk({ seed })
     const wal = await createWal(dir, metadata, disk.options)

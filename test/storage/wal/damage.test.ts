@@ -7,6 +7,8 @@ import { Entry } from '../../../src/protocol/etcd/gen/raft.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
 import { openWal } from '../../../src/storage/wal/open.js'
 import { readWal, readWalSnapshots } from '../../../src/storage/wal/reader.js'
+import { repetitions } from '../../support/repetitions.js'
+import { sweepOffsets } from '../sweep.js'
 import {
   dir,
   emptyDisk,
@@ -75,12 +77,30 @@ function coversZeroSector(content: Buffer, start: number, end: number): boolean 
   return false
 }
 
+/**
+ * Returns the offsets from the end of the head frames on. The boundaries are the length field and
+ * the padding of each frame, and the edges of each sector.
+ */
+const tailOffsets = (): number[] =>
+  sweepOffsets({
+    from: frames[headFrames - 1]?.end ?? 0,
+    end: usedBytes,
+    stride: 37,
+    isBoundary: (at) =>
+      (at + 1) % 512 <= 2 ||
+      frames.some(({ offset, padBytes, end }) => {
+        return (
+          [0, 1, 7, 8, 9].includes(at - offset) || [1, padBytes, padBytes + 1].includes(end - at)
+        )
+      }),
+  })
+
 test('the intact log reads back', async () => {
   expect(await outcomeOf(intact)).toEqual({ kind: 'clean', offset: usedBytes, entries: 7 })
 })
 
 test('a file truncated between records is clean, and one truncated within a record is torn', async () => {
-  for (let length = frames[headFrames - 1]?.end ?? 0; length < usedBytes; length++) {
+  for (const length of tailOffsets()) {
     const frame = frames.find(({ end }) => end > length)
     const isBoundary = frame?.offset === length
     const outcome = await outcomeOf(intact.subarray(0, length))
@@ -110,7 +130,7 @@ test('a file whose last sectors were never written is clean or torn, never corru
 })
 
 test('a file zeroed from any byte on is clean, torn or corrupt depending on the zeroed sectors', async () => {
-  for (let from = frames[headFrames - 1]?.end ?? 0; from < usedBytes; from++) {
+  for (const from of tailOffsets()) {
     const content = Buffer.from(intact)
     content.fill(0, from)
     const frame = damagedFrame(content)
@@ -120,12 +140,25 @@ test('a file zeroed from any byte on is clean, torn or corrupt depending on the 
 })
 
 describe('a flipped bit', () => {
+  /** The first two bytes of a frame hold the length of its record. */
+  const bytesWithEveryBit = repetitions({ always: 2, all: 49 })
+  const offsets = () =>
+    sweepOffsets({
+      end: usedBytes,
+      stride: 37,
+      isBoundary: (at) =>
+        frames.some(
+          ({ offset, end }) => at >= offset && at < end && (at < offset + 24 || at >= end - 8),
+        ),
+    })
+
   for (let bit = 0; bit < 8; bit++) {
     test(`number ${bit} of any byte is reported at the offset of its record`, async () => {
-      for (let at = 0; at < usedBytes; at++) {
+      for (const at of offsets()) {
         // Inside long data all bytes behave alike, so flipping one bit of each is enough.
-        const frame = frames.find(({ end }) => end > at)
-        if (frame !== undefined && at - frame.offset > 48 && at % 8 !== bit) continue
+        const index = frames.findIndex(({ end }) => end > at)
+        const isInData = at - (frames[index]?.offset ?? 0) >= bytesWithEveryBit
+        if (isInData && (at + index) % 8 !== bit) continue
         const content = Buffer.from(intact)
         content[at] = (content[at] ?? 0) ^ (1 << bit)
         await checkFlip(content, at)

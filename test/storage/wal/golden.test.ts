@@ -28,7 +28,7 @@ test('the log of a restored member equals the one that etcdutl writes', async ()
   const content = await files.readFile(firstFile)
   expect(content.length).toBe(64_000_000)
   expect(content.subarray(0, 288).toString('hex')).toBe(golden.toString('hex'))
-  expect(content.subarray(288).every((byte) => byte === 0)).toBe(true)
+  expect(content.subarray(288).equals(Buffer.alloc(content.length - 288))).toBe(true)
 
   expect(await readWalSnapshots(dir, options)).toMatchObject([
     { index: 0, term: 0 },

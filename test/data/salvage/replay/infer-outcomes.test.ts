@@ -9,6 +9,7 @@ import { applyLoggedRequest, createReplayState } from '../../../../src/data/snap
 import { systemFiles as files } from '../../../../src/platform/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { InternalRaftRequest } from '../../../../src/protocol/etcd/gen/raft_internal.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { createMember, del, grant, put, puts } from '../member.js'
 
 const ifModRevision = (key: string, revision: number, operation: object) => ({
@@ -157,6 +158,6 @@ test('every inferred outcome is that of the member, and most are inferred', () =
       if (outcome.revision !== undefined) expect(outcome.revision).toBe(revision)
     }
   })
-  fc.assert(property, { numRuns: 200, endOnFailure: true })
+  fc.assert(property, { numRuns: repetitions({ always: 50, all: 200 }), endOnFailure: true })
   expect(counts.inferred / counts.updates).toBeGreaterThan(0.5)
 })

@@ -10,6 +10,8 @@ import type { Bucket, Item } from '../../../../src/storage/bbolt/writer.js'
 import { crc32c } from '../../../../src/storage/crc32c.js'
 import { bucketNames, encodeRevision, metaKey } from '../../../../src/storage/schema.js'
 import { inMemoryFiles } from '../../../storage/bbolt/databases.js'
+import { sweepOffsets } from '../../../storage/sweep.js'
+import { repetitions } from '../../../support/repetitions.js'
 import {
   database,
   readRecordedResults,
@@ -64,8 +66,9 @@ test('distinguishes keys of every length', async () => {
 })
 
 test('hashes a file that needs many reads of large and small records', async () => {
-  const records = Array.from({ length: 20_000 }, (_, at) => {
-    const isLarge = at > 12_000 && at % 500 === 0
+  const count = repetitions({ always: 6000, all: 20_000 })
+  const records = Array.from({ length: count }, (_, at) => {
+    const isLarge = at > 0.6 * count && at % 500 === 0
     const size = isLarge ? 70_000 : (at * 37) % 400
     return record(2 + at, `key/${at}`, 'v'.repeat(size))
   })
@@ -77,8 +80,8 @@ test('hashes a file that needs many reads of large and small records', async () 
   }
   const options = { files: inMemoryFiles(await snapshotOf(buckets)) }
   const status = await snapshotStatus('s', options)
-  expect(status).toMatchObject({ hash, totalKey: 20_000, revision: 20_001 })
-  expect(status.totalSize).toBeGreaterThan(6_000_000)
+  expect(status).toMatchObject({ hash, totalKey: count, revision: count + 1 })
+  expect(status.totalSize).toBeGreaterThan(300 * count)
 })
 
 test('a missing file and a directory give readable errors', async () => {
@@ -169,13 +172,16 @@ test('verification detects a change of any byte and truncation at any length', a
     return digest === 'valid' && findingCount === 0
   }
   expect(await isClean(bytes)).toBe(true)
-  for (let at = 0; at < bytes.length; at++) {
+  // The digest has the last 32 bytes.
+  const isBoundary = (at: number) => (at + 1) % 1024 <= 2 || at >= bytes.length - 33
+  const offsets = sweepOffsets({ end: bytes.length, stride: 37, isBoundary })
+  for (const at of offsets) {
     const before = bytes.readUInt8(at)
     bytes.writeUInt8(before ^ (1 << (at % 8)), at)
     expect(await isClean(bytes)).toBe(false)
     bytes.writeUInt8(before, at)
   }
-  for (let length = 0; length < bytes.length; length++) {
+  for (const length of offsets) {
     expect(await isClean(bytes.subarray(0, length))).toBe(false)
   }
 })

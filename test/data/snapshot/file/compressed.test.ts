@@ -9,6 +9,7 @@ import { unpackSnapshot } from '../../../../src/data/snapshot/file/compressed.js
 import * as library from '../../../../src/data/snapshot/public-api.js'
 import { type FileHandle, type Files, systemFiles } from '../../../../src/platform/files.js'
 import { lastLine, run } from '../../../cli/framework/run.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { startScriptedS3 } from '../../../support/scripted-s3.js'
 import { madeUpKeys } from '../../s3/test-settings.js'
 import { database, record, snapshotOf } from '../snapshot-files.js'
@@ -139,7 +140,8 @@ describe.each([
       await handle.read(bytes, 0)
       return bytes
     }
-    for (let offset = archive.length - 1; offset >= 4; offset -= 7) {
+    const stride = repetitions({ always: 23, all: 7 })
+    for (let offset = archive.length - 1; offset >= 4; offset -= stride) {
       await expect(unpack(archive.subarray(0, offset))).rejects.toThrow(`damaged ${format} file`)
       const damaged = Buffer.from(archive)
       damaged.writeUInt8(archive.readUInt8(offset) ^ 0x10, offset)

@@ -7,6 +7,7 @@ import { readDigest } from '../../../../src/data/snapshot/file/digest.js'
 import { hashOnThread } from '../../../../src/data/snapshot/file/hash-thread.js'
 import type { FileHandle } from '../../../../src/platform/files.js'
 import { files, inMemoryFiles, temporaryDir } from '../../../storage/bbolt/databases.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { withDigest } from '../snapshot-files.js'
 
 const mebibyte = 1024 * 1024
@@ -30,15 +31,9 @@ async function withFile(
 test('the worker hashes the requested number of bytes, or the whole file if it is shorter', async () => {
   await withFile(noise, async ({ descriptor }) => {
     const chunkBytes = mebibyte / 4
-    for (const size of [
-      0,
-      1,
-      chunkBytes - 1,
-      chunkBytes,
-      chunkBytes + 1,
-      noise.length,
-      noise.length + 9,
-    ]) {
+    const always = [0, chunkBytes, chunkBytes + 1, noise.length + 9]
+    const all = [...always, 1, chunkBytes - 1, noise.length]
+    for (const size of repetitions({ always, all })) {
       const digest = await hashOnThread(descriptor, size, undefined)
       const expected = createHash('sha256').update(noise.subarray(0, size)).digest('hex')
       expect(digest.toString('hex')).toBe(expected)
@@ -47,7 +42,8 @@ test('the worker hashes the requested number of bytes, or the whole file if it i
 })
 
 test('verifies a large file and detects a change, with and without the worker', async () => {
-  const bytes = withDigest(Buffer.alloc(40 * mebibyte, 'x'))
+  // A worker is used from 32 MiB on.
+  const bytes = withDigest(Buffer.alloc(33 * mebibyte, 'x'))
   const isValid = async (handle: FileHandle): Promise<boolean | undefined> => {
     const { stored, computed } = await readDigest(handle)
     return stored?.equals(computed)
@@ -55,7 +51,7 @@ test('verifies a large file and detects a change, with and without the worker', 
   const inMemoryHandle = await inMemoryFiles(bytes).open('s', 'read')
   await withFile(bytes, async (handle) => expect(await isValid(handle)).toBe(true))
   expect(await isValid(inMemoryHandle)).toBe(true)
-  bytes.writeUInt8(1, 39 * mebibyte)
+  bytes.writeUInt8(1, 32.5 * mebibyte)
   await withFile(bytes, async (handle) => expect(await isValid(handle)).toBe(false))
   expect(await isValid(inMemoryHandle)).toBe(false)
 })

@@ -9,6 +9,7 @@ import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import type { Item } from '../../../../src/storage/bbolt/writer.js'
 import { encodeRevision } from '../../../../src/storage/schema.js'
 import { inMemoryFiles } from '../../../storage/bbolt/databases.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { database, record, snapshotOf } from '../snapshot-files.js'
 
 const key = fc.oneof(
@@ -65,7 +66,7 @@ test('a window of any size returns every live key, in order', async () => {
       const everything = [...sizes].filter(isInRange).sort(inOrder)
       expect(past).toEqual(everything.map(([name, recordSizes]) => [name, sum(name, recordSizes)]))
     }),
-    { numRuns: 150 },
+    { numRuns: repetitions({ always: 40, all: 150 }) },
   )
 })
 

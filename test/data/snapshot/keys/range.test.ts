@@ -7,6 +7,7 @@ import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import type { Item } from '../../../../src/storage/bbolt/writer.js'
 import { encodeRevision, metaKey } from '../../../../src/storage/schema.js'
 import { inMemoryFiles } from '../../../storage/bbolt/databases.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { database, record, snapshotOf } from '../snapshot-files.js'
 
 interface Change {
@@ -77,7 +78,7 @@ test('returns the key-values that exist at each revision', async () => {
       await expect(snapshotRange('s', beyond, { files })).rejects.toThrow('future revision')
     },
   )
-  await fc.assert(cases, { numRuns: 40 })
+  await fc.assert(cases, { numRuns: repetitions({ always: 12, all: 40 }) })
 })
 
 test('rejects a compacted revision and returns what the compaction kept', async () => {

@@ -28,6 +28,7 @@ import {
   readContents,
   temporaryDir,
 } from '../../../storage/bbolt/databases.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { recordedFile, snapshotOf } from '../snapshot-files.js'
 
 const deps = { files: systemFiles, log: silentLog }
@@ -72,7 +73,7 @@ test('the WAL is byte for byte the one that etcdutl writes', async () => {
   const { walDir } = await restoreRecorded(tempDir.file('data'))
   const log = await readFile(`${walDir}/0000000000000000-0000000000000000.wal`)
   expect(log.subarray(0, 288).toString('hex')).toBe(recordedLog)
-  expect(log.subarray(288).every((byte) => byte === 0)).toBe(true)
+  expect(log.subarray(288).equals(Buffer.alloc(log.length - 288))).toBe(true)
 })
 
 test('keeps all buckets except for the members and the Raft index and term', async () => {
@@ -265,7 +266,9 @@ test('a missing or too short file gives a readable error', async () => {
 test('rejects a corrupt file and leaves nothing behind', async () => {
   await using tempDir = await temporaryDir()
   const bytes = await readFile(recordedFile)
-  for (let at = 0; at < bytes.length; at += 1009) {
+  const stride = repetitions({ always: 10 * 1009, all: 1009 })
+  const offsets = Array.from({ length: Math.ceil(bytes.length / stride) }, (_, at) => at * stride)
+  for (const at of [...offsets, bytes.length - 1]) {
     const before = bytes.readUInt8(at)
     bytes.writeUInt8(before ^ 0x20, at)
     await writeFile(tempDir.file('s'), bytes)

@@ -15,6 +15,7 @@ import type { DeepPartial, TxnRequest } from '../../../../src/protocol/etcd/gen/
 import { TokenClient } from '../../../server/token-client.js'
 import { bytes } from '../../../support/bytes.js'
 import { copyLiveDataDir, type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { ignoreStalls } from '../../../support/stalls.js'
 import { open } from '../../keyspace/sample-history.js'
 
@@ -146,7 +147,7 @@ test('a copy made while the member runs has the same contents as the member', as
         await connection.close()
       },
     ),
-    { numRuns: 8, endOnFailure: true },
+    { numRuns: repetitions({ always: 2, all: 8 }), endOnFailure: true },
   )
 })
 

@@ -6,6 +6,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
 import type { RpcError } from '../../../../src/protocol/grpc/status.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { frameBytes, literals, preface, readFrames } from '../h2/raw-peer.js'
 import { failure, open, rawServer } from '../harness.js'
 
@@ -215,6 +216,6 @@ test('random bytes instead of a response fail the call with an error message', a
       void stream.write(hello).catch(() => {})
       await failure(stream[Symbol.asyncIterator]().next())
     }),
-    { numRuns: 60 },
+    { numRuns: repetitions({ always: 15, all: 60 }) },
   )
 })

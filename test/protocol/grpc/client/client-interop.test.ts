@@ -15,6 +15,7 @@ import { expect, test } from 'vitest'
 import type { Channel } from '../../../../src/protocol/grpc/client/channel.js'
 import { frameMessage, frameMessages } from '../../../../src/protocol/grpc/message-framing.js'
 import { openPlainChannel } from '../../../support/open-plain-channel.js'
+import { repetitions } from '../../../support/repetitions.js'
 
 interface PeerConfig {
   settings: http2.Settings
@@ -169,7 +170,7 @@ test('every kind of call succeeds with any server settings and any chunk boundar
         close()
       }
     }),
-    { numRuns: 6 },
+    { numRuns: repetitions({ always: 2, all: 6 }) },
   )
 })
 
@@ -246,7 +247,7 @@ test('no call is processed twice when the server randomly sends GOAWAY, refuses 
       // A call that may have been processed is never retried.
       expect(new Set(seen).size).toBe(seen.length)
     }),
-    { numRuns: 20 },
+    { numRuns: repetitions({ always: 6, all: 20 }) },
   )
 })
 

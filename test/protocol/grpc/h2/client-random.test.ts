@@ -5,6 +5,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { frameMessages, MessageReader } from '../../../../src/protocol/grpc/message-framing.js'
 import { frameBytes, frameType, headerBlock } from '../../../support/raw-http2.js'
+import { repetitions } from '../../../support/repetitions.js'
 import {
   clientInMemory,
   goaway,
@@ -131,7 +132,7 @@ test('reads a response the same in every framing and chunking, even if the read 
         expect(order).toEqual(['sent', 'head 200', 'trailers 0', 'end'])
       },
     ),
-    { numRuns: 300 },
+    { numRuns: repetitions({ always: 100, all: 300 }) },
   )
 })
 
@@ -190,6 +191,6 @@ test('after arbitrary input, the connection continues or sends GOAWAY, and every
         if (client.connection.streamCount > 0) throw new Error('a stream is left')
       },
     ),
-    { numRuns: 500 },
+    { numRuns: repetitions({ always: 150, all: 500 }) },
   )
 })

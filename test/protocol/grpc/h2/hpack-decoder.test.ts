@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
 import { HpackError } from '../../../../src/protocol/grpc/h2/huffman.js'
+import { repetitions } from '../../../support/repetitions.js'
 
 const listBytesMax = 16 * 1024
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')
@@ -315,7 +316,7 @@ describe('HpackDecoder, given hostile blocks,', () => {
           expect(decoder.tableBytes).toBeLessThanOrEqual(tableBytesMax)
         }
       }),
-      { numRuns: 30 },
+      { numRuns: repetitions({ always: 10, all: 30 }) },
     )
   })
 
@@ -361,7 +362,7 @@ describe('HpackDecoder, given hostile blocks,', () => {
         for (const block of blocks) if (outcome(decoder, block) === 'error') return
         expect(decoder.tableBytes).toBeLessThanOrEqual(4096)
       }),
-      { numRuns: 2000 },
+      { numRuns: repetitions({ always: 500, all: 2000 }) },
     )
   })
 })

@@ -8,6 +8,7 @@ import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
 import { HpackEncoder } from '../../../../src/protocol/grpc/h2/hpack-encoder.js'
 import { HpackError } from '../../../../src/protocol/grpc/h2/huffman.js'
 import type { HeaderField } from '../../../../src/protocol/grpc/h2/literals.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { connectToRawServer, type Frame, frameBytes } from './raw-peer.js'
 
 const type = { headers: 1, settings: 4, continuation: 9 }
@@ -117,7 +118,7 @@ describe('header blocks from a node:http2 client', () => {
           decoded.every(({ violation, isTooLarge }) => violation === undefined && !isTooLarge),
         ).toBe(true)
       }),
-      { numRuns: 25 },
+      { numRuns: repetitions({ always: 6, all: 25 }) },
     )
   })
 
@@ -211,7 +212,7 @@ describe('header blocks from HpackEncoder', () => {
           expect(decoded).toEqual([[[':status', status], ...head], tail])
         }
       }),
-      { numRuns: 25 },
+      { numRuns: repetitions({ always: 6, all: 25 }) },
     )
   })
 
