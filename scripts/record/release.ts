@@ -5,7 +5,7 @@
 //
 // It writes fixtures/released/NAME/ by running the CLI as a user would. The fixtures include the
 // data of a stopped and of a killed server, a snapshot, exports, contexts, watch state files, a
-// continuous backup, undo data and access files.
+// continuous backup, undo data, access files, an interrupted restore and the hash of a token.
 import '../../test/support/aws-isolation.mjs'
 import { execFile } from 'node:child_process'
 import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -17,6 +17,8 @@ import { currentSurface } from '../../test/released/surface.js'
 import { runTsctl, startServerProcess } from '../../test/support/server-process.js'
 import { recordAccess } from './access.js'
 import { recordBackup } from './backup.js'
+import { recordRestoreJournal } from './restore-journal.js'
+import { recordToken } from './token.js'
 
 const [name] = process.argv.slice(2)
 if (name === undefined || !/^[\w.-]+$/.test(name)) {
@@ -153,6 +155,8 @@ try {
   await record()
   await recordAccess({ target, work })
   await recordBackup({ target, work })
+  await recordRestoreJournal({ target, work })
+  await recordToken({ target, work })
 } finally {
   await rm(work, { recursive: true, force: true })
 }
