@@ -114,13 +114,7 @@ export default defineConfig(({ mode }) => ({
   test: {
     include: listTier(mode)?.map((name) => `test/${name}`) ?? ['test/**/*.test.ts'],
     exclude: isFullSuite ? [] : ['**/*.scheduled.test.ts'],
-    setupFiles: [
-      'test/support/aws-isolation.mjs',
-      'test/support/seed.ts',
-      'test/support/fast-equality.ts',
-      'test/support/secret-equality.ts',
-      'test/support/warnings.ts',
-    ],
+    setupFiles: ['test/support/aws-isolation.mjs', 'test/support/setup.ts'],
     pool: 'forks',
     // Without isolation, a worker reuses the modules that it has loaded. Each test must close what
     // it opens.

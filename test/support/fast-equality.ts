@@ -1,4 +1,4 @@
-// This setup file speeds up `toEqual()` and similar matchers. vitest would otherwise compare
+// This module speeds up `toEqual()` and similar matchers. vitest would otherwise compare
 // buffers and arrays as objects, property by property, which takes seconds for a few megabytes.
 import { expect } from 'vitest'
 

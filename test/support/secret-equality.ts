@@ -1,4 +1,4 @@
-// This setup file makes `toEqual()` and similar matchers compare a `Secret` by its text, with
+// This module makes `toEqual()` and similar matchers compare a `Secret` by its text, with
 // another one or with a string. They do not see private fields, so all secrets would be equal.
 import { expect } from 'vitest'
 import { Secret } from '../../src/platform/secret.js'
