@@ -16,13 +16,13 @@ jobs:
       fail-fast: false
       matrix:
         step:
+          - suite
           - etcd-3.5
           - etcd-3.6
           - etcd-3.7
           - kine
           - drills
           - simulations
-          - repetitions
           - secrets
           - install
           - benchmark
@@ -47,6 +47,14 @@ jobs:
           apt-get update -qq
           apt-get install -y -qq busybox-static chromium hyperfine iproute2 procps tmux
         env: { DEBIAN_FRONTEND: noninteractive }
+      - if: matrix.step == 'suite'
+        uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with: { init-shell: none }
+      - if: matrix.step == 'suite'
+        name: Install the programs of CI, and let no test be skipped for lack of one
+        run: |
+          .ci/install-programs
+          echo INTEROP=required >> "$GITHUB_ENV"
       - run: npm run test:scheduled -- "$STEP"
         env:
           STEP: ${{ matrix.step }}

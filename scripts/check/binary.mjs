@@ -98,13 +98,14 @@ export function checkBinary() {
     'cli/framework/process/supervisor',
     'data/s3/credential-sources',
   ]
-  const files = tests.map((name) => `test/${name}.test.ts`)
+  // A filter without the extension also selects the file's part of the scheduled run.
+  const files = tests.map((name) => `test/${name}.`)
   const titlePrefixes = [
     ...['the tutorial: tsctl with', 'tsctl with bundled', 'a cluster of etcd and tsctl'],
     ...['kill -9', 'a machine with', 'a server that shows', 'the built program'],
   ]
   const titles = ['--testNamePattern', `^(${titlePrefixes.join('|')})`]
-  const env = { ...process.env, TSCTL_BINARY: path.join(root, 'dist/bin/tsctl') }
+  const env = { ...process.env, SUITE: 'full', TSCTL_BINARY: path.join(root, 'dist/bin/tsctl') }
   execFileSync('npx', ['vitest', 'run', '--reporter=dot', ...titles, ...files], { ...options, env })
 }
 

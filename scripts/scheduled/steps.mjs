@@ -4,10 +4,10 @@ import { ensureEtcd, ensureKine, etcdReleases } from './servers.mjs'
 
 const npmRun = (script, ...args) => ['npm', 'run', '--silent', script, '--', ...args.map(String)]
 
-/** Runs a tier of test/support/tiers.ts, or test files, with the timeouts for a busy machine. */
+/** Runs files or a tier of the full suite, with the timeouts for a busy machine. */
 const vitest = (args, env) => ({
   argv: ['npx', 'vitest', 'run', ...args],
-  env: { CI: 'true', ...env },
+  env: { CI: 'true', SUITE: 'full', ...env },
 })
 
 /** The seeds of each simulation, in a short and in a full run. */
@@ -48,6 +48,7 @@ export function defineSteps({ seed, isShort, serversDir }) {
   const newest = minors.at(-1)
 
   return [
+    { name: 'suite', prepare: () => [vitest(sized(['.scheduled.test.ts'], []))] },
     ...minors.map((minor) => ({
       name: `etcd-${minor}`,
       prepare: () =>
@@ -66,10 +67,6 @@ export function defineSteps({ seed, isShort, serversDir }) {
       name: 'simulations',
       prepare: () =>
         Object.entries(seedCounts).map(([script, counts]) => seeded(script, sized(...counts))),
-    },
-    {
-      name: 'repetitions',
-      prepare: () => withEtcd(newest, [vitest(['--mode', 'repetitions'], { REPETITIONS: 'all' })]),
     },
     {
       name: 'secrets',

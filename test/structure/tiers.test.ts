@@ -21,7 +21,6 @@ test('the files that it leaves out by name exist', () => {
 test.each([
   ['etcd', 'conformance/golden.test.ts'],
   ['kine', 'conformance/kine-commands.test.ts'],
-  ['repetitions', 'simulation/backup/simulation.test.ts'],
 ])('the tier %s has %s', (tier, file) => {
   const files = listTier(tier)
   expect(files).toContain(file)

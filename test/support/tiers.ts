@@ -41,7 +41,6 @@ const tiers: Readonly<Record<string, (name: string) => boolean>> = {
   unit: (name) => !exhaustiveFiles.includes(name) && !someModule(name, isSlow),
   etcd: (name) => someModule(name, (text) => imports(text, /\/(real-etcd|etcd-version)\.js$/)),
   kine: (name) => someModule(name, (text) => imports(text, /\/real-kine\.js$/)),
-  repetitions: (name) => someModule(name, (text) => imports(text, /\/repetitions\.js$/)),
 }
 
 /**
