@@ -70,11 +70,12 @@ const waitForCleanup = () =>
 const openCalls = () => server.server.open.calls - baseline.calls
 
 describe('streams', () => {
-  test('10,000 half-open streams do not affect other clients and are released with their connections', async () => {
-    const clients = await Promise.all([1, 2, 3, 4].map(() => connect()))
+  test('thousands of half-open streams do not affect other clients and are released with their connections', async () => {
+    const length = repetitions({ always: 1, all: 4 })
+    const clients = await Promise.all(Array.from({ length }, () => connect()))
     await openHalfOpenStreams(clients, 2_500)
     await Promise.all(clients.map((client) => client.settled()))
-    expect(openCalls()).toBe(10_000)
+    expect(openCalls()).toBe(2_500 * length)
     await expectServing()
     for (const client of clients) client.socket.destroy()
     await waitForCleanup()

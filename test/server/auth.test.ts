@@ -4,15 +4,14 @@
 import { cp, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { systemClock } from '../../src/platform/clock.js'
 import { Permission_Type as Type } from '../../src/protocol/etcd/gen/auth.js'
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
+import { AdvancingClock } from '../../src/sdk/test-server/clock.js'
 import type { ServerConfig } from '../../src/server/config.js'
 import { bytes } from '../support/bytes.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
-import { ignoreStalls } from '../support/stalls.js'
 import { type Fields, type Method, outcomeOf, TokenClient } from './token-client.js'
-
-ignoreStalls()
 
 const { READ, WRITE, READWRITE } = Type
 const keys = (key: string, end = '') => ({ key: bytes(key), range_end: bytes(end) })
@@ -22,6 +21,7 @@ const invalidToken = 'Unauthenticated: etcdserver: invalid auth token'
 const denied = 'PermissionDenied: etcdserver: permission denied'
 const oldRevision = 'InvalidArgument: etcdserver: revision of auth store is old'
 
+const clock = new AdvancingClock(systemClock)
 let server: EmbeddedServer
 let client: TokenClient
 /**
@@ -44,7 +44,7 @@ async function addUser(name: string, role?: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  server = await startEmbedded()
+  server = await startEmbedded({ storage: 'memory', clock })
   client = new TokenClient(server.port)
   await client.call('UserAdd', { name: 'root', password: 'of all' })
   await client.call('UserGrantRole', { user: 'root', role: 'root' })
@@ -328,7 +328,7 @@ describe('leases', () => {
   })
 
   test('expire while authentication is enabled', async () => {
-    const { ID } = await client.call('LeaseGrant', { TTL: '4' }, ann)
+    const { ID } = await client.call('LeaseGrant', { TTL: '60' }, ann)
     const { header } = await client.call('Put', { key: bytes('w9'), lease: ID }, ann)
     const watch = client.stream('Watch/Watch', root)
     const start_revision = String(Number(header?.revision) + 1)
@@ -336,6 +336,9 @@ describe('leases', () => {
     await watch.write(
       rpc.WatchRequest.encode(rpc.WatchRequest.fromPartial({ create_request })).finish(),
     )
+    // The tokens outlast this, and so do the other leases.
+    clock.shift(61_000)
+    clock.runDueTimers()
     for await (const data of watch) {
       const { events } = rpc.WatchResponse.decode(data)
       if (events[0] === undefined) continue

@@ -11,10 +11,14 @@ import { simulate } from './simulation.js'
 allowSlowTests()
 
 /**
- * Between them, the seeds of `always` add and remove members, damage and lose disks, fill them, and
- * follow scripted scenarios.
+ * Between them, these seeds add and remove members, damage, lose and fill disks, and follow
+ * scripted scenarios.
  */
-const seeds = repetitions({ always: [3, 4, 6, 8, 9, 10, 15], all: firstSeeds(15) })
+const shortSeeds = [3, 23, 26, 28, 31, 46, 50, 55]
+const seeds = repetitions({
+  always: shortSeeds,
+  all: [...new Set([...firstSeeds(15), ...shortSeeds])],
+})
 
 test(`clusters of ${seeds.length} seeds satisfy all invariants and exercise every feature`, async () => {
   const totals = {

@@ -1,4 +1,4 @@
-// This module selects the offsets at which a test damages or truncates a file.
+// This module selects the offsets at which a test damages a file, or interrupts a series of steps.
 import { isFullSuite } from '../support/repetitions.js'
 
 interface Sweep {

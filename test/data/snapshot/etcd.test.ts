@@ -1,4 +1,4 @@
-// Tests thon a real etcd runs on a data directory that tsctl restored, with all the data of the
+// Tests that a real etcd runs on a data directory that tsctl restored, with all the data of the
 // original server, and that tsctl reads etcd's snapshots.
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -8,6 +8,8 @@ import { verifySnapshot } from '../../../src/data/snapshot/checks/verify.js'
 import { restoreDefaults, restoreSnapshot } from '../../../src/data/snapshot/member/restore.js'
 import { systemFiles } from '../../../src/platform/files.js'
 import { silentLog } from '../../../src/platform/log.js'
+import { connected } from '../../connection/connecting.js'
+import { bytes } from '../../support/bytes.js'
 import { needsSnapshotTool, runSnapshotTool } from '../../support/etcd-version.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 
@@ -37,22 +39,28 @@ async function stateOf(etcd: RealEtcd) {
 }
 
 async function fill(etcd: RealEtcd): Promise<void> {
-  // A txn read from standard input creates many keys with one process.
+  await using client = await connected(etcd.endpoint)
+  const { kv, lease, auth } = client
   for (let turn = 0; turn < 8; turn++) {
-    const puts = Array.from({ length: 100 }, (_, at) => {
+    const success = Array.from({ length: 100 }, (_, at) => {
       const filler = 'x'.repeat((at * 37) % 1500)
-      return `put "key/${at}/${turn % 3}" "turn ${turn} ${filler}"`
+      return {
+        request_put: {
+          key: bytes(`key/${at}/${turn % 3}`),
+          value: bytes(`turn ${turn} ${filler}`),
+        },
+      }
     })
-    await etcd.etcdctl(['txn'], `\n${puts.join('\n')}\n\n\n`)
+    await kv.txn({ success })
   }
-  const [, lease = ''] = (await etcd.etcdctl(['lease', 'grant', '3600'])).split(' ')
-  await etcd.etcdctl(['lease', 'grant', '7200'])
-  await etcd.etcdctl(['put', 'leased', 'value', `--lease=${lease}`])
-  await etcd.etcdctl(['put', 'big'], 'B'.repeat(1_000_000))
-  await etcd.etcdctl(['compaction', '6'])
-  await etcd.etcdctl(['del', 'key/7', '--prefix'])
-  await etcd.etcdctl(['user', 'add', 'guest', '--no-password'])
-  await etcd.etcdctl(['role', 'add', 'reader'])
+  const { ID } = await lease.leaseGrant({ TTL: '3600' })
+  await lease.leaseGrant({ TTL: '7200' })
+  await kv.put({ key: bytes('leased'), value: bytes('value'), lease: ID })
+  await kv.put({ key: bytes('big'), value: Buffer.alloc(1_000_000, 'B') })
+  await kv.compact({ revision: '6' })
+  await kv.deleteRange({ key: bytes('key/7'), range_end: bytes('key/8') })
+  await auth.userAdd({ name: 'guest', options: { no_password: true } })
+  await auth.roleAdd({ name: 'reader' })
   await etcd.etcdctl(['role', 'grant-permission', 'reader', 'read', 'key/', '--prefix=true'])
 }
 
@@ -95,7 +103,9 @@ describeWithEtcd('etcd and snapshots', () => {
 
   test('the restored cluster continues at a bumped revision, and older revisions are compacted', async () => {
     await using etcd = await startRealEtcd()
-    for (let at = 0; at < 5; at++) await etcd.etcdctl(['put', `k${at}`, `${at}`])
+    await using client = await connected(etcd.endpoint)
+    for (let at = 0; at < 5; at++)
+      await client.kv.put({ key: bytes(`k${at}`), value: bytes(`${at}`) })
     const snapshot = path.join(etcd.dir, 'snapshot.db')
     await etcd.etcdctl(['snapshot', 'save', snapshot])
     await etcd.stop()

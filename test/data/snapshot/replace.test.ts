@@ -246,7 +246,8 @@ function crashingFiles(crashAt: number, otherDisk?: string): Files & { hasCrashe
 test.each([false, true])(
   'a second run completes a restore from its own database after any crash (WAL disk: %s)',
   async (hasWalDisk) => {
-    const stride = repetitions({ always: 3, all: 1 })
+    const stride = repetitions({ always: 7, all: 1 })
+    const blockedStates = new Set<boolean>()
     for (let crashAt = 1, hasCrashed = true; hasCrashed; crashAt += stride) {
       const member = await createMember(requests)
       const { dir, db } = member
@@ -261,6 +262,7 @@ test.each([false, true])(
       await fs.rm(`${dir}/member/tsctl.lock`, { force: true })
       const crashed = await readState()
       const isBlocked = await hasReplacementMarker(walDir, systemFiles)
+      blockedStates.add(isBlocked)
       if (isBlocked) {
         const opening = openDataDir(dir, { walDir, files: systemFiles, log: silentLog })
         await expect(opening).rejects.toThrow('partly replaced')
@@ -282,5 +284,6 @@ test.each([false, true])(
       )
       expect(await Promise.all(keptFiles), `crash at change ${crashAt}`).toEqual(old)
     }
+    expect(blockedStates).toEqual(new Set([false, true]))
   },
 )

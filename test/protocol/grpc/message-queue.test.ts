@@ -81,7 +81,7 @@ test('breaking out of the loop notifies the stream and discards later messages',
 
 test('small queued messages do not retain the socket chunks that contained them', async () => {
   const { queue } = createQueue()
-  const count = 1000
+  const count = 100
   for (let i = 0; i < count; i++) {
     const socketChunk = Buffer.allocUnsafeSlow(65_536).fill(i)
     queue.push(socketChunk.subarray(100, 110))

@@ -319,18 +319,20 @@ describe('a snapshot', () => {
       for await (const _ of body);
     })
     left.transport.addPeer(b, [right.url])
-    const large = database(2_000)
+    // Half of the chunks are more than the socket buffers hold.
+    const chunkCount = repetitions({ always: 800, all: 2_000 })
+    const large = database(chunkCount)
     left.transport.sendSnapshot(snap, large)
     await until(() => right.heads.length > 0)
     left.transport.sendSnapshot(snap, database(1))
     await until(() => left.snapshots.length > 0)
     expect(left.snapshots).toEqual([{ id: b, ok: false }])
     // The chunks produced so far fill the socket buffers; the rest have not been produced.
-    expect(large.made).toBeLessThan(1_000)
+    expect(large.made).toBeLessThan(chunkCount / 2)
     release()
     await until(() => left.snapshots.length > 1)
     expect(left.snapshots.at(-1)).toEqual({ id: b, ok: true })
-    expect(large.made).toBe(2_000)
+    expect(large.made).toBe(chunkCount)
   })
 
   test('to an unknown member is reported as failed', async () => {

@@ -24,14 +24,17 @@ test('any two majorities share a voter, and no smaller count has that property',
 })
 
 test('the committed index is the highest that more than half of the voters hold', () => {
+  const wrong: number[][] = []
   for (const voters of voterSets) {
     for (const matchIndexes of combinations(voters.length, [0, 1, 2, 3, 4, 5])) {
       const isOnMajority = (index: number): boolean =>
         matchIndexes.filter((each) => each >= index).length * 2 > voters.length
       const expected = [5, 4, 3, 2, 1].find(isOnMajority) ?? 0
-      expect(committedIndex(voters, (id) => matchIndexes[Number(id) - 1] ?? 0)).toBe(expected)
+      const actual = committedIndex(voters, (id) => matchIndexes[Number(id) - 1] ?? 0)
+      if (actual !== expected) wrong.push(matchIndexes)
     }
   }
+  expect(wrong).toEqual([])
 })
 
 test('an election is won with a majority, lost when a majority is impossible, and otherwise pending', () => {

@@ -9,6 +9,7 @@ import { systemRandom } from '../../../src/platform/random.js'
 import { resolveServerConfig } from '../../../src/server/config.js'
 import { type Server, startServer } from '../../../src/server/server.js'
 import { connected, failure } from '../../connection/connecting.js'
+import { sweepOffsets } from '../../storage/sweep.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 import { firstSeeds, repetitions } from '../../support/repetitions.js'
 import { isInterruptedCall } from './interrupted-call.js'
@@ -97,29 +98,26 @@ describe('a power failure', () => {
 })
 
 describe('a power failure during the first start', () => {
-  /** The number of disk operations to test. It exceeds the number that a first start performs. */
-  const steps = 30
+  /** The disk operations to test. The last is beyond those that a first start performs. */
+  const steps = sweepOffsets({ end: 30, stride: 3 })
   let startedCount = 0
 
-  test.each(Array.from({ length: steps }, (_, step) => step))(
-    'at step %i does not prevent the next start',
-    async (step) => {
-      const files = new FakeFiles({ random: seededRandom(step) })
-      files.powerFailsAfter(step)
-      const first = await start(files).catch(() => undefined)
-      if (first !== undefined) startedCount++
-      await first?.server.kill().catch(() => {})
-      await restartAfterCrash(files)
-      const { endpoint } = await start(files)
-      await using connection = await connected(endpoint)
-      await connection.kv.put({ key: Buffer.from('k') })
-      expect((await connection.cluster.memberList({})).members).toHaveLength(1)
-    },
-  )
+  test.each(steps)('at step %i does not prevent the next start', async (step) => {
+    const files = new FakeFiles({ random: seededRandom(step) })
+    files.powerFailsAfter(step)
+    const first = await start(files).catch(() => undefined)
+    if (first !== undefined) startedCount++
+    await first?.server.kill().catch(() => {})
+    await restartAfterCrash(files)
+    const { endpoint } = await start(files)
+    await using connection = await connected(endpoint)
+    await connection.kv.put({ key: Buffer.from('k') })
+    expect((await connection.cluster.memberList({})).members).toHaveLength(1)
+  })
 
   test('occurred before the start finished at some steps, and after it at others', () => {
     expect(startedCount).toBeGreaterThan(0)
-    expect(startedCount).toBeLessThan(steps)
+    expect(startedCount).toBeLessThan(steps.length)
   })
 })
 
@@ -127,42 +125,37 @@ describe('a power failure during the shutdown checkpoint', () => {
   const keyCount = 250
   /** This exceeds the snapshot count, so a checkpoint also begins before the shutdown. */
   const txnCount = repetitions({ always: 25, all: 250 })
-  /** The number of disk operations to test. It exceeds the number that a shutdown performs. */
-  const steps = 25
+  /** The disk operations to test. The last is beyond those that a shutdown performs. */
+  const steps = sweepOffsets({ end: 25, stride: 3 })
   let survivedCount = 0
 
-  test.each(Array.from({ length: steps }, (_, step) => step))(
-    'at step %i loses no data',
-    async (step) => {
-      const files = new FakeFiles({ random: seededRandom(step) })
-      const { server, endpoint } = await start(files)
-      await using connection = await connected(endpoint)
-      const txns = Array.from({ length: txnCount }, (_, txn) => {
-        const success = Array.from({ length: keyCount / txnCount }, (_, at) => ({
-          request_put: { key: Buffer.from(`key ${txn}.${at}`), value: Buffer.alloc(20) },
-        }))
-        return connection.kv.txn({ success })
-      })
-      await Promise.all(txns)
-      const before = await connection.maintenance.hashKV({})
-      await connection.close()
-      files.powerFailsAfter(step)
-      await server.close().catch(() => {})
-      if (files.hasPower) survivedCount++
-      await restartAfterCrash(files)
-      const restarted = await start(files)
-      await using after = await connected(restarted.endpoint)
-      expect((await after.maintenance.hashKV({})).hash).toBe(before.hash)
-      expect((await after.kv.range({ ...everything, count_only: true })).count).toBe(
-        String(keyCount),
-      )
-      await after.kv.put({ key: Buffer.from('one more') })
-    },
-  )
+  test.each(steps)('at step %i loses no data', async (step) => {
+    const files = new FakeFiles({ random: seededRandom(step) })
+    const { server, endpoint } = await start(files)
+    await using connection = await connected(endpoint)
+    const txns = Array.from({ length: txnCount }, (_, txn) => {
+      const success = Array.from({ length: keyCount / txnCount }, (_, at) => ({
+        request_put: { key: Buffer.from(`key ${txn}.${at}`), value: Buffer.alloc(20) },
+      }))
+      return connection.kv.txn({ success })
+    })
+    await Promise.all(txns)
+    const before = await connection.maintenance.hashKV({})
+    await connection.close()
+    files.powerFailsAfter(step)
+    await server.close().catch(() => {})
+    if (files.hasPower) survivedCount++
+    await restartAfterCrash(files)
+    const restarted = await start(files)
+    await using after = await connected(restarted.endpoint)
+    expect((await after.maintenance.hashKV({})).hash).toBe(before.hash)
+    expect((await after.kv.range({ ...everything, count_only: true })).count).toBe(String(keyCount))
+    await after.kv.put({ key: Buffer.from('one more') })
+  })
 
   test('occurred before the shutdown finished at some steps, and after it at others', () => {
     expect(survivedCount).toBeGreaterThan(0)
-    expect(survivedCount).toBeLessThan(steps)
+    expect(survivedCount).toBeLessThan(steps.length)
   })
 })
 

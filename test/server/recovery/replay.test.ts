@@ -4,8 +4,10 @@ import { cp, rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { connected } from '../../connection/connecting.js'
 import { startEmbedded } from '../../support/embedded.js'
+import { repetitions } from '../../support/repetitions.js'
 
-const putCount = 1000
+/** A single member keeps at most 200 entries in memory. */
+const putCount = repetitions({ always: 300, all: 1000 })
 
 /** Copies a data directory as kill -9 would leave it, and returns the path of the copy. */
 async function copyAsIfKilled(dataDir: string): Promise<string> {

@@ -16,13 +16,17 @@ import { bytes } from '../../support/bytes.js'
 import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { openPlainChannel } from '../../support/open-plain-channel.js'
+import { firstSeeds, repetitions } from '../../support/repetitions.js'
 
 let server: EmbeddedServer
 let client: Disposable<Connection>
 let channel: Channel
 
 beforeAll(async () => {
-  server = await startEmbedded({ config: { watchProgressNotifyIntervalMs: 100 } })
+  server = await startEmbedded({
+    storage: 'memory',
+    config: { watchProgressNotifyIntervalMs: 100 },
+  })
   client = await connected(server.endpoint)
   channel = openPlainChannel(server.port)
 })
@@ -229,8 +233,9 @@ test('a thousand watchers receive the same events', async () => {
   using stream = new RawWatchStream()
   const watcherCount = 1000
   for (let at = 1; at <= watcherCount; at++) {
-    await stream.create({ key: bytes('shared'), watch_id: String(at) })
+    void stream.send({ create_request: { key: bytes('shared'), watch_id: String(at) } })
   }
+  for (let at = 1; at <= watcherCount; at++) await stream.next()
   const seen = new Map<string, string[]>()
   for (const value of ['1', '2', '3']) await put('shared', value)
   for (let remaining = 3 * watcherCount; remaining > 0; ) {
@@ -263,7 +268,7 @@ describe('a watch from an old revision over connections that break', () => {
     written.push(name)
   }
 
-  test.each([1, 2, 3, 4, 5])(
+  test.each(firstSeeds(repetitions({ always: 2, all: 5 })))(
     'delivers every event exactly once and in order (seed %i)',
     async (seed) => {
       const random = seededRandom(seed)

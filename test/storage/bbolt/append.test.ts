@@ -79,7 +79,8 @@ describe('appending works at every size of a small tree', () => {
       }
     })
     test(`${what}, one by one`, async () => {
-      await appendAndCompare(Array.from({ length: 40 }, (_, at) => itemsOf([size], at)))
+      const length = repetitions({ always: 20, all: 40 })
+      await appendAndCompare(Array.from({ length }, (_, at) => itemsOf([size], at)))
     })
   }
 })

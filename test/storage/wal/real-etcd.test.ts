@@ -13,6 +13,7 @@ import { createWal, openWal } from '../../../src/storage/wal/open.js'
 import { readWal, readWalSnapshots } from '../../../src/storage/wal/reader.js'
 import { RecordType, RecordWriter } from '../../../src/storage/wal/record.js'
 import { scanSegment } from '../../../src/storage/wal/scan.js'
+import { connected } from '../../connection/connecting.js'
 import { installedClusterVersion, isEtcdSince } from '../../support/etcd-version.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { metadata, origin } from './small-log.js'
@@ -59,8 +60,11 @@ async function reencodeSegment(
 describeWithEtcd('a real etcd', () => {
   test('writes a WAL that tsctl reads and, before 3.7, re-encodes to the same bytes', async () => {
     await using etcd = await startRealEtcd({ flags: ['--snapshot-count=8'] })
-    for (let at = 0; at < 20; at++)
-      await etcd.etcdctl(['put', `key${at}`], 'x'.repeat(1 + at * 100))
+    await using connection = await connected(etcd.endpoint)
+    for (let at = 0; at < 20; at++) {
+      const value = Buffer.alloc(1 + at * 100, 'x')
+      await connection.kv.put({ key: Buffer.from(`key${at}`), value })
+    }
     await etcd.stop('SIGKILL')
     const walDir = memberPath(etcd, 'wal')
     const [first = ''] = (await readdir(walDir)).filter((name) => name.endsWith('.wal'))

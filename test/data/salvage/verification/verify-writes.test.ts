@@ -117,7 +117,7 @@ test('no healthy history differs, wherever its WAL begins', async () => {
   })
   await fc.assert(property, {
     seed: 1,
-    numRuns: repetitions({ always: 12, all: 40 }),
+    numRuns: repetitions({ always: 6, all: 40 }),
     endOnFailure: true,
   })
 })

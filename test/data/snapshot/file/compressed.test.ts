@@ -87,7 +87,7 @@ describe.each([
   ['gzip', gzipSync],
   ['zip', (content: Buffer) => zipOf({ 'on-demand-1': content })],
 ])('a snapshot in a %s file', (format, compress) => {
-  test.each([
+  const lines = [
     'snapshot status FILE',
     'snapshot verify FILE',
     'snapshot hashkv FILE',
@@ -98,21 +98,28 @@ describe.each([
     'diff / --from FILE@2 --to FILE',
     'auth export --from FILE',
     'doctor --from FILE',
-  ])('gives the result of the plain file in %s', async (line) => {
-    const resultFor = async (content: Buffer) => {
-      const out = path.join(dir, 'out')
-      const file = await store(content)
-      const args = line.split(' ').map((arg) => arg.replace('FILE', file).replace('OUT', out))
-      const { code, shown } = await run(args, { files })
-      const written = line.includes('OUT') && (await run(['get', '/a', '--from', out])).shown
-      await rm(out, { recursive: true, force: true })
-      return { code, shown, written }
-    }
-    const expected = await resultFor(snapshot)
-    expect(expected.shown).not.toContain('Error')
-    expect(await resultFor(compress(snapshot))).toEqual(expected)
-    await expectNothingLeft()
-  })
+  ]
+  /** The commands do not know the format, so each runs with one of them. */
+  const always = lines.filter((_, index) => index % 2 === (format === 'zip' ? 1 : 0))
+
+  test.each(repetitions({ always, all: lines }))(
+    'gives the result of the plain file in %s',
+    async (line) => {
+      const resultFor = async (content: Buffer) => {
+        const out = path.join(dir, 'out')
+        const file = await store(content)
+        const args = line.split(' ').map((arg) => arg.replace('FILE', file).replace('OUT', out))
+        const { code, shown } = await run(args, { files })
+        const written = line.includes('OUT') && (await run(['get', '/a', '--from', out])).shown
+        await rm(out, { recursive: true, force: true })
+        return { code, shown, written }
+      }
+      const expected = await resultFor(snapshot)
+      expect(expected.shown).not.toContain('Error')
+      expect(await resultFor(compress(snapshot))).toEqual(expected)
+      await expectNothingLeft()
+    },
+  )
 
   test('is read by the library', async () => {
     const { snapshotStatus, verifySnapshot, snapshotHashKv } = library

@@ -2,6 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KeyTable } from '../../../../src/data/snapshot/keys/key-table.js'
+import { repetitions } from '../../../support/repetitions.js'
 
 test('keeps the last number set for each key, as a Map does', () => {
   const entry = fc.tuple(fc.uint8Array({ maxLength: 6 }), fc.nat(255))
@@ -26,11 +27,12 @@ test('keeps the last number set for each key, as a Map does', () => {
 test('distinguishes many similar keys', () => {
   const table = new KeyTable((length) => new Uint32Array(length))
   const key = Buffer.from('prefix/0000000')
-  for (let at = 1; at <= 200_000; at++) {
+  const count = repetitions({ always: 20_000, all: 200_000 })
+  for (let at = 1; at <= count; at++) {
     key.write(at.toString().padStart(7, '0'), 7)
     table.set(key, 0, key.length, at)
   }
-  expect(table.countNonZero()).toBe(200_000)
-  key.write('0154321', 7)
-  expect(table.get(key, 0, key.length)).toBe(154_321)
+  expect(table.countNonZero()).toBe(count)
+  key.write('0015432', 7)
+  expect(table.get(key, 0, key.length)).toBe(15_432)
 })

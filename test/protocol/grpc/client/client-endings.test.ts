@@ -6,6 +6,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
 import type { RpcError } from '../../../../src/protocol/grpc/status.js'
+import { sweepOffsets } from '../../../storage/sweep.js'
 import { repetitions } from '../../../support/repetitions.js'
 import { frameBytes, literals, preface, readFrames } from '../h2/raw-peer.js'
 import { failure, open, rawServer } from '../harness.js'
@@ -187,8 +188,11 @@ describe('GOAWAY', () => {
 })
 
 test('a call fails with Unavailable if the server closes the socket at any byte of the response', async () => {
-  const bytes = Buffer.concat(responseFrames(1))
-  for (let point = 0; point <= bytes.length; point++) {
+  const frames = responseFrames(1)
+  const bytes = Buffer.concat(frames)
+  const frameEnds = frames.map((_, at) => Buffer.concat(frames.slice(0, at + 1)).length)
+  const isBoundary = (point: number) => frameEnds.some((end) => Math.abs(end - point) <= 1)
+  for (const point of sweepOffsets({ end: bytes.length + 1, stride: 5, isBoundary })) {
     const { one } = await outcomes((_stream, socket) => {
       socket.end(bytes.subarray(0, point))
     })
