@@ -1,15 +1,19 @@
 // This test checks the argument errors of the script that compiles the single executable, without
 // compiling anything. `npm run check:install` tests the executable itself.
+
 import { spawnSync } from 'node:child_process'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { allowSlowTests } from '../support/timeouts.js'
-
-allowSlowTests()
+import { repetitions } from '../support/repetitions.js'
 
 const script = path.join(import.meta.dirname, '../../packaging/binary.mjs')
 
-test.each(['plan9-x64', 'linux-x64,toString', ''])('rejects the unknown target "%s"', (target) => {
+const targets = repetitions({
+  always: ['linux-x64,toString'],
+  all: ['plan9-x64', 'linux-x64,toString', ''],
+})
+
+test.each(targets)('rejects the unknown target "%s"', (target) => {
   const { status, stderr } = spawnSync(process.execPath, [script, '--target', target])
   expect(status).toBe(1)
   const known = 'linux-x64, linux-arm64, linux-x64-musl, linux-arm64-musl, '

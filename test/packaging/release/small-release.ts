@@ -1,0 +1,72 @@
+// This module runs the steps that publish a release. npm is real and has a local registry. docker
+// and gh are fakes that record their arguments, and fail if the second one equals the variable
+// FAILING.
+import { execFileSync } from 'node:child_process'
+import fs from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect, onTestFinished } from 'vitest'
+import { manifest } from '../../../packaging/options.mjs'
+import { allTargets } from '../../../packaging/targets.mjs'
+import { describeArchive } from '../../../scripts/release/archives.mjs'
+import { writeChecksums } from '../../../scripts/release/checksums.mjs'
+import { imageArchitectures, imageFile } from '../../../scripts/release/image.mjs'
+import { describeRelease } from '../../../scripts/release/release.mjs'
+import { startFakeRegistry } from '../fake-registry.js'
+
+export const { name, version } = manifest
+
+/** Creates a complete release of small files, and a registry on which `latest` is published. */
+export async function createRelease({ latest }: { latest?: string } = { latest: '0.0.0' }) {
+  const folder = fs.mkdtempSync(path.join(tmpdir(), 'release-'))
+  onTestFinished(() => fs.rmSync(folder, { recursive: true }))
+  const write = (file: string, text = '') => {
+    fs.mkdirSync(path.resolve(folder, file, '..'), { recursive: true })
+    fs.writeFileSync(path.resolve(folder, file), text, { mode: 0o755 })
+  }
+  const read = (file: string) => fs.readFileSync(path.join(folder, file), 'utf8')
+  const env = {
+    PATH: `${folder}/bin:${process.env.PATH}`,
+    GITHUB_SERVER_URL: 'https://git.test',
+    GITHUB_REPOSITORY: 'Owner/Name',
+    GITHUB_REF_TYPE: 'tag',
+    GITHUB_REF_NAME: `v${version}`,
+    GITHUB_ACTOR: 'owner',
+    GITHUB_OUTPUT: `${folder}/outputs`,
+  }
+  const release = describeRelease(manifest, { env, folder })
+  for (const target of allTargets) write(describeArchive(release, target).file)
+  for (const architecture of imageArchitectures) write(imageFile(release, architecture))
+  for (const file of [release.notes, 'calls']) write(file)
+  for (const tool of ['docker', 'gh']) {
+    write(
+      `bin/${tool}`,
+      `#!/bin/sh\necho ${tool} "$@" >> ${folder}/calls; echo '{"digest":"sha256:1"}'; [ "$2" != "$FAILING" ]`,
+    )
+  }
+  const pack = (description: string) => {
+    write('package/package.json', JSON.stringify({ name, version, description }))
+    execFileSync('tar', ['-czf', release.tarball, 'package'], { cwd: folder })
+    writeChecksums(release.assets)
+  }
+  pack('the first build')
+
+  const uploads = []
+  const runNode = await startFakeRegistry(({ method, headers }, body) => {
+    if (method === 'PUT') {
+      if (headers.authorization !== 'Bearer npm-token') return [403, {}]
+      uploads.push(JSON.parse(body))
+    }
+    if (latest === undefined) return [404, {}]
+    const versions = { [latest]: { name, version: latest }, ...uploads[0]?.versions }
+    return [200, { name, versions, 'dist-tags': { latest, ...uploads[0]?.['dist-tags'] } }]
+  })
+  const step = (line: string, overrides = {}) =>
+    runNode(['scripts/release/main.mjs', ...line.split(' '), `--folder=${folder}`], {
+      ...env,
+      ...overrides,
+    })
+  return { release, step, pack, read, uploads }
+}
+
+export const failure = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) })
