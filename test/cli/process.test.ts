@@ -7,9 +7,11 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { withMember } from '../support/cluster.js'
 import { startEmbedded } from '../support/embedded.js'
 import { programArgv } from '../support/program.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { repetitions } from '../support/repetitions.js'
 import { needsLinux } from '../support/skipping.js'
 
 const root = path.join(import.meta.dirname, '../..')
@@ -102,7 +104,7 @@ test('exits silently when standard output is closed', async () => {
   expect(got).toMatchObject({ code: 0, stderr: '' })
 })
 
-test.each(['version', 'server --help'])(
+test.each(repetitions({ always: ['version'], all: ['version', 'server --help'] }))(
   '`%s` prints the same with intact, damaged and missing code caches',
   async (line) => {
     const copy = mkdtempSync(path.join(tmpdir(), 'tsctl-caches-'))
@@ -136,6 +138,9 @@ describeWithEtcd('against a real etcd', () => {
   })
   afterAll(() => etcd[Symbol.asyncDispose]())
 
+  const put = (key: string, value: string) =>
+    withMember(etcd, ({ kv }) => kv.put({ key: Buffer.from(key), value: Buffer.from(value) }))
+
   test('round-trips binary keys and values', async () => {
     const script = "tsctl put $'\\xff\\n\\x80k' $'v\\xc3'; tsctl get $'\\xff\\n\\x80k'"
     const { stdout, stderr } = await runShell(script, etcd.endpoint)
@@ -154,7 +159,7 @@ describeWithEtcd('against a real etcd', () => {
 
   test('writes output larger than the pipe buffer in full, and tolerates an early close', async () => {
     const value = 'x'.repeat(300_000)
-    for (let i = 0; i < 10; i++) await etcd.etcdctl(['put', `large/${i}`], value)
+    for (let i = 0; i < 10; i++) await put(`large/${i}`, value)
     const whole = await runShell('tsctl get large/ --prefix | wc -c', etcd.endpoint)
     expect(`${whole.stdout}`.trim()).toBe(String(10 * (300_000 + 'large/0\n\n'.length)))
     const script = 'set -o pipefail; tsctl get large/ --prefix | head -1'
@@ -177,16 +182,12 @@ describeWithEtcd('against a real etcd', () => {
     ['through the default signal action', [], { code: null, signal: 'SIGINT', stderr: '' }],
     ['in a container', ['--import', fakePid1Module], { code: 130, signal: null, stderr: '' }],
   ])('exits on Ctrl-C %s', async (_when, flags, expected) => {
-    const args = [...flags, cliPath, 'watch', 'sig', '--endpoints', etcd.endpoint]
+    await put('sig', 'v')
+    const args = [...flags, cliPath, 'watch', 'sig', '--rev=1', '--endpoints', etcd.endpoint]
     const child = spawn(process.execPath, args)
     const end = waitForExit(child)
-    // Write until the first event is printed, which proves that the watch is running.
-    const isRunning = once(child.stdout, 'data')
-    let isSeen = false
-    void isRunning.then(() => {
-      isSeen = true
-    })
-    while (!isSeen) await etcd.etcdctl(['put', 'sig', 'v'])
+    // The first event shows that the watch is running.
+    await once(child.stdout, 'data')
     child.kill('SIGINT')
     expect(await end).toMatchObject(expected)
   })

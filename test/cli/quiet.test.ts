@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../src/sdk/test-server/cluster.js'
 import { jsonObject } from '../data/kubernetes/objects.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { repetitions } from '../support/repetitions.js'
 import { ignoreStalls } from '../support/stalls.js'
 import { type RunOptions, run } from './framework/run.js'
 
@@ -116,7 +117,9 @@ describe.each(outputs)('%s', (_name, output) => {
     await rm(dir, { recursive: true, force: true })
   })
 
-  test.each(commands)('%s', async (command) => {
+  // A terminal gets more notices than a pipe does.
+  const always = output.terminal === undefined ? commands.slice(0, 9) : commands
+  test.each(repetitions({ always, all: commands }))('%s', async (command) => {
     const args = (command.match(/"[^"]*"|\S+/g) ?? []).map((arg) =>
       arg
         .replaceAll('"', '')

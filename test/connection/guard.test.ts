@@ -4,21 +4,25 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import type { Connection } from '../../src/connection/connect.js'
 import { prefixRange, rangesOverlap } from '../../src/connection/key-range.js'
 import { type Run, run } from '../cli/framework/run.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { ignoreStalls } from '../support/stalls.js'
+import { connected } from './connecting.js'
 
 ignoreStalls()
 
 let server: EmbeddedServer
 let other: EmbeddedServer
+let connection: Connection
 let folder: string
 const runUnguarded = async (...args: string[]): Promise<Run> =>
   run(args, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' })
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
+  connection = await connected(server.endpoint)
   other = await startEmbedded({ storage: 'memory' })
   folder = await mkdtemp(path.join(tmpdir(), 'guard-'))
   await writeFile(path.join(folder, 'new.env'), 'NEW=1\n')
@@ -31,10 +35,14 @@ beforeAll(async () => {
   await writeFile(path.join(folder, 'tsctl', 'config.yaml'), text)
 })
 afterAll(async () => {
+  await connection.close()
   await server[Symbol.asyncDispose]()
   await other[Symbol.asyncDispose]()
   await rm(folder, { recursive: true, force: true })
 })
+
+const put = (key: string, value: string) =>
+  connection.kv.put({ key: Buffer.from(key), value: Buffer.from(value) })
 
 const inContext = (name: string, args: readonly string[], stdin = ''): Promise<Run> => {
   const env = { XDG_CONFIG_HOME: folder, TSCTL_CONTEXT: name }
@@ -46,17 +54,16 @@ const inContext = (name: string, args: readonly string[], stdin = ''): Promise<R
  * alarms.
  */
 async function clusterState(): Promise<string> {
-  const commands = [
-    ['get', 'x', '-w', 'json'],
-    ['user', 'list'],
-    ['role', 'list'],
-    ['member', 'list'],
-    ['lease', 'list'],
-    ['alarm', 'list'],
-  ]
-  const texts: string[] = []
-  for (const args of commands) texts.push(`${(await runUnguarded(...args)).stdout}`)
-  return texts.join('').replace(/"raft_term":\d+/, '')
+  const { kv, auth, cluster, lease, maintenance } = connection
+  const responses = await Promise.all([
+    kv.range({ key: Buffer.from('x') }),
+    auth.userList(),
+    auth.roleList(),
+    cluster.memberList({}),
+    lease.leaseLeases(),
+    maintenance.alarm({}),
+  ])
+  return JSON.stringify(responses).replace(/"raft_term":"\d+"/g, '')
 }
 
 describe('a read-only context', () => {
@@ -101,10 +108,10 @@ describe('a read-only context', () => {
     ['rollback seed --from 2'],
     ['rollback --changes LATEST'],
   ])('rejects %s', async (line, stdin = '') => {
-    await runUnguarded('put', 'seed/a', '1')
-    const latest = JSON.parse(`${(await runUnguarded('put', 'seed/a', '2', '-w', 'json')).stdout}`)
+    await put('seed/a', '1')
+    const latest = await put('seed/a', '2')
     const before = await clusterState()
-    const { revision } = latest.header
+    const revision = latest.header?.revision ?? ''
     const args = line.replace('FOLDER', folder).replace('LATEST', revision).split(' ')
     const result = await inContext('ro', args, stdin)
     expect(result.stderr).toContain(readOnlyError)
@@ -132,13 +139,13 @@ describe('a read-only context', () => {
     ['copy seed new --dry-run'],
     ['snapshot save FOLDER/saved.db'],
   ])('allows %s', async (line, stdin = '') => {
-    await runUnguarded('put', 'a', '1')
+    await put('a', '1')
     const result = await inContext('ro', line.replace('FOLDER', folder).split(' '), stdin)
     expect(result.stderr).not.toContain('is read-only')
   })
 
   test('can be the source of a command that writes to another context', async () => {
-    await runUnguarded('put', 'from/a', '1')
+    await put('from/a', '1')
     const result = await inContext('ro', ['copy', 'from', '--to', 'other'])
     expect(result).toMatchObject({ code: 0, stderr: '' })
     expect(`${(await inContext('other', ['get', 'from/a', '--print-value-only'])).stdout}`).toBe(
@@ -149,10 +156,10 @@ describe('a read-only context', () => {
 
 describe('protected keys', () => {
   beforeEach(async () => {
-    await runUnguarded('put', '/registry/pods/a', '1')
-    await runUnguarded('put', '/one', '1')
-    await runUnguarded('put', '/other/a', '1')
-    await runUnguarded('put', '/onerous', '1')
+    await put('/registry/pods/a', '1')
+    await put('/one', '1')
+    await put('/other/a', '1')
+    await put('/onerous', '1')
   })
   const keys = async (): Promise<string> =>
     `${(await runUnguarded('get', '/', '--prefix', '--keys-only')).stdout}`
@@ -184,7 +191,7 @@ describe('protected keys', () => {
     await runUnguarded('put', '/registry/events/a', '1', `--lease=${id}`)
     const result = await inContext('kube', ['lease', 'revoke', id])
     expect(result).toMatchObject({ code: 7 })
-    await runUnguarded('put', '/registry/events/a', '1')
+    await put('/registry/events/a', '1')
     expect(await inContext('kube', ['lease', 'revoke', id])).toMatchObject({ code: 0, stderr: '' })
   })
 
@@ -198,7 +205,7 @@ describe('protected keys', () => {
   })
 
   test('cause a whole plan to be rejected, so that nothing is written', async () => {
-    await runUnguarded('put', '/new/1', '1')
+    await put('/new/1', '1')
     const before = await keys()
     const result = await inContext('kube', ['copy', '/new', '/registry/pods', '--prune', '--yes'])
     expect(result.code).toBe(7)

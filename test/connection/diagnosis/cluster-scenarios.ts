@@ -252,6 +252,7 @@ export const clusterScenarios: readonly Scenario[] = [
   ),
   {
     name: 'a learner alone',
+    isScheduled: true,
     get: 'learnerOnly',
     doctor: 'learnerOnly',
     async setUp(resources) {
@@ -267,6 +268,7 @@ export const clusterScenarios: readonly Scenario[] = [
   },
   {
     name: 'a cluster that takes too long',
+    isScheduled: true,
     get: 'tooSlow',
     waits: true,
     doctor: 'slowRead',
@@ -381,6 +383,7 @@ export const clusterScenarios: readonly Scenario[] = [
   },
   {
     name: 'a fragmented database',
+    isScheduled: true,
     get: undefined,
     doctor: 'fragmented',
     isWarning: true,

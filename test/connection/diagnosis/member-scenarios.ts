@@ -98,6 +98,7 @@ export const memberScenarios: readonly Scenario[] = [
   },
   {
     name: 'a restarted member without a majority',
+    isScheduled: true,
     get: 'noMajority',
     waits: true,
     doctor: 'noMajority',
@@ -118,6 +119,7 @@ export const memberScenarios: readonly Scenario[] = [
   },
   {
     name: 'members that do not reach each other',
+    isScheduled: true,
     get: 'noLeader',
     waits: true,
     doctor: 'noLeader',
@@ -135,6 +137,7 @@ export const memberScenarios: readonly Scenario[] = [
   },
   {
     name: 'a member that is cut off from its peers',
+    isScheduled: true,
     get: 'memberCutOff',
     waits: true,
     doctor: 'memberCutOff',
@@ -158,6 +161,7 @@ export const memberScenarios: readonly Scenario[] = [
   },
   {
     name: 'one dead member of three',
+    isScheduled: true,
     get: undefined,
     doctor: 'memberDown',
     isWarning: true,
@@ -186,6 +190,7 @@ export const memberScenarios: readonly Scenario[] = [
   },
   {
     name: 'an expired certificate of a member that was not named',
+    isScheduled: true,
     get: undefined,
     doctor: 'expired',
     isWarning: true,
@@ -193,6 +198,7 @@ export const memberScenarios: readonly Scenario[] = [
   },
   {
     name: "etcd's grpc-proxy in front of a stopped cluster",
+    isScheduled: true,
     get: 'noClusterBehind',
     waits: true,
     doctor: 'noClusterBehind',

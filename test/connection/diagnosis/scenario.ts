@@ -31,6 +31,11 @@ export interface Scenario {
    * Whether the finding is a warning, for which `doctor` exits with 0, or with 1 under --strict.
    */
   readonly isWarning?: true
+  /**
+   * Whether only the full suite runs the scenario, because it waits for real elections or long
+   * timeouts, or needs a large database.
+   */
+  readonly isScheduled?: true
   /** Whether the scenario needs a real etcd. */
   readonly needsEtcd?: true
   /**

@@ -19,6 +19,7 @@ import { open } from '../../data/keyspace/sample-history.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 import { startFakeServer } from '../fake-server.js'
 
 const key = Buffer.from('k')
@@ -39,7 +40,8 @@ async function events(connection: Connection, span: PastSpan): Promise<string[]>
  * before they have sent all earlier events.
  */
 async function checkLongHistory(connection: Connection): Promise<void> {
-  const count = 2500
+  // A response has at most 1000 revisions.
+  const count = repetitions({ always: 1100, all: 2500 })
   for (let at = 0; at < count; at += 50) {
     const values = Array.from({ length: 50 }, (_, i) => Buffer.from(`${at + i}`))
     await Promise.all(values.map((value) => connection.kv.put({ key, value })))

@@ -7,36 +7,37 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { firstSeeds, repetitions } from '../../support/repetitions.js'
 import { connected, type Disposable } from '../connecting.js'
 
 /**
  * The number of single puts, each with its own revision. The server sends at most 1000 revisions
  * per response.
  */
-const putCount = 4000
+const putCount = repetitions({ always: 1100, all: 4000 })
 /**
  * The number of multi-key transactions. Each is one revision, which must not be delivered in part.
  */
-const txnCount = 400
+const txnCount = repetitions({ always: 100, all: 400 })
 const keysPerTxn = 5
 const liveCount = 50
 const batchSize = 400
 
 /**
- * The maximum number of bytes per connection, which is less than the history (about 700 kB on the
- * wire).
+ * The maximum number of bytes per connection, which is less than the history (about 180 or 700 kB
+ * on the wire).
  */
-const limitBytesMax = 350_000
+const limitBytesMax = repetitions({ always: 140_000, all: 350_000 })
 
 const prefix = 'watched/'
 const range = { key: Buffer.from(prefix), range_end: Buffer.from('watched0') }
 
 describeWithEtcd('a watch of a real etcd through connections that break', () => {
-  defineResumeTests(startRealEtcd, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
+  defineResumeTests(startRealEtcd, firstSeeds(repetitions({ always: 1, all: 10 })))
 })
 
 describe('a watch of the bundled server through connections that break', () => {
-  defineResumeTests(startEmbedded, [11, 12, 13])
+  defineResumeTests(startEmbedded, repetitions({ always: [11], all: [11, 12, 13] }))
 })
 
 type RunningServer = { endpoint: string; port: number } & AsyncDisposable

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type Bucket, openBucket } from '../../../src/data/s3/bucket.js'
 import type { BucketSettings } from '../../../src/data/s3/settings.js'
 import { type FaultyS3, startFaultyS3 } from '../../support/faulty-s3.js'
+import { repetitions } from '../../support/repetitions.js'
 import { describeWithS3, isMinio, type S3Server, startS3Server } from '../../support/s3-server.js'
 import { credentialsOf, testSettings } from './test-settings.js'
 
@@ -94,7 +95,7 @@ describeWithS3('a bucket', () => {
    * simultaneously.
    */
   test('lets only one of many writers create an object, even if its response is lost', async () => {
-    for (const name of ['one/0', 'one/1', 'one/2']) {
+    for (const name of repetitions({ always: ['one/0'], all: ['one/0', 'one/1', 'one/2'] })) {
       proxy.fault = loseResponses('PUT', 5)
       const write = () => bucket().write(name, Buffer.from('same'), { ifAbsent: true })
       await write()

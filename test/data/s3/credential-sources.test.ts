@@ -13,6 +13,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { openBucket } from '../../../src/data/s3/bucket.js'
 import { revealCredentials } from '../../../src/data/s3/credentials.js'
 import { programArgv } from '../../support/program.js'
+import { repetitions } from '../../support/repetitions.js'
 import {
   type ScriptedResponse,
   type ScriptedS3,
@@ -100,7 +101,7 @@ describe('the built program', () => {
   }
   const notFound = 'Error: stat s3://backups/a.db: no such file or directory\n'
 
-  test.each<[string, () => Record<string, string>, string]>([
+  const sources: [string, () => Record<string, string>, string][] = [
     ['variables, before a profile', () => ({ ...madeUpKeys, AWS_PROFILE: 'role' }), 'key'],
     ['a role in a profile', () => ({ AWS_DEFAULT_PROFILE: 'role' }), 'sts-static'],
     ['credential_process', () => ({ AWS_PROFILE: 'process' }), 'process'],
@@ -119,12 +120,18 @@ describe('the built program', () => {
       'metadata-pod',
     ],
     ['an instance role', () => ({}), 'metadata-v2'],
-  ])('gets credentials from %s', async (_, variables, accessKeyId) => {
-    expect(await lookUp(variables())).toBe(notFound)
-    expect(aws.requests.at(-1)?.accessKeyId).toBe(accessKeyId)
-    // A tunnel that was dropped during its handshake would carry no request.
-    expect(tunnelCount).toBeLessThanOrEqual(aws.requests.length)
-  })
+  ]
+  // credential-order.test.ts tests every source in this process.
+  const always = sources.filter(([name]) => /^(SSO|an instance role)/.test(name))
+  test.each(repetitions({ always, all: sources }))(
+    'gets credentials from %s',
+    async (_, variables, accessKeyId) => {
+      expect(await lookUp(variables())).toBe(notFound)
+      expect(aws.requests.at(-1)?.accessKeyId).toBe(accessKeyId)
+      // A tunnel that was dropped during its handshake would carry no request.
+      expect(tunnelCount).toBeLessThanOrEqual(aws.requests.length)
+    },
+  )
 
   test('trusts the server behind the proxy only with the CA', async () => {
     expect(await lookUp({ ...madeUpKeys, AWS_CA_BUNDLE: '' })).toMatch(/not trusted.*AWS_CA_BUNDLE/)

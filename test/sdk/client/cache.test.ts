@@ -1,23 +1,23 @@
-// These tests check the client's live cache of a prefix, on the bundled server and on a real etcd.
-// It must equal the store after thousands of changes, despite broken connections, compactions and a
-// restored cluster.
+// These tests check the client's live cache of a prefix. It must equal the store after many
+// changes, despite broken connections, compactions and a restored cluster.
 import { setTimeout as delay } from 'node:timers/promises'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { type CacheChange, ValueError } from '../../../src/sdk/client/client.js'
 import { seededRandom } from '../../support/cutting-proxy.js'
-import { onBothServers } from './on-both-servers.js'
+import { repetitions } from '../../support/repetitions.js'
+import { onBundledServerFirst } from './on-both-servers.js'
 import { verifyCache } from './verify-cache.js'
 
-onBothServers((on) => {
+onBundledServerFirst((on) => {
   test('the cache equals the store after many changes, disconnects, compactions and a restore', async () => {
-    const verification = await verifyCache({
-      start: on.start,
-      changeCount: 20_000,
-      random: seededRandom(1),
+    const { seed, ...size } = repetitions({
+      always: { seed: 2, changeCount: 1000, perTransaction: 10 },
+      all: { seed: 1, changeCount: 20_000, perTransaction: 100 },
     })
+    const verification = await verifyCache({ start: on.start, random: seededRandom(seed), ...size })
     expect(verification).toMatchObject({ restores: 1, wrongKeys: 0, gaps: 0 })
+    expect(verification.cuts).toBeGreaterThan(0)
+    expect(verification.compactions).toBeGreaterThan(0)
   })
 
   test('keys that are not UTF-8 are left out and reported, and the cache stays current', async () => {
@@ -115,34 +115,7 @@ onBothServers((on) => {
     await cache.close()
     await reaching
   })
-
-  test('the cache uses at most twice the size of its keys and values in memory', async () => {
-    const value = 'v'.repeat(100)
-    const names = Array.from({ length: 20_000 }, (_, at) => `large/${at}`)
-    for (let at = 0; at < names.length; at += 100) {
-      const txn = on.etcd.txn()
-      txn.then((t) => names.slice(at, at + 100).map((name) => t.put(name, value)))
-      await txn.commit()
-    }
-    const before = usedMemoryBytes()
-    await using cache = await on.etcd.cache('large/')
-    expect(cache.size).toBe(names.length)
-    expect(usedMemoryBytes() - before).toBeLessThan(
-      2 * names.length * ('large/12345'.length + value.length),
-    )
-  })
 })
-
-setFlagsFromString('--expose-gc')
-const collectGarbage: () => void = runInNewContext('gc')
-
-function usedMemoryBytes(): number {
-  // Objects that the first collection frees may still hold other memory.
-  collectGarbage()
-  collectGarbage()
-  const { heapUsed, arrayBuffers } = process.memoryUsage()
-  return heapUsed + arrayBuffers
-}
 
 /** A Standard Schema for numbers, as zod and similar libraries provide. */
 const numberSchema = {

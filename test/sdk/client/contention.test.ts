@@ -5,18 +5,21 @@ import { systemClock } from '../../../src/platform/clock.js'
 import { Etcd, TimeoutError } from '../../../src/sdk/client/client.js'
 import { type CallDeadline, KeyQueue } from '../../../src/sdk/client/key-queue.js'
 import { startEmbedded } from '../../support/embedded.js'
+import { repetitions } from '../../support/repetitions.js'
 import { allowSlowTests } from '../../support/timeouts.js'
 
 allowSlowTests()
 
 const increment = (count = '0'): string => String(Number(count) + 1)
 
+const callCount = repetitions({ always: 40, all: 200 })
+
 test.each<[string, number, number, (etcd: Etcd) => Promise<unknown>]>([
-  ['update()', 1000, 2, (etcd) => etcd.update('k', increment)],
-  ['put() with retry', 200, 2, (etcd) => etcd.put('k', 'v', { retry: true })],
+  ['update()', repetitions({ always: 40, all: 1000 }), 2, (etcd) => etcd.update('k', increment)],
+  ['put() with retry', callCount, 2, (etcd) => etcd.put('k', 'v', { retry: true })],
   [
     'transact()',
-    200,
+    callCount,
     4,
     (etcd) => etcd.transact(async (t) => t.put('k', increment(await t.get('k')))),
   ],

@@ -1,6 +1,6 @@
-// These tests cover situations in which the etcd3 package fails, on the bundled server and on a
-// real etcd: watches whose connection breaks, locks and elections shared with Go programs, very
-// large responses, and servers that never respond.
+// These tests cover situations in which the etcd3 package fails: watches whose connection breaks,
+// locks and elections shared with Go programs, very large responses, and servers that never
+// respond.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFile, mkdir, mkdtemp, readFile, rm, rmdir } from 'node:fs/promises'
@@ -14,11 +14,15 @@ import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
 import { describeWithEtcd } from '../../support/real-etcd.js'
 import { repetitions } from '../../support/repetitions.js'
 import { ignoreStalls } from '../../support/stalls.js'
-import { onBothServers, untilQueued } from './on-both-servers.js'
+import { onBundledServerFirst, untilQueued } from './on-both-servers.js'
 
 ignoreStalls()
 
-onBothServers((on) => {
+/** The changes take more bytes than one connection of the proxy carries. */
+const changeCount = repetitions({ always: 2000, all: 6000 })
+const connectionBytesMax = repetitions({ always: 150_000, all: 250_000 })
+
+onBundledServerFirst((on) => {
   let dir: string
 
   beforeAll(async () => {
@@ -37,7 +41,7 @@ onBothServers((on) => {
     'a watch that is catching up neither loses nor repeats changes across reconnects (seed %i)',
     async (seed) => {
       const changed = on.etcd.prefix(`watched-${seed}/`)
-      const names = Array.from({ length: 6000 }, (_, at) => String(at))
+      const names = Array.from({ length: changeCount }, (_, at) => String(at))
       await changed.put('first', '')
       const { modRevision = 0 } = (await changed.entry('first')) ?? {}
       await Promise.all(names.map((name) => changed.put(name, 'v'.repeat(40))))
@@ -46,7 +50,7 @@ onBothServers((on) => {
         target: { host: '127.0.0.1', port: on.server.port },
         // The server sends 1000 changes (about 95 kB) at once. With this limit, most connections
         // last long enough for one batch.
-        nextLimitBytes: () => 1 + random(250_000),
+        nextLimitBytes: () => 1 + random(connectionBytesMax),
       })
       await using proxiedClient = new Etcd(`127.0.0.1:${proxy.port}`)
       const seen: string[] = []
@@ -90,7 +94,7 @@ onBothServers((on) => {
   })
 
   describeWithEtcd('interoperability with Go programs', () => {
-    test('a lock is exclusive among twenty contenders, half of them etcdctl', async () => {
+    test('a lock is exclusive among many contenders, half of them etcdctl', async () => {
       const [heldDir, log] = [path.join(dir, 'held'), path.join(dir, 'log')]
       // mkdir is atomic, so a failure means that another process holds the lock too.
       const etcdctlScript = `mkdir ${heldDir} || echo two >> ${log}; echo go >> ${log}; rmdir ${heldDir}`
@@ -105,9 +109,10 @@ onBothServers((on) => {
         await appendFile(log, 'ours\n')
         await rmdir(heldDir)
       }
-      await Promise.all(Array.from({ length: 10 }, () => [go(), lockWithClient()]).flat())
+      const pairs = repetitions({ always: 3, all: 10 })
+      await Promise.all(Array.from({ length: pairs }, () => [go(), lockWithClient()]).flat())
       const lines = (await readFile(log, 'utf8')).trim().split('\n')
-      expect(lines.toSorted()).toEqual([...Array(10).fill('go'), ...Array(10).fill('ours')])
+      expect(lines.toSorted()).toEqual([...Array(pairs).fill('go'), ...Array(pairs).fill('ours')])
     })
 
     test('an election with client and etcdctl candidates has one leader at a time', async () => {

@@ -4,6 +4,7 @@ import { Etcd } from '../../../src/sdk/client/client.js'
 import { eventually } from '../../support/cluster.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { defaultTimingFlags, describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 
 export interface Server extends AsyncDisposable {
   readonly endpoint: string
@@ -40,10 +41,22 @@ export async function untilQueued(etcd: Etcd, name: string, count: number): Prom
   })
 }
 
+function onBundledServer(tests: (fixture: ServerFixture) => void): void {
+  describe('on the bundled server', () => tests(useServerFixture(startBundled)))
+}
+
 /** Defines `tests` twice: once for the bundled server and once for a real etcd. */
 export function onBothServers(tests: (fixture: ServerFixture) => void): void {
-  describe('on the bundled server', () => tests(useServerFixture(startBundled)))
+  onBundledServer(tests)
   describeWithEtcd('on a real etcd', () => tests(useServerFixture(startReal)))
+}
+
+/**
+ * Like `onBothServers()`, but only the full suite repeats `tests` on a real etcd. It is for costly
+ * tests of the client's own logic.
+ */
+export function onBundledServerFirst(tests: (fixture: ServerFixture) => void): void {
+  repetitions({ always: onBundledServer, all: onBothServers })(tests)
 }
 
 function useServerFixture(start: StartServer): ServerFixture {

@@ -5,6 +5,7 @@ import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PackedMap } from '../../../src/sdk/client/packed-map.js'
+import { repetitions } from '../../support/repetitions.js'
 
 /**
  * The keys are few enough to recur, use several scripts, and include some whose length needs more
@@ -66,7 +67,7 @@ test.each(['texts', 'objects'])('%s: holds the same entries as a Map, in key ord
     const newer = [...map.values()].filter(({ revision }) => revision > 1000)
     expect(packed.countNewerThan(1000)).toBe(newer.length)
   })
-  fc.assert(property, { numRuns: 10 })
+  fc.assert(property, { numRuns: repetitions({ always: 1, all: 10 }) })
 })
 
 test('does not leak memory when keys are appended at the end and deleted at the front', () => {
@@ -88,5 +89,5 @@ test('does not leak memory when keys are appended at the end and deleted at the 
     return process.memoryUsage().arrayBuffers
   }
   const before = bytesAfter(1000)
-  expect(bytesAfter(40_000) - before).toBeLessThan(20_000)
+  expect(bytesAfter(repetitions({ always: 5000, all: 40_000 })) - before).toBeLessThan(20_000)
 })

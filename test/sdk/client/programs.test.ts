@@ -1,5 +1,5 @@
-// These tests cover the higher-level client features, on the bundled server and on a real etcd:
-// retried transactions, registered keys, paginated listing, and the report of every call.
+// These tests cover the higher-level client features: retried transactions, registered keys,
+// paginated listing, and the report of every call.
 import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -10,11 +10,12 @@ import { startServer } from '../../../src/sdk/test-server/library.js'
 import { connected } from '../../connection/connecting.js'
 import { eventually } from '../../support/cluster.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
+import { repetitions } from '../../support/repetitions.js'
 import { tlsFixture } from '../../support/tls-fixture.js'
-import { onBothServers } from './on-both-servers.js'
+import { onBundledServerFirst } from './on-both-servers.js'
 
-onBothServers((on) => {
-  test('fifty concurrent transfers preserve the total balance', async () => {
+onBundledServerFirst((on) => {
+  test('concurrent transfers preserve the total balance', async () => {
     const bank = on.etcd.prefix('bank/')
     const names = ['ann', 'bob', 'cem', 'dora']
     for (const name of names) await bank.put(name, '100')
@@ -28,10 +29,11 @@ onBothServers((on) => {
         t.put('moves', String(Number((await t.get('moves')) ?? 0) + 1))
         return at
       })
-    const writers = Array.from({ length: 50 }, (_, at) => at)
+    const count = repetitions({ always: 12, all: 50 })
+    const writers = Array.from({ length: count }, (_, at) => at)
     expect(await Promise.all(writers.map(move))).toEqual(writers)
     const all = await bank.getAll()
-    expect(all.get('moves')).toBe('50')
+    expect(all.get('moves')).toBe(String(count))
     expect(names.reduce((sum, name) => sum + Number(all.get(name)), 0)).toBe(400)
   })
 

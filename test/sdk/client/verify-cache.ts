@@ -15,6 +15,8 @@ export interface CacheVerificationOptions {
   start: StartServer
   /** The number of single-key changes to make. */
   changeCount: number
+  /** The most keys that one transaction changes. The default is 100. */
+  perTransaction?: number
   random: (limit: number) => number
 }
 
@@ -33,12 +35,11 @@ export interface CacheVerification {
   gaps: number
 }
 
-const perTransaction = 100
 const keyCount = 5000
 const permanentKey = 'live/always'
 
 export async function verifyCache(options: CacheVerificationOptions): Promise<CacheVerification> {
-  const { start, changeCount, random } = options
+  const { start, changeCount, perTransaction = 100, random } = options
   const dir = await mkdtemp(path.join(tmpdir(), 'cache-'))
   const counts = { changes: 0, cuts: 0, compactions: 0, restores: 0 }
   const findings = { comparisons: 0, wrongKeys: 0, gaps: 0 }
@@ -63,7 +64,7 @@ export async function verifyCache(options: CacheVerificationOptions): Promise<Ca
       findings.wrongKeys += countDifferences(all, cache)
     }
     const change = async (isDeleting = true): Promise<void> => {
-      counts.changes += await changeKeys(etcd, { random, isDeleting })
+      counts.changes += await changeKeys(etcd, { random, perTransaction, isDeleting })
       if (!cache.has(permanentKey)) findings.gaps++
     }
     /**
@@ -126,7 +127,11 @@ export async function verifyCache(options: CacheVerificationOptions): Promise<Ca
  */
 async function changeKeys(
   etcd: Etcd,
-  { random, isDeleting }: { random: (limit: number) => number; isDeleting: boolean },
+  {
+    random,
+    perTransaction,
+    isDeleting,
+  }: { random: (limit: number) => number; perTransaction: number; isDeleting: boolean },
 ): Promise<number> {
   const names = new Set(Array.from({ length: perTransaction }, () => random(keyCount)))
   const txn = etcd.txn().then((t) => {

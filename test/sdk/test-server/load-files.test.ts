@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type LoadOptions, startServer } from '../../../src/sdk/test-server/library.js'
 import { run } from '../../cli/framework/run.js'
 import { checkout, programArgv } from '../../support/program.js'
+import { repetitions } from '../../support/repetitions.js'
 
 let dir = ''
 const file = (name: string): string => path.join(dir, name)
@@ -82,7 +83,9 @@ test('the package keeps the loader in a separate file, which a thread can use to
   expect(await (await server.etcd()).get('/app/mode')).toBe('test')
 })
 
-test.each(['1', '3'])('`run` loads the files into %s members', async (members) => {
+const memberCounts = repetitions({ always: ['1'], all: ['1', '3'] })
+
+test.each(memberCounts)('`run` loads the files into %s members', async (members) => {
   const flags = [
     ...['--members', members, '--load-access', file('access.yaml'), '--load-password-env', 'PW'],
     ...['--load-keys', `/app=${file('app.yaml')}`, '--load-folder', `/app=${file('conf')}`],

@@ -7,6 +7,7 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { RunningServer, StartOptions } from '../../../src/sdk/test-server/library.js'
+import { repetitions } from '../../support/repetitions.js'
 
 const dist = path.join(import.meta.dirname, '../../../dist')
 type TestServerModule = { startServer(options?: StartOptions): Promise<RunningServer> }
@@ -102,7 +103,7 @@ describe('a server in a worker thread', () => {
 
 test('a CommonJS program can require the server, and exits without stopping it', async () => {
   const library = JSON.stringify(path.join(dist, 'library.cjs'))
-  for (const thread of [false, true]) {
+  for (const thread of repetitions({ always: [true], all: [false, true] })) {
     const program = `
       require(${library}).startServer({ thread: ${thread} }).then(async (server) => {
         const answer = await fetch(server.endpoint + '/health')

@@ -17,6 +17,7 @@ import {
 } from '../../../../src/cli/framework/completion/completion-candidates.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { needsInstalled, skipWhen } from '../../../support/skipping.js'
 import { run } from '../run.js'
 
@@ -158,8 +159,7 @@ test.each(completionCases)('completes `%s`', async (line, candidates) => {
   expect(lines.filter((word) => word !== '' && word !== '*').sort()).toEqual([...candidates].sort())
 })
 
-/** The cases that run in real shells. Each one starts the CLI once per shell. */
-const shellCases: typeof completionCases = [
+const allShellCases: typeof completionCases = [
   ['tsctl mem', ['member']],
   ['tsctl get --pr', ['--prefix', '--print-value-only']],
   ['tsctl --user "$b" --write-out=json --hex "member" re', ['remove', 'replace']],
@@ -172,6 +172,15 @@ const shellCases: typeof completionCases = [
   ['tsctl ls --from ', ['prod', 'staging']],
   ['tsctl put mem', []],
 ]
+
+/**
+ * The cases that run in real shells. Each one starts the CLI once per shell. The shells differ in
+ * how they split and quote arguments, so `always` has quotes, an equals sign and a colon.
+ */
+const shellCases = repetitions({
+  always: allShellCases.filter(([line]) => /"member" re$|get --write-out=j$|h:$/.test(line)),
+  all: allShellCases,
+})
 
 async function scriptFile(shell: string): Promise<string> {
   const file = path.join(dir, `script.${shell}`)

@@ -18,6 +18,7 @@ import {
   startBackedUpCluster,
 } from '../../../data/keyspace/deleted/backed-up-cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { type RunOptions, run } from '../run.js'
 
 let cluster: BackedUpCluster
@@ -115,17 +116,28 @@ const exports = ['FILES/export.jsonl', 'FILES/export.yaml', 'FILES/export']
 const stores = ['FILES/snapshot.db', 'FILES/backup', ...exports]
 const keyLists = ['get.json', 'gateway.json', 'get.jsonl', 'number.jsonl', 'decimal.jsonl']
 
-const completeSources = [
+const allCompleteSources = [
   ...[...stores, 'REVISION', 'OTHER'].map((source) => `rollback /app/k --from ${source}`),
   ...stores.map((source) => `copy /app/k --from ${source}`),
   ...['', ' --from REVISION'].map((source) => `copy k /app/k${source}`),
   'copy /app/k /app/k --from OTHER --to SELF',
   ...exports.map((source) => `import ${source}`),
 ]
+/** `always` has every command and every source. */
+const completeSources = repetitions({
+  always: [
+    ...['FILES/backup', 'REVISION', 'OTHER'].map((source) => `rollback /app/k --from ${source}`),
+    ...['FILES/snapshot.db', 'FILES/export'].map((source) => `copy /app/k --from ${source}`),
+    'copy k /app/k',
+    ...['FILES/export.jsonl', 'FILES/export.yaml'].map((source) => `import ${source}`),
+  ],
+  all: allCompleteSources,
+})
 const listedSources = [...keyLists, 'unsorted.jsonl'].map(
   (name) => `import FILES/${name} --to-prefix /app`,
 )
-const leaselessSources = [...Object.keys(settingsFiles), 'plain --files'].map(
+const leaselessFiles = repetitions({ always: ['settings.json'], all: Object.keys(settingsFiles) })
+const leaselessSources = [...leaselessFiles, 'plain --files'].map(
   (name) => `import FILES/${name} --to-prefix /app/k`,
 )
 

@@ -5,12 +5,16 @@ import { mkdtempSync, readdirSync, statSync } from 'node:fs'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { openEnd } from '../../../../src/connection/key-range.js'
+import { withMember } from '../../../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { run } from '../run.js'
 
 const folder = mkdtempSync('/tmp/tsctl-undo-')
 const env = { XDG_CONFIG_HOME: folder, XDG_STATE_HOME: `${folder}/state` }
 const undoDir = `${env.XDG_STATE_HOME}/tsctl`
+const everything = { key: openEnd, range_end: openEnd }
 let here: EmbeddedServer
 let there: EmbeddedServer
 
@@ -35,9 +39,9 @@ async function tsctl(args: readonly string[], more: Record<string, string> = {})
   return { ...result, text: result.stdout.toString() }
 }
 
-async function allKeys(context: string): Promise<string> {
-  const { text } = await tsctl(['--context', context, 'get', '', '--prefix', '-w', 'jsonl'])
-  return text.replace(/,"createRevision".*/g, '')
+async function allKeys(context: 'here' | 'there'): Promise<string> {
+  const { kvs } = await withMember({ here, there }[context], ({ kv }) => kv.range(everything))
+  return kvs.map(({ key, value }) => `${key}=${value}`).join()
 }
 
 const seed = ['txn', '--then', 'put app/a 1', '--then', 'put app/b 2', '--then', 'put old/a 7']
@@ -66,13 +70,15 @@ test.each<[string, () => string[]]>([
   ['edit', () => [...contextFlag('there'), 'edit', 'app/a']],
 ])(
   '%s is undone on the cluster that it changed, with or without compaction',
-  async (_what, args) => {
-    await tsctl([...contextFlag('here'), 'del', '', '--prefix', '--yes'])
-    await tsctl([...contextFlag('there'), 'del', '', '--prefix', '--yes'])
+  async (what, args) => {
+    for (const server of [here, there])
+      await withMember(server, ({ kv }) => kv.deleteRange(everything))
     await tsctl([...contextFlag('there'), ...seed])
     await tsctl([...contextFlag('here'), 'put', 'app/c', '3'])
     const before = [await allKeys('here'), await allKeys('there')]
-    for (const isCompacted of [false, true]) {
+    // The undo needs the saved values only after a compaction, which is the harder case.
+    const always = what === 'copy' ? [false, true] : [true]
+    for (const isCompacted of repetitions({ always, all: [false, true] })) {
       const done = await tsctl(args(), { EDITOR: 'sed -i.old s/1/5/' })
       expect(done.stderr).not.toContain('Error')
       expect(await allKeys('there')).not.toBe(before[1])
@@ -156,24 +162,25 @@ describe('an undo command that is pasted after a restore', () => {
     return { cli, undo, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() }
   }
 
-  test.each([
-    'del app/ --prefix',
-    'edit app/a',
-    'copy old app',
-    'copy old app --move --yes',
-    'import FOLDER/new.json --to-prefix app',
-  ])('does not revert the write that took the revision of `%s`', async (change) => {
-    await using scene = await restoreAfter(change, 'put app/a other')
-    const { cli, undo } = scene
-    const state = (await cli('get app/ --prefix -w json')).text
-    for (const isCompacted of [false, true]) {
-      if (isCompacted) await cli('compaction --keep 0')
-      const { code, stderr } = await cli(undo)
-      expect(stderr.replaceAll(/\s+/g, ' ')).toContain('other changes than --fingerprint describes')
-      expect(code).toBe(1)
-      expect((await cli('get app/ --prefix -w json')).text).toBe(state)
-    }
-  })
+  const always = ['del app/ --prefix', 'copy old app --move --yes']
+  const all = [...always, 'edit app/a', 'copy old app', 'import FOLDER/new.json --to-prefix app']
+  test.each(repetitions({ always, all }))(
+    'does not revert the write that took the revision of `%s`',
+    async (change) => {
+      await using scene = await restoreAfter(change, 'put app/a other')
+      const { cli, undo } = scene
+      const state = (await cli('get app/ --prefix -w json')).text
+      for (const isCompacted of [false, true]) {
+        if (isCompacted) await cli('compaction --keep 0')
+        const { code, stderr } = await cli(undo)
+        expect(stderr.replaceAll(/\s+/g, ' ')).toContain(
+          'other changes than --fingerprint describes',
+        )
+        expect(code).toBe(1)
+        expect((await cli('get app/ --prefix -w json')).text).toBe(state)
+      }
+    },
+  )
 
   test('does not use the old values that a later command has saved', async () => {
     await using scene = await restoreAfter('edit app/a', 'del app/ --prefix')

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { programArgv } from '../../../support/program.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { needsLinux } from '../../../support/skipping.js'
 import { liveTsctl } from '../live-tsctl.js'
 
@@ -45,28 +46,37 @@ function start([file = '', ...args]: readonly string[]) {
   }
 }
 
-test.each([
+const commands: [string, number][] = [
   ['env app', 9],
   ['put service 1 --while', 9],
   ['lock name', 9],
   ['run', 9],
   ['watch app/a --rev 1', 143],
-])('%s forwards every signal and exits with %d', async (command, code) => {
-  const tsctl = start([...programArgv(), ...command.split(' '), '--', ...service('echo ready')])
-  await tsctl.waitFor(/ready/)
-  for (const name of ['HUP', 'USR1', 'USR2', 'QUIT', 'TERM'] as const) {
-    tsctl.child.kill(`SIG${name}`)
-    await tsctl.waitFor(new RegExp(`got ${name}`))
-  }
-  expect(await tsctl.code).toBe(code)
-})
+]
+// The other tests of this file run `env`.
+const always = commands.filter(([command]) => /^(lock|watch)/.test(command))
+
+test.each(repetitions({ always, all: commands }))(
+  '%s forwards every signal and exits with %d',
+  async (command, code) => {
+    const tsctl = start([...programArgv(), ...command.split(' '), '--', ...service('echo ready')])
+    await tsctl.waitFor(/ready/)
+    for (const name of ['HUP', 'USR1', 'USR2', 'QUIT', 'TERM'] as const) {
+      tsctl.child.kill(`SIG${name}`)
+      await tsctl.waitFor(new RegExp(`got ${name}`))
+    }
+    expect(await tsctl.code).toBe(code)
+  },
+)
 
 test('a signal at the very start of the command reaches it', async () => {
   const tsctl = start([...programArgv(), 'env', 'app', '--', ...service('kill -TERM $PPID')])
   expect([await tsctl.code, tsctl.received()]).toEqual([9, ['TERM']])
 })
 
-test.each(['SIGINT', 'SIGTERM'])('watch ends on a %s just as its command exits', async (signal) => {
+const signals = repetitions({ always: ['SIGINT'], all: ['SIGINT', 'SIGTERM'] })
+
+test.each(signals)('watch ends on a %s just as its command exits', async (signal) => {
   const preload = `import { ChildProcess } from 'node:child_process'
     const { emit } = ChildProcess.prototype
     ChildProcess.prototype.emit = function (name, ...args) {

@@ -10,6 +10,7 @@ import { eventually } from '../../../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { programArgv } from '../../../support/program.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { needsLinux } from '../../../support/skipping.js'
 import { isBlocking, openStalledOutput } from '../../../support/stalled-output.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
@@ -107,33 +108,47 @@ const scenarios = {
   'server --log-outputs=/dev/stderr': (name) => serving(name, '/dev/stderr'),
 } satisfies Record<string, (name: string) => Scenario | Promise<Scenario>>
 
-describe('the built program', needsLinux, () => {
-  test.concurrent.for([
+type Case = readonly [command: keyof typeof scenarios, output: 'pipe' | 'socket']
+
+/** These are a command with a job, an agent and the server. */
+const always: readonly Case[] = [
+  ['lock', 'socket'],
+  ['backup follow', 'pipe'],
+  ['server', 'socket'],
+]
+const cases = repetitions<readonly Case[]>({
+  always,
+  all: [
+    ...always,
     ['lease keep-alive', 'pipe'],
-    ['lock', 'socket'],
     ['elect', 'pipe'],
     ['put --while', 'pipe'],
     ['put --while', 'socket'],
-    ['backup follow', 'pipe'],
     ['mirror follow', 'socket'],
-    ['server', 'socket'],
     ['server --log-outputs=/dev/stderr', 'pipe'],
-  ] as const)('runs `%s` with a stalled %s', async ([command, kind], { onTestFinished }) => {
-    const name = `${command}-${kind}`.replace(/\W+/g, '-')
-    const scenario: Scenario = await scenarios[command](name)
-    using output = await openStalledOutput(kind, path.join(dir, `${name}.out`))
-    const [program = '', ...args] = [...programArgv(), ...scenario.args]
-    const env = { PATH: process.env.PATH, ETCDCTL_ENDPOINTS: server.endpoint }
-    const { descriptor } = output
-    const child = spawn(program, args, { env, stdio: ['ignore', descriptor, descriptor] })
-    onTestFinished(() => void child.kill('SIGKILL'))
-    const exited = once(child, 'exit')
-    await scenario.waitUntilWorking()
-    expect(isBlocking(output)).toBe(true)
-    child.kill('SIGTERM')
-    await exited
-    await scenario.checkStopped?.()
-  })
+  ],
+})
+
+describe('the built program', needsLinux, () => {
+  test.concurrent.for(cases)(
+    'runs `%s` with a stalled %s',
+    async ([command, kind], { onTestFinished }) => {
+      const name = `${command}-${kind}`.replace(/\W+/g, '-')
+      const scenario: Scenario = await scenarios[command](name)
+      using output = await openStalledOutput(kind, path.join(dir, `${name}.out`))
+      const [program = '', ...args] = [...programArgv(), ...scenario.args]
+      const env = { PATH: process.env.PATH, ETCDCTL_ENDPOINTS: server.endpoint }
+      const { descriptor } = output
+      const child = spawn(program, args, { env, stdio: ['ignore', descriptor, descriptor] })
+      onTestFinished(() => void child.kill('SIGKILL'))
+      const exited = once(child, 'exit')
+      await scenario.waitUntilWorking()
+      expect(isBlocking(output)).toBe(true)
+      child.kill('SIGTERM')
+      await exited
+      await scenario.checkStopped?.()
+    },
+  )
 
   test('restores the key of `put --while` while the terminal is stopped', async ({
     onTestFinished,

@@ -10,6 +10,7 @@ import { systemRandom } from '../../../../src/platform/random.js'
 import { eventually } from '../../../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { programArgv } from '../../../support/program.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { needsLinux } from '../../../support/skipping.js'
 import { liveTsctl } from '../live-tsctl.js'
 
@@ -104,7 +105,8 @@ describe.concurrent('the built program', needsLinux, () => {
     expect([await terminal.code, await terminal.isWorkerRunning()]).toEqual([255, false])
   })
 
-  test.for(['env app', 'put service 1 --while', 'run'])(
+  const commands = ['env app', 'put service 1 --while', 'run']
+  test.for(repetitions({ always: ['env app'], all: commands }))(
     'ends the whole job of `%s` after SIGTERM',
     async (command, context) => {
       const script = `(${worker('trap "sleep 0.2; exit" TERM')} &); exec sleep 600`
@@ -127,7 +129,11 @@ describe.concurrent('the built program', needsLinux, () => {
     expect([await tsctl.code, await tsctl.isWorkerRunning()]).toEqual([0, true])
   })
 
-  test.for(['SIGTERM', 'SIGALRM'] as const)(
+  const signals = repetitions<NodeJS.Signals[]>({
+    always: ['SIGALRM'],
+    all: ['SIGTERM', 'SIGALRM'],
+  })
+  test.for(signals)(
     'ends a child in its own session after %s, if its parent was still running',
     async (signal, context) => {
       const tsctl = start(supervised(`lock ${signal}`, `setsid -w ${worker()}; true`), context)

@@ -1,6 +1,6 @@
-// This test takes every command that has a source or a destination through every kind of location.
-// Each pair gives the data of that location, or is refused without a write to any cluster. Every
-// state has one key under /app, which shows which state a command has read:
+// This test pairs the commands that have a source or a destination with the kinds of location. The
+// full suite has every pair. Each gives the data of that location, or is refused without a write to
+// any cluster. Every state has one key under /app, which shows which state a command has read:
 //
 //     cluster    earlier       now
 //     here       /app/past     /app/present     the current cluster, which has a backup and files
@@ -57,17 +57,40 @@ const samples: readonly Sample[] = [
   ...['DIR/missing', 'unknown', 'there@soon'].map((text) => sample(text, 'invalid')),
 ]
 
-/** Every reader gets one notation of each location, and `get` gets all notations. */
-const commonSamples = repetitions({
-  always: samples.filter(
-    (it) =>
-      it ===
-      samples.find(
-        ({ kind, state, guard }) => it.kind === kind && it.state === state && it.guard === guard,
-      ),
-  ),
-  all: samples,
-})
+/** One notation of each location. */
+const commonSamples = samples.filter(
+  (it) =>
+    it ===
+    samples.find(
+      ({ kind, state, guard }) => it.kind === kind && it.state === state && it.guard === guard,
+    ),
+)
+
+/** Returns every `stride`th of the common samples, beginning at `offset`. */
+const everyNth = ({ stride, offset }: { stride: number; offset: number }): Sample[] =>
+  commonSamples.filter((_, at) => at % stride === offset % stride)
+
+/**
+ * Returns the samples of a reader. `get` takes every notation. The other readers share the
+ * locations among them, and each has at least one that it accepts and one that it refuses.
+ */
+function samplesOfReader(name: string, { accepts }: Reader): readonly Sample[] {
+  if (name === 'get --from') return samples
+  const share = everyNth({ stride: 6, offset: Object.keys(readers).indexOf(name) })
+  const missing = [true, false].flatMap((isAccepted) => {
+    const matches = (it: Sample): boolean => accepts(it) === isAccepted
+    return share.some(matches) ? [] : commonSamples.filter(matches).slice(0, 1)
+  })
+  return repetitions({ always: [...share, ...missing], all: samples })
+}
+
+/** Returns the samples of a writer. `copy` takes every location, and the others share them. */
+function samplesOfWriter(name: string): readonly Sample[] {
+  const share = everyNth({ stride: 4, offset: Object.keys(writers).indexOf(name) })
+  const guarded = samples.filter((it) => it.guard === 'protected' && !share.includes(it))
+  const always = name === 'copy --to' ? commonSamples : [...share, ...guarded]
+  return repetitions({ always, all: samples })
+}
 
 function sample(text: string, kind: Kind, state?: State): Sample {
   return { text, kind, ...(state && { state }) }
@@ -235,7 +258,7 @@ const statesIn = (text: string): string[] => [
 
 describe.each(Object.entries(readers))('%s', (name, reader) => {
   const { line, accepts, readBack, prints } = reader
-  test.each(name === 'get --from' ? samples : commonSamples)('$text', async (sample) => {
+  test.each(samplesOfReader(name, reader))('$text', async (sample) => {
     const before = await revisions()
     const { code, stdout, stderr } = await cli(`${line} ${sample.text}`, reader.after)
     const after = await revisions()
@@ -247,7 +270,12 @@ describe.each(Object.entries(readers))('%s', (name, reader) => {
   })
 })
 
-test.each(commonSamples)('ui --from $text', async (sample) => {
+const uiSamples = repetitions<readonly Sample[]>({
+  always: everyNth({ stride: 5, offset: 0 }),
+  all: samples,
+})
+
+test.each(uiSamples)('ui --from $text', async (sample) => {
   const ui = liveRun(toArgs(`ui --no-open --from ${sample.text}`), contexts.env)
   const hasStarted = await ui.waitForOutput(/#token=\S+/).then(
     () => true,
@@ -275,7 +303,7 @@ const writers: Readonly<Record<string, { line: string; needsMirror?: true }>> = 
 }
 
 describe.each(Object.entries(writers))('%s', (name, { line, needsMirror }) => {
-  test.each(samples)('$text', async ({ text, kind, state, guard }) => {
+  test.each(samplesOfWriter(name))('$text', async ({ text, kind, state, guard }) => {
     const [target, other] = state === 'present' ? [here, there] : [there, here]
     const before = await revisions()
     const otherRevision = await other.revision()
@@ -300,14 +328,16 @@ describe.each(Object.entries(writers))('%s', (name, { line, needsMirror }) => {
 })
 
 // With a destination that it can write, make-mirror runs until its process is killed.
-test.each(samples.filter(({ kind, guard }) => kind !== 'live' || guard === 'read-only'))(
-  'make-mirror $text is refused',
-  async ({ text }) => {
-    const before = await revisions()
-    expect((await cli(`make-mirror --prefix /app --dest-prefix /copy ${text}`)).code).not.toBe(0)
-    expect(await revisions()).toEqual(before)
-  },
-)
+const unwritableSamples = repetitions<readonly Sample[]>({
+  always: commonSamples,
+  all: samples,
+}).filter(({ kind, guard }) => kind !== 'live' || guard === 'read-only')
+
+test.each(unwritableSamples)('make-mirror $text is refused', async ({ text }) => {
+  const before = await revisions()
+  expect((await cli(`make-mirror --prefix /app --dest-prefix /copy ${text}`)).code).not.toBe(0)
+  expect(await revisions()).toEqual(before)
+})
 
 test('every command with --from or --to is tested', async () => {
   const found: string[] = []

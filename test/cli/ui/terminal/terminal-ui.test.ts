@@ -366,7 +366,8 @@ test('escapes arbitrary text and fits it into every terminal size', async () => 
 })
 
 test('moving down one row writes less than 4 KiB to the terminal', async () => {
-  for (let at = 0; at < 60; at++) await run('put', `key${String(at).padStart(2, '0')}`, `${at}`)
+  const puts = Array.from({ length: 60 }, (_, at) => `put key${String(at).padStart(2, '0')} ${at}`)
+  await run('txn', ...puts.flatMap((put) => ['--then', put]))
   const screen = startBrowse([], { columns: 120, rows: 40 })
   await screen.waitForScreen(/▸ key00 +0/)
   const before = screen.bytesWritten()

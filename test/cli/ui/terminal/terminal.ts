@@ -17,6 +17,9 @@ export interface Size {
 // biome-ignore lint/suspicious/noControlCharactersInRegex: terminal escape sequences contain them.
 const terminalTokenPattern = /\x1b\[([?<]?[\d;]*)([A-Za-z])|\x1b\]52;c;([^\x07]*)\x07|([^\x1b])/gu
 
+/** The widths of the characters seen so far. Measuring one that is not ASCII is slow. */
+const widths = new Map<string, number>()
+
 /** A terminal emulator that supports only the escape sequences that the terminal UI uses. */
 export class TerminalEmulator {
   #cells: string[][] = []
@@ -53,7 +56,8 @@ export class TerminalEmulator {
 
   #put(character: string): void {
     const row = this.#cells[this.#row]
-    const width = textWidth(character)
+    const width = widths.get(character) ?? textWidth(character)
+    widths.set(character, width)
     if (row === undefined || this.#column + width > this.#size.columns) {
       throw new Error(`${JSON.stringify(character)} does not fit into line ${this.#row}`)
     }

@@ -15,6 +15,7 @@ import { noBucket } from '../../../support/fake-bucket.js'
 import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { open } from '../../keyspace/sample-history.js'
 import { formatRecords } from '../changes.js'
 import { clusterChanges, put, writeRandom } from '../random-writes.js'
@@ -73,7 +74,7 @@ test('no change is lost or duplicated, whichever step the power fails at', async
   const first = startTestAgent(store, connection, fastOptions)
   await first.waitForLog('took a snapshot')
   await first.stop()
-  for (let round = 0; round < 25; round++) {
+  for (let round = 0; round < repetitions({ always: 4, all: 25 }); round++) {
     files.powerFailsAfter(1 + random(40))
     const agent = startTestAgent(store, connection, fastOptions)
     const failed = agent.waitForLog('power')
@@ -300,7 +301,7 @@ describeWithEtcd('a real etcd', () => {
     await expectSameHash(store, connection)
   })
 
-  test('the agent catches up with thousands of changes, and the hashes match', async () => {
+  test('the agent catches up with a long history, and the hashes match', async () => {
     await using etcd = await startRealEtcd()
     const connection = await open(etcd.endpoint)
     const { store } = await createStore()
@@ -308,7 +309,8 @@ describeWithEtcd('a real etcd', () => {
     await first.waitForLog('took a snapshot')
     await first.stop()
     const random = seededRandom(11)
-    for (let count = 0; count < 8000; count += 100) {
+    // etcd sends at most 1000 revisions in one response.
+    for (let count = 0; count < repetitions({ always: 1600, all: 8000 }); count += 100) {
       await Promise.all(Array.from({ length: 100 }, () => writeRandom(connection, random)))
     }
     const second = startTestAgent(store, connection)

@@ -26,6 +26,7 @@ import { systemClock } from '../../../../src/platform/clock.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { FakeBucket } from '../../../support/fake-bucket.js'
 import { FakeFiles, PowerFailure, seededRandom } from '../../../support/fake-files.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { addSnapshot, change, changesFrom, formatRecords } from '../changes.js'
 import '../../../support/seed.js'
 
@@ -355,7 +356,7 @@ test.each(backends)(
         await runSteps(() => store, ['append', 'sync'], { revision: last, synced: last })
         expect((await contentAt(store, last + 1))?.at(-1)).toBe(`${last + 1} k=${last + 1}`)
       }),
-      { numRuns: 60 },
+      { numRuns: repetitions({ always: 8, all: 60 }) },
     )
   },
 )

@@ -205,8 +205,9 @@ test('results with indexes equal those without, even if indexes are missing or c
       expect(await queryAll(store, moment, queryKeys)).toEqual(expected)
     }
   })
-  await fc.assert(property, { numRuns: repetitions({ always: 12, all: 25 }) })
-  expect(indexedCount).toBeGreaterThan(25)
+  const numRuns = repetitions({ always: 4, all: 25 })
+  await fc.assert(property, { numRuns })
+  expect(indexedCount).toBeGreaterThan(numRuns)
 })
 
 test('a corrupt value is detected when it is read, and a corrupt index by verify', async () => {

@@ -11,9 +11,12 @@ import {
 } from '../../../../src/data/backup/read/changed-keys.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { changesFrom } from '../changes.js'
 
-test.each([1, 2, 3])('reports exactly the keys that changed (seed %i)', async (seed) => {
+const seeds = repetitions({ always: [3], all: [1, 2, 3] })
+
+test.each(seeds)('reports exactly the keys that changed (seed %i)', async (seed) => {
   const random = seededRandom(seed)
   const files = new FakeFiles({ random })
   await files.makeDir('/backup')

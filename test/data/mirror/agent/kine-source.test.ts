@@ -5,6 +5,7 @@ import { liveRun } from '../../../cli/framework/live-run.js'
 import { run } from '../../../cli/framework/run.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { describeWithKine, startKine } from '../../../support/real-kine.js'
+import { repetitions } from '../../../support/repetitions.js'
 
 async function tsctl({ endpoint }: { endpoint: string }, line: string): Promise<string> {
   const argv = [`--endpoints=${endpoint}`, ...line.split(' ')]
@@ -14,7 +15,8 @@ async function tsctl({ endpoint }: { endpoint: string }, line: string): Promise<
 }
 
 describeWithKine('a mirror of kine', () => {
-  test.each(['/app', '/app/'])('copies and promotes the prefix %s', async (prefix) => {
+  const prefixes = repetitions({ always: ['/app'], all: ['/app', '/app/'] })
+  test.each(prefixes)('copies and promotes the prefix %s', async (prefix) => {
     await using etcd = await startEmbedded({ storage: 'memory' })
     await using kine = await startKine()
     await tsctl(kine, 'put /app/a 1')
@@ -26,28 +28,32 @@ describeWithKine('a mirror of kine', () => {
     expect(await tsctl(kine, `mirror promote ${mirrorArgs}`)).toMatch(/^1 key is identical/)
   })
 
-  test.each([
+  const always = [
     { isReplaced: true, isCompacted: false },
-    { isReplaced: true, isCompacted: true },
     { isReplaced: false, isCompacted: true },
-  ])('continues only with the same database: %o', async ({ isReplaced, isCompacted }) => {
-    await using etcd = await startEmbedded({ storage: 'memory' })
-    await using first = await startKine()
-    await tsctl(first, 'put /registry/pods/a 1')
-    await tsctl(first, 'put /registry/pods/b 1')
-    const mirrorArgs = `/registry --to=http://${etcd.endpoint}`
-    await tsctl(first, `mirror reset ${mirrorArgs}`)
-    const { port, database } = first
-    await first.stop()
-    await using second = await startKine({ port, ...(!isReplaced && { database }) })
-    for (const value of '23456') await tsctl(second, `put /registry/pods/b ${value}`)
-    if (isCompacted) await tsctl(second, 'compaction 6')
-    const argv = `--endpoints=${second.endpoint} mirror follow ${mirrorArgs}`.split(' ')
-    const agent = liveRun(argv)
-    await agent.waitForOutput(/following the source|Error: /)
-    if (!isReplaced) agent.interrupt()
-    else expect(agent.stderr()).toContain('promote')
-    expect(await agent.code).toBe(isReplaced ? 7 : 0)
-    expect(await tsctl(etcd, 'get /registry/pods/a --print-value-only')).toBe('1\n')
-  })
+  ]
+  const cases = repetitions({ always, all: [...always, { isReplaced: true, isCompacted: true }] })
+  test.each(cases)(
+    'continues only with the same database: %o',
+    async ({ isReplaced, isCompacted }) => {
+      await using etcd = await startEmbedded({ storage: 'memory' })
+      await using first = await startKine()
+      await tsctl(first, 'put /registry/pods/a 1')
+      await tsctl(first, 'put /registry/pods/b 1')
+      const mirrorArgs = `/registry --to=http://${etcd.endpoint}`
+      await tsctl(first, `mirror reset ${mirrorArgs}`)
+      const { port, database } = first
+      await first.stop()
+      await using second = await startKine({ port, ...(!isReplaced && { database }) })
+      for (const value of '23456') await tsctl(second, `put /registry/pods/b ${value}`)
+      if (isCompacted) await tsctl(second, 'compaction 6')
+      const argv = `--endpoints=${second.endpoint} mirror follow ${mirrorArgs}`.split(' ')
+      const agent = liveRun(argv)
+      await agent.waitForOutput(/following the source|Error: /)
+      if (!isReplaced) agent.interrupt()
+      else expect(agent.stderr()).toContain('promote')
+      expect(await agent.code).toBe(isReplaced ? 7 : 0)
+      expect(await tsctl(etcd, 'get /registry/pods/a --print-value-only')).toBe('1\n')
+    },
+  )
 })

@@ -30,22 +30,6 @@ test('a standby takes over after a clean stop', async () => {
 })
 
 test.each([
-  [4032, true],
-  [4033, false],
-])('a revision of %i changes is one transaction: %s', async (count, isAtomic) => {
-  const { source, destination, follow } = await startMirroredServers()
-  await Promise.all(Array.from({ length: count }, (_, index) => source.put(`/app/${index}`)))
-  await follow('/app')
-  await source.deletePrefix('/app/')
-  const watch = { key: Buffer.from('/app/'), range_end: Buffer.from('/app0'), start_revision: '1' }
-  const revisions: unknown[] = []
-  for await (const { events } of destination.connection.watch({ ...watch, filters: [0] })) {
-    if (revisions.push(...events.map(({ kv }) => kv?.mod_revision)) === count) break
-  }
-  expect(new Set(revisions).size === 1).toBe(isAtomic)
-})
-
-test.each([
   ['skip', {}],
   ['drop', { '/app/a': '2' }],
 ])('a key gains a lease with --leases %s', async (rule, expected) => {

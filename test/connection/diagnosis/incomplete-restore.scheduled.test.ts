@@ -1,0 +1,50 @@
+// Tests that `doctor` finds the two clusters that an incomplete restore leaves. The members hold
+// real elections.
+import { expect, test } from 'vitest'
+import { run } from '../../cli/framework/run.js'
+import { eventually, withMember } from '../../support/cluster.js'
+import { createInProcessMembers } from '../../support/in-process-members.js'
+import { ignoreStalls } from '../../support/stalls.js'
+import { doctor, freeUrls, tsctl } from './cluster-commands.js'
+
+ignoreStalls()
+
+test('a restore of one member of three is a failure until it is completed', async () => {
+  await using members = await createInProcessMembers(3)
+  const [url = '', restoredUrl = ''] = await freeUrls(2)
+  const [, , third] = await Promise.all([
+    members.start(0, { listenClientUrls: [url] }),
+    members.start(1),
+    members.start(2),
+  ])
+  const snapshot = `${members.dirOf(0)}.db`
+  const { members: listed } = await withMember({ endpoint: url }, ({ cluster }) =>
+    cluster.memberList({ linearizable: true }),
+  )
+  expect((await tsctl([url], 'put', 'k', 'v')).code).toBe(0)
+  expect((await tsctl([url], 'snapshot', 'save', snapshot)).code).toBe(0)
+  async function restore(index: number) {
+    const { code, stderr } = await run([
+      ...['snapshot', 'restore', snapshot, '--replace', `--data-dir=${members.dirOf(index)}`],
+      ...[`--name=m${index}`, '--initial-cluster-token=restored'],
+      `--initial-cluster=${listed.map(({ name, peerURLs }) => `${name}=${peerURLs}`)}`,
+      `--initial-advertise-peer-urls=${listed.find(({ name }) => name === `m${index}`)?.peerURLs}`,
+    ])
+    expect(code, stderr).toBe(0)
+  }
+  await members.kill(third)
+  await restore(2)
+  // Its old client URL stays closed, so only its peer URL shows the other cluster.
+  const restored = members.start(2, { listenClientUrls: [restoredUrl] })
+  await eventually('the restored member', async () => {
+    const { code } = await tsctl([restoredUrl], 'endpoint', 'status')
+    return code === 0 || undefined
+  })
+  const remedy = expect.stringMatching(/for the restored data.*for the old data/s)
+  expect(await doctor(url)).toEqual({ code: 1, problems: ['separateCluster'], remedy })
+
+  await members.kill()
+  await Promise.all([restore(0), restore(1)])
+  await Promise.all([restored, members.start(0), members.start(1)])
+  expect(await doctor(restoredUrl)).toMatchObject({ code: 0, problems: [] })
+})

@@ -1,0 +1,35 @@
+// This test measures the memory of a cache. It needs many keys, so that their size exceeds the
+// variation of the heap.
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { expect, test } from 'vitest'
+import { onBothServers } from './on-both-servers.js'
+
+onBothServers((on) => {
+  test('the cache uses at most twice the size of its keys and values in memory', async () => {
+    const value = 'v'.repeat(100)
+    const names = Array.from({ length: 20_000 }, (_, at) => `large/${at}`)
+    for (let at = 0; at < names.length; at += 100) {
+      const txn = on.etcd.txn()
+      txn.then((t) => names.slice(at, at + 100).map((name) => t.put(name, value)))
+      await txn.commit()
+    }
+    const before = usedMemoryBytes()
+    await using cache = await on.etcd.cache('large/')
+    expect(cache.size).toBe(names.length)
+    expect(usedMemoryBytes() - before).toBeLessThan(
+      2 * names.length * ('large/12345'.length + value.length),
+    )
+  })
+})
+
+setFlagsFromString('--expose-gc')
+const collectGarbage: () => void = runInNewContext('gc')
+
+function usedMemoryBytes(): number {
+  // Objects that the first collection frees may still hold other memory.
+  collectGarbage()
+  collectGarbage()
+  const { heapUsed, arrayBuffers } = process.memoryUsage()
+  return heapUsed + arrayBuffers
+}
