@@ -4,7 +4,7 @@
 //
 // If the server is not on PATH, the suites that need it are skipped with that reason. With
 // INTEROP=required they fail instead, unless S3_SERVER=none declares that this machine cannot run
-// it. SeaweedFS 4.18 blocks writers for the first 15 seconds, so .ci/run installs an older version.
+// it. SeaweedFS 4.18 blocks writers for the first 15 seconds, so CI installs an older version.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
