@@ -1,8 +1,11 @@
 // These tests follow the tutorial's section on roles on three combinations of CLI and server. The
 // commands and their output must be the same on each, including for a client that does not log in.
+// `npm test` runs the first combination.
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { repetitions } from '../support/repetitions.js'
 import { type CommandResult, etcdctl, type Tool, tsctl } from './tools.js'
 
 interface RunningServer extends AsyncDisposable {
@@ -21,7 +24,9 @@ const combinations: readonly [string, Tool, () => Promise<RunningServer>][] = [
 const ok = (stdout: string) => ({ code: 0, stdout })
 const fails = (text: string) => ({ code: 1, stdout: '', lastError: `Error: ${text}` })
 
-for (const [name, tool, serve] of combinations) {
+const selected = repetitions({ always: combinations.slice(0, 1), all: combinations })
+
+for (const [name, tool, serve] of selected) {
   const suite = tool === tsctl && serve === bundled ? describe : describeWithEtcd
   suite(`roles by the tutorial: ${name}`, () => {
     let server: RunningServer

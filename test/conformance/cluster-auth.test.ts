@@ -1,6 +1,7 @@
 // These tests check authentication in a three-member cluster. Tokens and permissions created
 // through one member are valid on all, whichever member leads, and a restarted member forgets
-// earlier tokens. The same tests run against a real etcd.
+// earlier tokens. The full suite runs the members as processes, and repeats the tests
+// on a real etcd.
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -13,10 +14,11 @@ import {
   eventually,
   type ProcessCluster,
   type Program,
-  startProcessCluster,
 } from '../support/cluster.js'
+import { startCluster } from '../support/embedded-cluster.js'
 import { isEtcdSince } from '../support/etcd-version.js'
 import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
+import { repetitions } from '../support/repetitions.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
@@ -25,7 +27,7 @@ const flags = [
   ...['--heartbeat-interval=50', '--election-timeout=1000', '--bcrypt-cost=4'],
   '--strict-reconfig-check=false', // Otherwise adding a learner has to wait five seconds.
 ]
-const programs: Program[] = ['tsctl', 'etcd']
+const programs = repetitions<Program[]>({ always: ['tsctl'], all: ['tsctl', 'etcd'] })
 
 const invalidToken = 'Unauthenticated: etcdserver: invalid auth token'
 const denied = 'PermissionDenied: etcdserver: permission denied'
@@ -135,7 +137,7 @@ class AuthClients implements AsyncDisposable {
 }
 
 async function startThree(program: Program, extraFlags: readonly string[] = []) {
-  return startProcessCluster({
+  return startCluster({
     programs: [program, program, program],
     flags: [...flags, ...extraFlags],
   })

@@ -1,6 +1,6 @@
 // These tests kill the leader while three clients, each configured with all three endpoints, are
 // writing: Node's etcd3, Go's etcdctl and tsctl's own connection. The clients must see only errors
-// thon a real etcd also returns, recover by themselves, and lose no acknowledged write.
+// that a real etcd also returns, recover by themselves, and lose no acknowledged write.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { Etcd3 } from 'etcd3'

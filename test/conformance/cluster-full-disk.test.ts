@@ -1,7 +1,7 @@
 // These tests fill the disk of one of three members. The others must keep serving, the member must
 // report the problem, no acknowledged write may be lost, and the member must resume once space is
-// freed. They run with separate processes, one on a small file system (Linux, root), and in this
-// process with writes that fail.
+// freed. They run in this process with writes that fail, and in the full suite also with separate
+// processes, one on a small file system (Linux, root).
 import { mkdirSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -25,6 +25,7 @@ import {
 import { moveLeader, put, readValue } from '../support/cluster-calls.js'
 import { fillingFiles } from '../support/filling-files.js'
 import { freePorts } from '../support/free-ports.js'
+import { repetitions } from '../support/repetitions.js'
 import { skipWhen } from '../support/skipping.js'
 import { canMountSmallDisk, mountSmallDisk } from '../support/small-disk.js'
 import { allowSlowTests } from '../support/timeouts.js'
@@ -58,6 +59,7 @@ async function inThisProcess(): Promise<FullDiskCluster> {
         listenPeerUrls: [peerUrl(at)],
         initialAdvertisePeerUrls: [peerUrl(at)],
         initialCluster: names.map((each, i) => `${each}=${peerUrl(i)}`).join(','),
+        unsafeNoFsync: true,
         heartbeatIntervalMs: 50,
         electionTimeoutMs: 500,
       })
@@ -118,10 +120,11 @@ async function withProcesses(): Promise<FullDiskCluster> {
   }
 }
 
-const setups = [
+const allSetups = [
   { what: 'in this process', start: inThisProcess, isPossible: true },
   { what: 'in processes, on a file system that is full', start: withProcesses },
 ]
+const setups = repetitions({ always: allSetups.slice(0, 1), all: allSetups })
 
 /** A few such values exceed the space that the WAL has preallocated. */
 const large = (text: string): string => text.padEnd(200_000, '.')

@@ -1,6 +1,6 @@
-// These tests run clusters of the bundled server with one process per member. They cover membership
-// changes, crashes, leader changes and data corruption. The failover tests cover what clients
-// observe.
+// These tests run clusters of the bundled server, with one process per member in the full suite.
+// They cover membership changes, crashes, leader changes and data corruption. The failover tests
+// cover what clients observe.
 import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -8,7 +8,6 @@ import {
   type ClusterMember,
   eventually,
   type ProcessCluster,
-  startProcessCluster,
   waitForLeader,
   waitForSameHash,
   withMember,
@@ -22,7 +21,9 @@ import {
   putMany,
   readValue,
 } from '../support/cluster-calls.js'
+import { startCluster } from '../support/embedded-cluster.js'
 import { freePorts } from '../support/free-ports.js'
+import { repetitions } from '../support/repetitions.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
@@ -36,7 +37,7 @@ let cluster: ProcessCluster
 afterEach(() => cluster?.[Symbol.asyncDispose]())
 
 async function startThree(extraFlags: readonly string[] = []): Promise<Three> {
-  cluster = await startProcessCluster({ programs: three, flags: [...flags, ...extraFlags] })
+  cluster = await startCluster({ programs: three, flags: [...flags, ...extraFlags] })
   return cluster.members as Three
 }
 
@@ -44,7 +45,9 @@ const others = (member: ClusterMember) => cluster.members.filter((each) => each 
 
 describe('members', () => {
   test('can join as learners, be promoted, change their peer URL and be removed', async () => {
-    const [first] = await startThree()
+    // The strict check delays each change until the members have been connected for five seconds.
+    const isStrict = repetitions({ always: false, all: true })
+    const [first] = await startThree([`--strict-reconfig-check=${isStrict}`])
     await put(first, 'k', 'v')
     const fourth = await joinCluster(cluster, 'tsctl', { isLearner: true })
     await eventually('the learner knows the key', () => readValue(fourth, 'k', 'stale'))
@@ -79,7 +82,7 @@ describe('members', () => {
 
   test('recover all data after all of them are killed', async () => {
     const [first, second] = await startThree(['--snapshot-count=100'])
-    await putMany(first, 500, { bytes: 2_000 })
+    await putMany(first, repetitions({ always: 150, all: 500 }), { bytes: 2_000 })
     const lease = await withMember(second, ({ lease }) => lease.leaseGrant({ TTL: '1000' }))
     const hash = await waitForSameHash(cluster.members)
     await Promise.all(cluster.members.map((member) => member.stop('SIGKILL')))
@@ -95,7 +98,7 @@ describe('members', () => {
     const [first, , third] = await startThree(['--snapshot-catchup-entries=100'])
     await moveLeader(cluster, first)
     await third.stop('SIGKILL')
-    await putMany(first, 1_000)
+    await putMany(first, repetitions({ always: 300, all: 1_000 }))
     await third.start()
     await waitForSameHash(cluster.members)
     expect(third.log.some((line) => line.includes('applied snapshot'))).toBe(true)

@@ -1,8 +1,10 @@
 // These tests put etcd's gRPC proxy and its TCP gateway in front of the bundled server, which has
 // neither of its own. docs/guides/server.md says what works through them.
+
 import { describe, expect, test } from 'vitest'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startGrpcProxy, startTcpGateway } from '../support/real-etcd.js'
+import { repetitions } from '../support/repetitions.js'
 import { etcdctl, type Tool, tsctl } from './tools.js'
 
 type Env = Record<string, string>
@@ -41,11 +43,13 @@ async function expectLeaseRenewal(env: Env): Promise<void> {
 
 const startServer = () => startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })
 
+const grpcProxy = { proxyName: 'grpc-proxy', startProxy: startGrpcProxy }
+/** The gateway only forwards bytes, so the server sees the same requests as without it. */
+const gateway = { proxyName: 'gateway', startProxy: startTcpGateway }
+const proxies = repetitions({ always: [grpcProxy], all: [grpcProxy, gateway] })
+
 describeWithEtcd('the bundled server', () => {
-  describe.each([
-    { proxyName: 'grpc-proxy', startProxy: startGrpcProxy },
-    { proxyName: 'gateway', startProxy: startTcpGateway },
-  ])('behind etcd $proxyName', ({ proxyName, startProxy }) => {
+  describe.each(proxies)('behind etcd $proxyName', ({ proxyName, startProxy }) => {
     test('serves keys, watches, transactions and leases', async () => {
       await using server = await startServer()
       await using proxy = await startProxy(server.endpoint)

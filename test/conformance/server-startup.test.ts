@@ -10,10 +10,13 @@ import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { eventually, startProcessCluster } from '../support/cluster.js'
+import { run } from '../cli/framework/run.js'
+import { eventually, type Program } from '../support/cluster.js'
+import { startCluster } from '../support/embedded-cluster.js'
 import { isEtcdSince } from '../support/etcd-version.js'
 import { binary, programArgv } from '../support/program.js'
 import { describeWithEtcd, freePorts } from '../support/real-etcd.js'
+import { repetitions } from '../support/repetitions.js'
 import { runTsctl, startServerProcess } from '../support/server-process.js'
 import { skipWhen } from '../support/skipping.js'
 import { allowSlowTests } from '../support/timeouts.js'
@@ -96,6 +99,11 @@ describeWithEtcd('both take', () => {
   })
 })
 
+const runTsctlLine = repetitions<(argv: string[]) => Promise<{ code: number | null }>>({
+  always: run,
+  all: runTsctl,
+})
+
 describeWithEtcd('etcd and the bundled server exit with the same code for', () => {
   test.each([
     ['--nope'],
@@ -111,15 +119,15 @@ describeWithEtcd('etcd and the bundled server exit with the same code for', () =
   ])('%s', async (...argv) => {
     const etcd = spawn('etcd', argv, { stdio: 'ignore', env: { PATH: process.env.PATH } })
     const [code] = await once(etcd, 'exit')
-    expect((await runTsctl(['server', ...argv])).code).toBe(code)
+    expect((await runTsctlLine(['server', ...argv])).code).toBe(code)
   })
 })
 
 describeWithEtcd('scripts find', () => {
-  test.each(['etcd', 'tsctl'] as const)(
+  test.each(repetitions<Program[]>({ always: ['tsctl'], all: ['etcd', 'tsctl'] }))(
     'in the log of %s that peers are connected',
     async (program) => {
-      await using cluster = await startProcessCluster({ programs: [program, program] })
+      await using cluster = await startCluster({ programs: [program, program] })
       const [member] = cluster.members
       await eventually('the line of the log', async () =>
         member?.log.find((line) =>

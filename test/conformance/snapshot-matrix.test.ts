@@ -1,6 +1,7 @@
 // These tests check that snapshots are interchangeable between tools and servers. Either server
 // holds the data, either CLI saves it, both CLIs inspect the file, either CLI restores it, and
-// either server starts on the result. All sixteen combinations must give the same state.
+// either server starts on the result. All sixteen combinations must give the same state. `npm test`
+// runs the two in which every step changes between etcd's programs and ours.
 import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -22,6 +23,9 @@ allowSlowTests()
 
 /** Enough keys for the database's B+tree to have three levels. */
 const keyCount = 8_000
+/** Each revision is read in full, and the hash of the newest one covers the older ones. */
+const revisionsMax = repetitions({ always: 2, all: Number.POSITIVE_INFINITY })
+const readState = (connection: Connection) => readWholeState(connection, { revisionsMax })
 const tools: Readonly<Record<string, Tool>> = { tsctl, etcdctl, "etcd's tool": etcdSnapshotTool }
 const savers = ['tsctl', 'etcdctl'] as const
 const restorers = ['tsctl', "etcd's tool"] as const
@@ -60,6 +64,11 @@ describeWithEtcd('snapshots', () => {
 
   describe.each(hosts)('of %s', (source) => {
     let state: WholeState
+    // Each tool saves at least from the server of the other project.
+    const saversOfSource = repetitions<readonly string[]>({
+      always: [source === 'etcd' ? 'tsctl' : 'etcdctl'],
+      all: savers,
+    })
     const snapshotBy = (saver: string): string => path.join(dir, `${source}-by-${saver}.db`)
 
     beforeAll(async () => {
@@ -67,8 +76,8 @@ describeWithEtcd('snapshots', () => {
       await connectAs(undefined, server.endpoint, (connection) =>
         fillEverything(connection, keyCount),
       )
-      state = await connectAs(credentials, server.endpoint, readWholeState)
-      for (const saver of savers) {
+      state = await connectAs(credentials, server.endpoint, readState)
+      for (const saver of saversOfSource) {
         await runOk(saver, ['snapshot', 'save', snapshotBy(saver)], server.endpoint)
       }
       await server.stop()
@@ -76,10 +85,10 @@ describeWithEtcd('snapshots', () => {
 
     test('contain enough keys and revisions to be a meaningful test', () => {
       expect(Number(state.count)).toBeGreaterThan(7_000)
-      expect(Object.keys(state.hashes).length).toBeGreaterThan(10)
+      expect(state.revision - state.compactRevision).toBeGreaterThan(10)
     })
 
-    describe.each(savers)('saved by %s', (saver) => {
+    describe.each(saversOfSource)('saved by %s', (saver) => {
       test('have the same status in both tools', needsSnapshotTool, async () => {
         const file = snapshotBy(saver)
         const args = ['snapshot', 'status', file, '-w', 'json']
@@ -115,24 +124,33 @@ describeWithEtcd('snapshots', () => {
             await runOk(restorer, args)
           })
 
-          test.each(hosts)('contain all data when %s starts on them', options, async (host) => {
-            const dataDir = `${restored()}-${host}`
-            await cp(restored(), dataDir, { recursive: true })
-            await using server = await start(host, dataDir)
-            expect(await connectAs(credentials, server.endpoint, readWholeState)).toEqual({
-              ...state,
-              members: [{ ID: '10276657743932975437', name: 'default', isLearner: false }],
-            })
-            const guest = { name: 'guest', password: 'guest' }
-            const key = Buffer.from('key/000003')
-            const response = await connectAs(guest, server.endpoint, ({ kv }) => kv.range({ key }))
-            expect(String(response.kvs[0]?.value)).toBe('back')
-            const written = await connectAs(credentials, server.endpoint, ({ kv }) =>
-              kv.put({ key }),
-            )
-            expect(written.header?.revision).toBe(String(state.revision + 1))
-            await server.stop()
-          })
+          // Each server starts at least on the other's data.
+          const otherHost = hosts.filter((host) => host !== source)
+
+          test.each(repetitions({ always: otherHost, all: [...hosts] }))(
+            'contain all data when %s starts on them',
+            options,
+            async (host) => {
+              const dataDir = `${restored()}-${host}`
+              await cp(restored(), dataDir, { recursive: true })
+              await using server = await start(host, dataDir)
+              expect(await connectAs(credentials, server.endpoint, readState)).toEqual({
+                ...state,
+                members: [{ ID: '10276657743932975437', name: 'default', isLearner: false }],
+              })
+              const guest = { name: 'guest', password: 'guest' }
+              const key = Buffer.from('key/000003')
+              const response = await connectAs(guest, server.endpoint, ({ kv }) =>
+                kv.range({ key }),
+              )
+              expect(String(response.kvs[0]?.value)).toBe('back')
+              const written = await connectAs(credentials, server.endpoint, ({ kv }) =>
+                kv.put({ key }),
+              )
+              expect(written.header?.revision).toBe(String(state.revision + 1))
+              await server.stop()
+            },
+          )
         },
       )
     })

@@ -1,45 +1,24 @@
-// These tests follow the tutorial on three combinations: tsctl with the bundled server, tsctl with
-// a real etcd, and etcdctl with the bundled server. They compare the full output with what the
-// tutorial shows. Each step runs twice, with flags and with ETCDCTL_* variables.
+// These tests follow the tutorial with tsctl and the bundled server, and in the full suite also
+// with a real etcd and with etcdctl. They compare the full output with what the tutorial shows.
+// Each step runs twice, with flags and with ETCDCTL_* variables.
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { startEmbedded } from '../support/embedded.js'
 import { installedClusterVersion, isEtcdSince } from '../support/etcd-version.js'
 import { withAsciiBorders } from '../support/etcdctl-differences.js'
-import { describeWithEtcd, etcdSkipReason, skipsEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { repetitions } from '../support/repetitions.js'
 import { runTsctl, startServerProcess } from '../support/server-process.js'
-import { allowSlowTests } from '../support/timeouts.js'
-import { type CommandResult, etcdctl, type RunningCommand, type Tool, tsctl } from './tools.js'
-
-allowSlowTests()
-
-const peerUrl = 'http://localhost:2380'
-const clientUrl = 'http://localhost:2379'
-
-interface RunningServer extends AsyncDisposable {
-  readonly endpoint: string
-}
-
-const bundled = (): Promise<RunningServer> =>
-  startEmbedded({ config: { advertiseClientUrls: [clientUrl] } })
-
-/** The default peer URL gives the member the ID that the tutorial shows. */
-const realEtcd = (): Promise<RunningServer> =>
-  startRealEtcd({
-    flags: [
-      `--initial-advertise-peer-urls=${peerUrl}`,
-      `--initial-cluster=default=${peerUrl}`,
-      `--advertise-client-urls=${clientUrl}`,
-    ],
-  })
-
-const combinations: readonly [string, Tool, () => Promise<RunningServer>][] = [
-  ['tsctl with the bundled server', tsctl, bundled],
-  ['tsctl with a real etcd', tsctl, realEtcd],
-  ['etcdctl with the bundled server', etcdctl, bundled],
-]
+import { etcdctl, type RunningCommand, tsctl } from './tools.js'
+import {
+  bundled,
+  clientUrl,
+  combinations,
+  ok,
+  peerUrl,
+  type RunningServer,
+} from './tutorial-servers.js'
 
 const rule = `+${[18, 9, 9, 23, 23, 12].map((width) => '-'.repeat(width)).join('+')}+\n`
 const row = (...cells: string[]): string => `| ${cells.join(' | ')} |\n`
@@ -49,9 +28,10 @@ const columns = [
 ]
 const cells = ['8e9e05c52164694d', 'started', 'default', peerUrl, clientUrl, '     false']
 const memberTable = `${rule}${row(...columns)}${rule}${row(...cells)}${rule}`
-const ok = (stdout: string): CommandResult => ({ code: 0, stdout, lastError: '' })
 
-for (const [name, client, serve] of combinations) {
+const selected = repetitions({ always: combinations.slice(0, 1), all: combinations })
+
+for (const [name, client, serve] of selected) {
   const isNew = client === tsctl && serve === bundled
   const suite = isNew ? describe : describeWithEtcd
   suite(`the tutorial: ${name}`, () => {
@@ -163,37 +143,6 @@ for (const [name, client, serve] of combinations) {
     })
   })
 }
-
-// These tests wait for real leases, so they run at the same time. The TTLs outlast a stall of the
-// machine, and the lease that is kept alive would otherwise be the first to expire.
-test.concurrent.for(combinations)(
-  'an expired lease deletes its keys, and a lease that is kept alive does not: %s',
-  async ([, client, serve], { expect, skip }) => {
-    skip(skipsEtcd && (client === etcdctl || serve === realEtcd), etcdSkipReason)
-    await using server = await serve()
-    const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-    const run = (...args: string[]) => client.run(args, env)
-    const grant = async (ttl: string): Promise<string> => {
-      const { stdout } = await run('lease', 'grant', ttl)
-      expect(stdout).toContain(` granted with TTL(${ttl}s)\n`)
-      return /^lease (\S+) /.exec(stdout)?.[1] ?? ''
-    }
-    const keptLeaseId = await grant('8')
-    const keepAlive = client.start(['lease', 'keep-alive', keptLeaseId], env)
-    await run('put', 'kept', 'v', `--lease=${keptLeaseId}`)
-    const watch = client.start(['watch', 'ending', '--rev=1'], env)
-    await run('put', 'ending', 'v', `--lease=${await grant('9')}`)
-    await watch.waitForOutput(/DELETE\nending\n\n/)
-    await watch.end()
-    expect(watch.stdout()).toBe('PUT\nending\nv\nDELETE\nending\n\n')
-    await keepAlive.waitForOutput(/(keepalived with TTL\(8\)\n.*){3}/s)
-    expect(await run('get', 'kept')).toMatchObject(ok('kept\nv\n'))
-    expect(await run('get', 'ending')).toMatchObject(ok(''))
-    await run('lease', 'revoke', keptLeaseId)
-    await keepAlive.waitForOutput(/expired or revoked/)
-    await keepAlive.end()
-  },
-)
 
 /** Makes changes until the watch prints an event, because a watch prints nothing when it starts. */
 async function untilWatching(watch: RunningCommand, change: () => Promise<unknown>): Promise<void> {

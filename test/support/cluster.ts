@@ -59,6 +59,8 @@ export interface ClusterOptions {
   flags?: readonly string[]
   /** Flags only for members that run the bundled server. */
   bundledFlags?: readonly string[]
+  /** Flags only for members that run etcd. */
+  etcdFlags?: readonly string[]
   scheme?: 'http' | 'https'
   /** Returns a member's data directory. The default is inside the cluster's temporary directory. */
   dataDirOf?: (name: string) => string | undefined
@@ -67,6 +69,8 @@ export interface ClusterOptions {
    * ports.
    */
   locationOf?: (at: number) => MemberLocation
+  /** Creates a member that runs the bundled server. The default runs it as a process. */
+  createBundledMember?: (options: MemberOptions) => ClusterMember
 }
 
 export interface ProcessCluster extends AsyncDisposable {
@@ -81,6 +85,12 @@ export interface ProcessCluster extends AsyncDisposable {
   /** Runs etcdctl against one member, or all. */
   etcdctl(args: readonly string[], to?: ClusterMember): Promise<string>
 }
+
+/**
+ * A member with this flag starts no election on a slow machine. The bundled server also waits that
+ * long at its first start, unless it is alone or joins a running cluster.
+ */
+export const longestElectionTimeoutFlag = '--election-timeout=50000'
 
 /** Creates a new cluster and starts all of its members. */
 export async function startProcessCluster(options: ClusterOptions): Promise<ProcessCluster> {
@@ -101,18 +111,24 @@ export async function createProcessCluster(options: ClusterOptions): Promise<Pro
     programs,
     flags = [],
     bundledFlags = [],
+    etcdFlags = [],
     scheme = 'http',
     dataDirOf,
     locationOf,
+    createBundledMember,
   } = options
   const dir = await mkdtemp(path.join(tmpdir(), 'cluster-'))
-  const members: MemberProcess[] = []
-  const newMember = async (program: Program): Promise<MemberProcess> => {
+  const members: ClusterMember[] = []
+  const newMember = async (program: Program): Promise<ClusterMember> => {
     const location = locationOf?.(members.length) ?? (await loopbackLocation(scheme))
     const name = `m${members.length + 1}`
-    const memberFlags = program === 'tsctl' ? [...flags, ...bundledFlags] : flags
+    const ownFlags = [...flags, ...(program === 'tsctl' ? bundledFlags : etcdFlags)]
     const dataDir = dataDirOf?.(name) ?? path.join(dir, name)
-    const member = new MemberProcess({ name, program, location, dataDir, flags: memberFlags })
+    const memberOptions = { name, program, location, dataDir, flags: ownFlags }
+    const member =
+      program === 'tsctl' && createBundledMember !== undefined
+        ? createBundledMember(memberOptions)
+        : new MemberProcess(memberOptions)
     members.push(member)
     return member
   }
@@ -152,13 +168,24 @@ async function loopbackLocation(scheme: string): Promise<MemberLocation> {
   return { endpoint, clientUrl: `http://${endpoint}`, peerUrl }
 }
 
-interface MemberProcessOptions {
+export interface MemberOptions {
   name: string
   program: Program
   location: MemberLocation
   dataDir: string
   flags: readonly string[]
 }
+
+/** Returns the flags that give a member its name, directory and addresses. */
+export const memberFlags = ({ name, dataDir, clientUrl, peerUrl }: ClusterMember): string[] => [
+  `--name=${name}`,
+  `--data-dir=${dataDir}`,
+  `--listen-client-urls=${clientUrl}`,
+  `--advertise-client-urls=${clientUrl}`,
+  `--listen-peer-urls=${peerUrl}`,
+  `--initial-advertise-peer-urls=${peerUrl}`,
+  '--bcrypt-cost=4',
+]
 
 class MemberProcess implements ClusterMember {
   readonly name: string
@@ -179,7 +206,7 @@ class MemberProcess implements ClusterMember {
    */
   #closed: Promise<unknown> = Promise.resolve()
 
-  constructor({ name, program, location, dataDir, flags }: MemberProcessOptions) {
+  constructor({ name, program, location, dataDir, flags }: MemberOptions) {
     this.name = name
     this.program = program
     this.endpoint = location.endpoint
@@ -196,17 +223,7 @@ class MemberProcess implements ClusterMember {
 
   async start(flags: readonly string[] = this.#lastFlags): Promise<void> {
     this.#lastFlags = flags
-    const child = this.#spawn([
-      `--name=${this.name}`,
-      `--data-dir=${this.dataDir}`,
-      `--listen-client-urls=${this.clientUrl}`,
-      `--advertise-client-urls=${this.clientUrl}`,
-      `--listen-peer-urls=${this.peerUrl}`,
-      `--initial-advertise-peer-urls=${this.peerUrl}`,
-      '--bcrypt-cost=4',
-      ...this.#flags,
-      ...flags,
-    ])
+    const child = this.#spawn([...memberFlags(this), ...this.#flags, ...flags])
     this.#child = child
     this.#closed = once(child, 'close').catch(() => {})
     await new Promise<void>((resolve, reject) => {

@@ -48,6 +48,7 @@ export function groupHooks(group: string, context: ReplayContext, servers: Serve
   async function untilChangeable(): Promise<void> {
     let added = ''
     await until(async () => {
+      servers.skipTime(1_000)
       added = await ctl('member', 'add', 'passing', `--peer-urls=${temporaryPeerUrl}`, '--learner')
       return added.startsWith('Member ')
     })
@@ -58,6 +59,7 @@ export function groupHooks(group: string, context: ReplayContext, servers: Serve
     'member/list-learner/simple': async () => {
       let added = ''
       await until(async () => {
+        servers.skipTime(1_000)
         added = await ctl('member', 'add', 'm4', `--peer-urls=${m4Url}`, '--learner')
         // This fails within the same second in which the member was last added.
         return added.startsWith('Member ')

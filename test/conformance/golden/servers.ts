@@ -1,6 +1,8 @@
 // This module starts the servers of a golden group in the recorded topology: one member, one with a
 // small quota, two independent members, or a cluster of three. Each is a real etcd or the bundled
 // server. They use free ports, and `addresses` maps the recorded addresses to them.
+import { type Clock, systemClock } from '../../../src/platform/clock.js'
+import { AdvancingClock } from '../../../src/sdk/test-server/clock.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { freePorts, startRealEtcd } from '../../support/real-etcd.js'
 
@@ -14,6 +16,8 @@ export interface Servers extends AsyncDisposable {
   readonly addresses: ReadonlyMap<string, string>
   start(name: string): Promise<void>
   stop(name: string): Promise<void>
+  /** Moves the clock of the bundled servers forward. A real etcd keeps the real time. */
+  skipTime(ms: number): void
 }
 
 interface Member extends AsyncDisposable {
@@ -64,14 +68,17 @@ export async function startServers(kind: ServerKind, topology: string): Promise<
   const peerUrl = ({ peerPort }: MemberPlan): string =>
     `http://${addresses.get(`127.0.0.1:${peerPort}`)}`
   const running = new Map<string, Member>()
-  const starters = { etcd: startEtcd, bundled: startBundled }
+  const clock = new AdvancingClock(systemClock)
 
   async function start(memberPlan: MemberPlan, peers: readonly MemberPlan[]): Promise<void> {
-    const member = await starters[kind](memberPlan, {
+    const peerConfig: PeerConfig = {
       peerUrl: peerUrl(memberPlan),
       cluster: peers.map((peer) => `${peer.name}=${peerUrl(peer)}`).join(','),
       state: peers.length > 3 ? 'existing' : 'new',
-    })
+    }
+    const member = await (kind === 'etcd'
+      ? startEtcd(memberPlan, peerConfig)
+      : startBundled(memberPlan, peerConfig, clock))
     running.set(memberPlan.name, member)
     addresses.set(`127.0.0.1:${memberPlan.clientPort}`, member.endpoint)
   }
@@ -95,6 +102,7 @@ export async function startServers(kind: ServerKind, topology: string): Promise<
       if (joining !== undefined) await start(joining, plans)
     },
     stop: async (name) => running.get(name)?.stop(),
+    skipTime: (ms) => clock.shift(ms),
     [Symbol.asyncDispose]: dispose,
   }
 }
@@ -125,8 +133,10 @@ const startEtcd = (
 const startBundled = (
   { name, token, quotaBytes }: MemberPlan,
   peerConfig: PeerConfig,
+  clock: Clock,
 ): Promise<Member> =>
   startEmbedded({
+    clock,
     config: {
       name,
       initialCluster: peerConfig.cluster,

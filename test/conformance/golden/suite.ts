@@ -4,6 +4,9 @@
 //
 // A group spends most of its time waiting for deadlines, so several groups run concurrently and
 // each test awaits the result of its case.
+//
+// tsctl with the bundled server always replays every group. Outside the full suite, the other pairs
+// replay a sample, which SEED selects.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -11,6 +14,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { needsEtcdBefore } from '../../support/etcd-version.js'
 import { binary } from '../../support/program.js'
 import { needsEtcd } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 import { needsLinux, type SkipOptions } from '../../support/skipping.js'
 import { type GoldenClient, tsctl } from './clients.js'
 import { type Comparable, expectedComparable, toComparable } from './comparison.js'
@@ -36,13 +40,28 @@ const groupsAtOnceMax = 4
 /** The slowest groups start first, so that none is still running alone at the end. */
 const slow = ['member', 'auth', 'endpoint', 'lock_elect', 'misc', 'watch']
 
+const quick = groups.filter((name) => !slow.includes(name))
+
+const sampleSize = 2
+
+/** Returns consecutive quick groups, so that consecutive seeds cover all of them. */
+function sampleGroups(client: GoldenClient): string[] {
+  const position = Number(process.env.SEED ?? 1) + (client === tsctl ? 3 : 0)
+  const first = (position * sampleSize) % quick.length
+  return [...quick, ...quick].slice(first, first + sampleSize)
+}
+
+function selectGroups(client: GoldenClient, server: ServerKind): readonly string[] {
+  // With the single executable every command is a process, so only the quick groups run.
+  const all = binary === undefined ? [...slow, ...quick] : quick
+  if (client === tsctl && server === 'bundled') return all
+  return repetitions({ always: sampleGroups(client), all })
+}
+
 export function describeGolden(client: GoldenClient, server: ServerKind): void {
   const pair: ClientServerPair = `${client.name} with ${server}`
   const options = client.name === 'etcdctl' || server === 'etcd' ? needsEtcd : {}
-  const quick = groups.filter((name) => !slow.includes(name))
-  // With the single executable every command is a process, so only the quick groups run.
-  const names = binary === undefined ? [...slow, ...quick] : quick
-  const groupRuns = names.map(createGroup)
+  const groupRuns = selectGroups(client, server).map(createGroup)
 
   describe(pair, options, () => {
     const home = process.cwd()
@@ -107,6 +126,13 @@ function check(result: Result | undefined, isDeviation: boolean): void {
   else expect(actual).toEqual(wanted)
 }
 
+/**
+ * These cases only read, and each waits two seconds for a stopped member, so they run together.
+ * The member is stopped before `health-simple`, which therefore runs alone.
+ */
+const isConcurrent = ({ expecting: { name } }: CaseWithSetup): boolean =>
+  name.startsWith('endpoint/one-down/') && name !== 'endpoint/one-down/health-simple'
+
 async function runGroup(
   { name, scenes, settle }: Group,
   { client, server, cwd }: Pick<ReplayContext, 'client' | 'server' | 'cwd'>,
@@ -124,9 +150,14 @@ async function runGroup(
     }
     const hooks = groupHooks(name, stage, servers)
     await hooks.open()
+    const running: Promise<void>[] = []
     for (const [at, scene] of scenes.entries()) {
-      settle[at]?.(await runScene(scene, stage, hooks).catch((failure) => ({ failure })))
+      if (!isConcurrent(scene)) await Promise.all(running.splice(0))
+      const result = runScene(scene, stage, hooks).catch((failure) => ({ failure }))
+      running.push(result.then(settle[at]))
+      if (!isConcurrent(scene)) await result
     }
+    await Promise.all(running)
   } catch (failure) {
     // Results that are already settled are unaffected.
     for (const resolve of settle) resolve({ failure })

@@ -4,8 +4,9 @@ import { open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { TokenClient } from '../../server/token-client.js'
 import { bytes } from '../../support/bytes.js'
-import { createProcessCluster, eventually } from '../../support/cluster.js'
+import { eventually, longestElectionTimeoutFlag } from '../../support/cluster.js'
 import { copyLiveDataDir, startEmbedded } from '../../support/embedded.js'
+import { createEmbeddedCluster } from '../../support/embedded-cluster.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { allowSlowTests } from '../../support/timeouts.js'
 import { MemberClients, rootLogin } from './session.js'
@@ -67,9 +68,10 @@ describeWithEtcd('etcd', () => {
 
   test('accepts no wrong password if it starts after the others have set one', async () => {
     const flags = ['--heartbeat-interval=50', '--election-timeout=1000']
-    await using cluster = await createProcessCluster({
+    await using cluster = await createEmbeddedCluster({
       programs: ['tsctl', 'tsctl', 'etcd'],
       flags,
+      etcdFlags: [longestElectionTimeoutFlag],
     })
     const [first, second, etcd] = cluster.members
     if (!first || !second || !etcd) throw new Error('a member is missing')

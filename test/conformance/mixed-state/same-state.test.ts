@@ -12,9 +12,10 @@ import { bytes } from '../../support/bytes.js'
 import {
   type ClusterMember,
   eventually,
+  longestElectionTimeoutFlag,
   type ProcessCluster,
-  startProcessCluster,
 } from '../../support/cluster.js'
+import { startCluster } from '../../support/embedded-cluster.js'
 import { freePorts } from '../../support/free-ports.js'
 import { describeWithEtcd } from '../../support/real-etcd.js'
 import { repetitions } from '../../support/repetitions.js'
@@ -151,7 +152,12 @@ async function expectAgreement(root: Session, logins: readonly Login[] = []) {
 
 describeWithEtcd('a cluster that is shared with etcd', () => {
   beforeAll(async () => {
-    cluster = await startProcessCluster({ programs, flags, bundledFlags: ['--max-learners=2'] })
+    cluster = await startCluster({
+      programs,
+      flags,
+      bundledFlags: ['--max-learners=2'],
+      etcdFlags: [longestElectionTimeoutFlag],
+    })
     clients = new MemberClients(cluster.members)
     minorVersion = await eventually('a cluster version', async () => {
       const response = await fetch(`${memberAt(0).clientUrl}/version`)
@@ -169,10 +175,12 @@ describeWithEtcd('a cluster that is shared with etcd', () => {
     await cluster?.[Symbol.asyncDispose]()
   })
 
-  // The first and the third member run the same program.
-  const rounds = repetitions({ always: [1, 2], all: [0, 1, 2] }).flatMap((leader) =>
+  const allRounds = [0, 1, 2].flatMap((leader) =>
     [0, 1, 2].map((via) => ({ leader, via, leaderName: leader + 1, viaName: via + 1 })),
   )
+  // The first and the third member run the same program. Each program forwards to the other.
+  const acrossPrograms = allRounds.filter(({ leader, via }) => leader + via === 3)
+  const rounds = repetitions({ always: acrossPrograms, all: allRounds })
 
   test.each(rounds)(
     'agrees on requests to member $viaName under leader $leaderName',
