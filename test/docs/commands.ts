@@ -37,14 +37,17 @@ interface DocumentedCommand {
 
 /**
  * Returns the current text of the page. An example is kept from `previousText` if it differs only
- * in IDs or times. If `only` is given, the sections of all other commands are also kept.
+ * in IDs or times. If `only` is given, the sections of all other commands are also kept. If
+ * `runsExamples` rejects the index of a command, its examples run only if the page lacks one.
  */
 export async function commandsPage(
   previousText: string,
   only?: readonly string[],
+  runsExamples: (index: number) => boolean = () => true,
 ): Promise<string> {
   const commands = (await Promise.all(table.map(loadCommands))).flat()
   const sharedRows = findSharedRows(commands.flatMap(({ options }) => options))
+  const previousBlocks = indexBlocks(previousText)
   const sections = [
     preamble,
     tableOfContents(),
@@ -63,7 +66,12 @@ export async function commandsPage(
         continue
       }
       for (const command of commands.filter(({ path }) => path[0] === entry.name)) {
-        sections.push(await section(command, sharedRows, previousText))
+        const examples = selectExamples(command.path.join(' '), command.page)
+        const isRun = runsExamples(commands.indexOf(command))
+        const blocks =
+          (isRun ? undefined : findPreviousBlocks(command, examples, previousText)) ??
+          (await recordBlocks(examples, previousBlocks))
+        sections.push(section(command, sharedRows, formatExamples(examples, blocks)))
       }
     }
   }
@@ -108,17 +116,17 @@ function documentCommand(
 const findSection = (previousText: string, name: string): string | undefined =>
   previousText.split(/\n(?=###? )/).find((text) => text.startsWith(`### ${name}\n`))
 
-async function section(
+function section(
   { path, operands, options, page }: DocumentedCommand,
   sharedRows: readonly string[],
-  previousText: string,
-): Promise<string> {
+  examples: readonly string[],
+): string {
   const name = path.join(' ')
   const parts = [`##${'#'.repeat(path.length)} ${name}\n`, `${page.description}\n`]
   // Without operands, the usage line would only repeat the heading.
   if (operands !== '') parts.push(`\`\`\`\ntsctl ${name} ${operands}\n\`\`\`\n`)
   parts.push(...describeFlags(options, sharedRows))
-  parts.push(...(await examplesOf(selectExamples(name, page), previousText)))
+  parts.push(...examples)
   const notes = page.scriptNotes ?? []
   if (notes.length > 0) {
     parts.push(`For scripts:\n\n${notes.map((note) => `- ${note}\n`).join('')}`)
@@ -137,25 +145,55 @@ function selectExamples(name: string, { examples = [] }: ManualPage): readonly E
   return examples.filter(({ skipReason }) => skipReason === undefined)
 }
 
-async function examplesOf(examples: readonly Example[], previousText: string): Promise<string[]> {
+/** Runs the examples, and returns the content of the `console` block of each. */
+async function recordBlocks(examples: readonly Example[], previous: Blocks): Promise<string[]> {
   const run = examples.filter(({ skipReason }) => skipReason === undefined)
   const lines = run.flatMap(({ setupCommands = [], commands }) => [setupCommands, commands])
   const printed = run.length === 0 ? [] : await recordTranscripts(lines)
   return examples.map((example) => {
     const commandText = example.commands.map((line) => `$ ${line}\n`).join('')
     const text = printed[2 * run.indexOf(example) + 1] ?? commandText
-    const block = `\`\`\`console\n${findMatchingBlock(previousText, text) ?? text}\`\`\`\n`
-    // A single example is explained by the description of its command.
-    if (examples.length === 1) return block
-    return `${example.title[0]?.toUpperCase()}${example.title.slice(1)}:\n\n${block}`
+    return previous.get(maskVariableParts(text)) ?? text
   })
 }
 
-/** Returns a previous block that matches `text` apart from values that vary between runs. */
-function findMatchingBlock(previousText: string, text: string): string | undefined {
-  return previousText
+/** Returns the blocks of a command's section, if they show exactly the lines of its examples. */
+function findPreviousBlocks(
+  { path }: DocumentedCommand,
+  examples: readonly Example[],
+  previousText: string,
+): string[] | undefined {
+  const heading = `##${'#'.repeat(path.length)} ${path.join(' ')}\n`
+  const text = previousText.split(/\n(?=##+ )/).find((part) => part.startsWith(heading))
+  const blocks = consoleBlocks(text ?? '')
+  const isCurrent = examples.every(({ commands }, at) => {
+    const lines = blocks[at]?.split('\n') ?? []
+    const typed = lines.filter((line) => line.startsWith('$ ') || commands.includes(line))
+    return typed.map((line) => line.replace(/^\$ /, '')).join('\n') === commands.join('\n')
+  })
+  return isCurrent ? blocks : undefined
+}
+
+function formatExamples(examples: readonly Example[], blocks: readonly string[]): string[] {
+  return examples.map(({ title }, at) => {
+    const block = `\`\`\`console\n${blocks[at]}\`\`\`\n`
+    // A single example is explained by the description of its command.
+    if (examples.length === 1) return block
+    return `${title[0]?.toUpperCase()}${title.slice(1)}:\n\n${block}`
+  })
+}
+
+const consoleBlocks = (text: string): string[] =>
+  text
     .split('```console\n')
     .slice(1)
     .map((rest) => rest.slice(0, rest.indexOf('```\n')))
-    .find((block) => maskVariableParts(block) === maskVariableParts(text))
+
+/** The `console` blocks of a page, by their text without the values that vary between runs. */
+type Blocks = ReadonlyMap<string, string>
+
+function indexBlocks(page: string): Blocks {
+  const blocks = consoleBlocks(page)
+  // Of several matching blocks, the first one counts.
+  return new Map(blocks.reverse().map((block) => [maskVariableParts(block), block]))
 }

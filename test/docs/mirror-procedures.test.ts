@@ -1,17 +1,32 @@
-// Executes each procedure of docs/guides/mirror.md twice in a row on two real etcd servers. The
-// commands come from the guide, and the tests play the application between its steps.
+// Executes each procedure of docs/guides/mirror.md on two servers. The commands come from the
+// guide, and the tests play the application between its steps. The full suite uses real etcd
+// servers, and executes every procedure twice in a row.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type LiveRun, liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
 import { eventually } from '../support/cluster.js'
+import { startEmbedded } from '../support/embedded.js'
 import { readSteps } from '../support/mirror-guide.js'
-import { describeWithEtcd, freePorts, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { describeWithEtcd, freePorts, startRealEtcd } from '../support/real-etcd.js'
+import { repetitions } from '../support/repetitions.js'
 
-describeWithEtcd('the procedures of the mirror guide', () => {
-  let servers: RealEtcd[]
+type Server = AsyncDisposable & { readonly endpoint: string }
+
+const startServer = repetitions<() => Promise<Server>>({
+  always: () => startEmbedded({ storage: 'memory' }),
+  all: startRealEtcd,
+})
+const describeOnServers = repetitions<typeof describeWithEtcd>({
+  always: describe,
+  all: describeWithEtcd,
+})
+const rounds = repetitions({ always: ['first'], all: ['first', 'second'] })
+
+describeOnServers('the procedures of the mirror guide', () => {
+  let servers: Server[]
   let env: { XDG_CONFIG_HOME: string; XDG_STATE_HOME: string }
   const agents: LiveRun[] = []
 
@@ -20,7 +35,7 @@ describeWithEtcd('the procedures of the mirror guide', () => {
   beforeEach(async () => {
     const dir = await mkdtemp(path.join(tmpdir(), 'mirror-guide-'))
     env = { XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir }
-    servers = await Promise.all([startRealEtcd(), startRealEtcd()])
+    servers = await Promise.all([startServer(), startServer()])
     await tsctl(`context set prod --endpoints http://${servers[0]?.endpoint}`)
     await tsctl(`context set dr --endpoints http://${servers[1]?.endpoint}`)
     await put('prod', 'name', 'shop')
@@ -94,7 +109,7 @@ describeWithEtcd('the procedures of the mirror guide', () => {
 
   test('move with a rehearsal', async () => {
     const [start, check, rehearse, promote] = readSteps('Move an application')
-    for (const round of ['first', 'second']) {
+    for (const round of rounds) {
       await put('prod', round, 'before')
       await execute(start)
       await execute(check)
@@ -111,7 +126,7 @@ describeWithEtcd('the procedures of the mirror guide', () => {
   test('drill', async () => {
     const [promote, , reset, follow] = readSteps('Fail over, or drill a failover')
     await startStandby()
-    for (const round of ['first', 'second']) {
+    for (const round of rounds) {
       await execute(promote)
       await put('dr', 'name', 'drill')
       await put('dr', 'order', 'drill')
@@ -129,7 +144,7 @@ describeWithEtcd('the procedures of the mirror guide', () => {
   test('resuming after another client has changed the copy', async () => {
     const [, preview, resume] = readSteps('Resume a stopped mirror')
     await startStandby()
-    for (const round of ['first', 'second']) {
+    for (const round of rounds) {
       await put('dr', 'name', `foreign-${round}`)
       await put('prod', round, 'after-the-foreign-write')
       expect(await agents.pop()?.code).toBe(7)
@@ -146,7 +161,7 @@ describeWithEtcd('the procedures of the mirror guide', () => {
     await startStandby()
     // An unrelated mirror keeps the check of all mirrors to prod meaningful.
     await tsctl('--context dr mirror reset /other --to prod')
-    for (const round of ['first', 'second']) {
+    for (const round of rounds) {
       await stopAgents()
       await put('prod', 'name', `never-copied-${round}`)
       await execute(failOver)

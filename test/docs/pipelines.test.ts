@@ -1,5 +1,6 @@
 // Tests the CI pipelines of docs/guides/config-from-git.md: their shell steps run against a server,
 // in a project that has the files of the page, and actionlint checks the GitHub workflow.
+
 import { execFile, spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -10,6 +11,7 @@ import { parse } from 'yaml'
 import { startServer } from '../../src/sdk/test-server/library.js'
 import { longTimeoutEnv } from '../cli/framework/run.js'
 import { programArgv } from '../support/program.js'
+import { repetitions } from '../support/repetitions.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
@@ -102,24 +104,29 @@ async function prepareGitLab(endpoint: string): Promise<RunStage> {
   return (stage) => runScript([...otherSetup, ...jobs[stage].script].join('\n'), env)
 }
 
-test.each([
+const systems = [
   ['GitHub', prepareGitHub],
   ['GitLab', prepareGitLab],
-])('the steps for %s plan, apply and find drift', async (_system, prepare) => {
-  await using server = await startServer()
-  const runStage = await prepare(server.endpoint)
-  const outputs = [await runStage('plan'), await runStage('apply'), await runStage('drift')]
-  const root = await server.etcd({ user: 'root', password: secrets.ETCD_ROOT_PASSWORD })
-  await root.put('/app/extra', '1')
-  outputs.push(await runStage('drift'))
-  expect(outputs).toEqual([
-    expect.stringMatching(/^0\n.*\/app\/token.*readwrite \/shop\//s),
-    expect.stringMatching(/^0\n.*authentication: enabled\n1 written/s),
-    '0\n',
-    '7\n- /app/extra\n',
-  ])
-  expect(outputs.join('')).not.toContain('s3cret')
-})
+] as const
+
+test.each(repetitions({ always: systems.slice(0, 1), all: [...systems] }))(
+  'the steps for %s plan, apply and find drift',
+  async (_system, prepare) => {
+    await using server = await startServer({ config: { bcryptCost: 4 } })
+    const runStage = await prepare(server.endpoint)
+    const outputs = [await runStage('plan'), await runStage('apply'), await runStage('drift')]
+    const root = await server.etcd({ user: 'root', password: secrets.ETCD_ROOT_PASSWORD })
+    await root.put('/app/extra', '1')
+    outputs.push(await runStage('drift'))
+    expect(outputs).toEqual([
+      expect.stringMatching(/^0\n.*\/app\/token.*readwrite \/shop\//s),
+      expect.stringMatching(/^0\n.*authentication: enabled\n1 written/s),
+      '0\n',
+      '7\n- /app/extra\n',
+    ])
+    expect(outputs.join('')).not.toContain('s3cret')
+  },
+)
 
 /** Runs GitHub's step Plan with a shell function in place of tsctl. */
 async function runPlanStep(tsctlBody: string): Promise<{ log: string; summary: string }> {

@@ -1,20 +1,16 @@
-// Tests that the code samples in the pages about the client and about testing compile, and runs
-// them in sequence against one server. Programs must print the text in the comment after each
-// `console.log`, and test files must pass.
-import { execFile } from 'node:child_process'
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+// Tests that the code samples in the pages about the client and about testing compile, and runs the
+// programs in sequence against one server. They must print the text in the comment after each
+// `console.log`. samples.scheduled.test.ts runs the samples that are test files.
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { promisify } from 'node:util'
 import { transform } from 'esbuild'
+import { API } from 'typescript/unstable/sync'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import { allowSlowTests } from '../support/timeouts.js'
+import { createSampleProject, pages, root, type SampleProject } from './samples.js'
 
 allowSlowTests()
 
-const root = path.join(import.meta.dirname, '../..')
-const pages = ['client', 'migrate-from-etcd3', 'client-examples', 'testing']
 const testServerDir = path.join(root, 'src/sdk/test-server')
 
 const options = {
@@ -33,54 +29,29 @@ const options = {
   },
 }
 
-interface Sample {
-  page: string
-  text: string
-  /** The path of the sample, without a file extension. */
-  file: string
-  isTest: boolean
-}
-
-let dir: string
-let server: EmbeddedServer
-const samples: Sample[] = []
-
-const runNode = async (...args: readonly string[]): Promise<string> => {
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: dir })
-  return stdout
-}
-
+let project: SampleProject
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'samples-'))
-  server = await startEmbedded({ storage: 'memory' })
-  await mkdir(path.join(dir, 'node_modules'))
-  await symlink(root, path.join(dir, 'node_modules/tsctl'))
-  for (const name of ['@types', 'etcd3', 'vitest']) {
-    await symlink(path.join(root, 'node_modules', name), path.join(dir, 'node_modules', name))
-  }
-  for (const page of pages) {
-    const content = await readFile(path.join(root, `docs/guides/${page}.md`), 'utf8')
-    for (const [, written = ''] of content.matchAll(/```ts\n([\s\S]*?)```/g)) {
-      const text = written.replaceAll('127.0.0.1:2379', server.endpoint)
-      const file = path.join(dir, `${page}-${samples.length}`)
-      samples.push({ page, text, file, isTest: text.includes("from 'vitest'") })
-      await writeFile(`${file}.mts`, text)
-    }
-  }
+  project = await createSampleProject()
 })
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true, force: true })
-})
+afterAll(() => project[Symbol.asyncDispose]())
 
+// Unlike `tsc`, the API can check the samples without checking all the sources that they import.
 test('all samples compile', async () => {
-  const files = samples.map(({ file }) => `${file}.mts`)
-  await writeFile(
-    path.join(dir, 'tsconfig.json'),
-    JSON.stringify({ compilerOptions: options, files }),
-  )
-  const compile = runNode(path.join(root, 'node_modules/typescript/bin/tsc'), '-p', dir)
-  expect(await compile.catch(({ stdout }) => stdout)).toBe('')
+  const files = project.samples.map(({ file }) => `${file}.mts`)
+  const config = path.join(project.dir, 'tsconfig.json')
+  await writeFile(config, JSON.stringify({ compilerOptions: options, files }))
+  const api = new API({ cwd: project.dir })
+  try {
+    const program = api.updateSnapshot({ openProjects: [config] }).getProjects()[0]?.program
+    if (program === undefined) throw new Error(`cannot load ${config}`)
+    const diagnostics = files.flatMap((file) => [
+      ...program.getSyntacticDiagnostics(file),
+      ...program.getSemanticDiagnostics(file),
+    ])
+    expect(diagnostics).toEqual([])
+  } finally {
+    api.close()
+  }
 })
 
 /**
@@ -93,6 +64,7 @@ const sequentialRunner = `for (const file of process.argv.slice(1)) {
 }`
 
 test.each(pages)('the programs in %s.md print the documented output', async (page) => {
+  const { samples, runNode } = project
   const programs = samples.filter((one) => one.page === page && !one.isTest)
   for (const { text, file } of programs) {
     const { code } = await transform(text, { loader: 'ts', format: 'esm', target: 'node20' })
@@ -107,19 +79,4 @@ test.each(pages)('the programs in %s.md print the documented output', async (pag
     const documented = [...text.matchAll(/console\.log\(.*\) \/\/ (.+)$/gm)].map(([, one]) => one)
     expect(printed[index]?.split('\n'), text).toEqual(expect.arrayContaining(documented))
   }
-})
-
-test('the test files in testing.md pass', async () => {
-  const setup = samples.find(({ text }) => text.includes('shareServer'))
-  const globalSetup = JSON.stringify(`${setup?.file}.mts`)
-  const config = `export default { test: { globalSetup: ${globalSetup}, include: ['testing-*.mts'],
-    exclude: [${globalSetup}], isolate: false, maxWorkers: 1,
-    testTimeout: 60_000, hookTimeout: 60_000 } }`
-  await writeFile(path.join(dir, 'vitest.config.mjs'), config)
-  const files = samples.filter(({ isTest }) => isTest).map(({ file }) => path.basename(file))
-  const args = ['run', '--reporter=json', ...files]
-  const report = await runNode(path.join(root, 'node_modules/vitest/vitest.mjs'), ...args).catch(
-    ({ stdout }) => stdout,
-  )
-  expect(JSON.parse(report), report).toMatchObject({ success: true, numPassedTests: files.length })
 })

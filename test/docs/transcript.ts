@@ -27,7 +27,9 @@ export async function recordTranscripts(
   examples: readonly (readonly string[])[],
 ): Promise<string[]> {
   // The server needs a peer port, and therefore a disk, so that examples can add a member.
-  await using server = await startEmbedded({ config: { listenPeerUrls: ['http://127.0.0.1:0'] } })
+  await using server = await startEmbedded({
+    config: { listenPeerUrls: ['http://127.0.0.1:0'], unsafeNoFsync: true },
+  })
   await grantLease(server.endpoint)
   const originalDir = process.cwd()
   const dir = await mkdtemp(path.join(tmpdir(), 'manual-'))

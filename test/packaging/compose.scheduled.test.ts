@@ -1,5 +1,6 @@
-// These tests run the services of docker-compose.yml without a container engine: as local processes,
-// with the environment and commands from the file. Three of its etcd servers hold an election.
+// These tests run the services of docker-compose.yml without a container engine: as local
+// processes, with the environment and commands from the file. Three of its etcd servers hold an
+// election.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises'
