@@ -1,7 +1,6 @@
 // This module holds the code that is shared by the script that records a release's backup and by
 // the tests of that recording.
 import { execFile } from 'node:child_process'
-import { mkdir } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { type Bucket, openBucket } from '../../src/data/s3/bucket.js'
 import { loadBucketSettings } from '../../src/data/s3/settings.js'
@@ -9,6 +8,8 @@ import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { systemRandom } from '../../src/platform/random.js'
 import type { S3Server } from '../support/s3-server.js'
+
+export { unpackArchive } from './archive.js'
 
 export type Layout = 'folder' | 'bucket'
 
@@ -50,10 +51,4 @@ export const normalizeOutput = (output: string, { location }: { location: string
 
 export async function packFolder(folder: string, { to }: { to: string }): Promise<void> {
   await promisify(execFile)('tar', ['-czf', to, '-C', folder, '.'])
-}
-
-export async function unpackArchive(archive: string, { to }: { to: string }): Promise<string> {
-  await mkdir(to, { recursive: true })
-  await promisify(execFile)('tar', ['-xzf', archive, '-C', to])
-  return to
 }

@@ -2,8 +2,6 @@
 // produce the recorded output, and can be continued. scripts/record/backup.ts describes the history
 // of the recorded cluster.
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -22,10 +20,13 @@ import {
 import { createFolderStore } from '../../src/data/backup/store/store.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { currentProcessOwner } from '../../src/storage/dir-lock.js'
+import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
 import { startEmbedded } from '../support/embedded.js'
-import { programArgv } from '../support/program.js'
+import { repetitions } from '../support/repetitions.js'
 import { describeWithS3, startS3Server } from '../support/s3-server.js'
+import { startScriptedS3 } from '../support/scripted-s3.js'
+import { unpackArchive } from './archive.js'
 import {
   type BackupRecording,
   bucketUrl,
@@ -34,14 +35,13 @@ import {
   normalizeOutput,
   objectPrefix,
   s3Env,
-  unpackArchive,
 } from './backup-support.js'
 import { releases } from './releases.js'
 
 type Env = Record<string, string>
 
 const slowTestMs = 120_000
-const polling = { timeout: 60_000, interval: 100 }
+const polling = { timeout: 60_000, interval: 250 }
 
 let dir = ''
 beforeEach(async () => {
@@ -61,19 +61,12 @@ async function tsctl(line: string, env: Env = {}): Promise<string> {
 
 /** Starts `backup follow`. Disposal stops it. */
 function startFollowing(location: string, env: Env) {
-  const [program = '', ...programArgs] = programArgv()
-  const args = [...programArgs, 'backup', 'follow', location, '--upload-every=200ms']
-  const child = spawn(program, args, { env })
-  const closed = once(child, 'close')
-  let log = ''
-  child.stderr.on('data', (chunk) => {
-    log += chunk
-  })
+  const writer = liveRun(['backup', 'follow', location, '--upload-every=100ms'], env)
   return {
-    log: () => log,
+    log: writer.stderr,
     async [Symbol.asyncDispose]() {
-      child.kill('SIGTERM')
-      await closed
+      writer.interrupt('SIGTERM')
+      await writer.code
     },
   }
 }
@@ -91,15 +84,60 @@ const withCurrentWording = (recorded: string): string =>
       ' checked, $1 compared with a replay of the change log',
     )
 
+interface FilledBucket extends AsyncDisposable {
+  readonly env: Env
+}
+
+type Objects = ReadonlyMap<string, Buffer>
+
+async function startMemoryBucket(objects: Objects): Promise<FilledBucket> {
+  const s3 = await startScriptedS3()
+  for (const [name, content] of objects) s3.objects.set(name, content)
+  const keys = { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' }
+  const env = { ...keys, AWS_REGION: 'us-east-1', AWS_ENDPOINT_URL: s3.endpoint }
+  return { env, [Symbol.asyncDispose]: () => s3[Symbol.asyncDispose]() }
+}
+
+async function startRealBucket(objects: Objects): Promise<FilledBucket> {
+  const s3 = await startS3Server()
+  try {
+    const bucket = await createBucket(s3)
+    for (const [name, content] of objects) await bucket.write(name, content)
+  } catch (error) {
+    await s3[Symbol.asyncDispose]()
+    throw error
+  }
+  return { env: s3Env(s3), [Symbol.asyncDispose]: () => s3[Symbol.asyncDispose]() }
+}
+
+const startBucket = repetitions({ always: startMemoryBucket, all: startRealBucket })
+const describeWithBucket = repetitions<typeof describeWithS3>({
+  always: (name, suite) => describe(name, suite),
+  all: describeWithS3,
+})
+
 const withBackup = releases.filter(({ folder }) => existsSync(path.join(folder, 'backup.json')))
+
+/** SEED selects the release that `npm test` checks thoroughly. */
+const sampledRelease = withBackup[Number(process.env.SEED ?? 1) % withBackup.length]
+
+/** These command lines read every file of a backup, and its newest state. */
+const essentialLine = /^backup verify|--snapshot BACKUP$/
 
 describe.each(withBackup)('the backup of $name', ({ folder }) => {
   const recording: BackupRecording = JSON.parse(readFileSync(`${folder}/backup.json`, 'utf8'))
   const unpack = (name: Layout | 'cluster'): Promise<string> =>
     unpackArchive(path.join(folder, `backup-${name}.tar.gz`), { to: path.join(dir, name) })
 
+  /** A backup in one of these layouts gets every recorded command line, and is continued. */
+  const thoroughLayouts = repetitions<Layout[]>({
+    always: folder === sampledRelease?.folder ? ['folder'] : [],
+    all: ['folder', 'bucket'],
+  })
+
   async function expectOutputs(layout: Layout, location: string, env: Env = {}): Promise<void> {
     for (const [line, expected] of Object.entries(recording.outputs[layout])) {
+      if (!thoroughLayouts.includes(layout) && !essentialLine.test(line)) continue
       const output = await tsctl(line.replace('BACKUP', location), env)
       expect(normalizeOutput(output, { location }), line).toBe(withCurrentWording(expected))
     }
@@ -124,13 +162,18 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
     await tsctl(`backup verify ${location} --live`, env)
   }
 
+  async function fillBucket(): Promise<FilledBucket> {
+    const unpacked = await unpack('bucket')
+    const objects = new Map<string, Buffer>()
+    for (const name of await readdir(unpacked)) {
+      objects.set(objectPrefix + name, await readFile(path.join(unpacked, name)))
+    }
+    return startBucket(objects)
+  }
+
   describe('in a folder', () => {
     test('produces the recorded output', async () => {
       await expectOutputs('folder', await unpack('folder'))
-    })
-
-    test('can be continued', { timeout: slowTestMs }, async () => {
-      await expectToContinue(await unpack('folder'))
     })
 
     test('has segment headers that re-encode byte for byte', async () => {
@@ -185,18 +228,22 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
     })
   })
 
-  describeWithS3('in a bucket', () => {
-    test('produces the recorded output and can be continued', { timeout: slowTestMs }, async () => {
-      await using s3 = await startS3Server()
-      const bucket = await createBucket(s3)
-      const objects = await unpack('bucket')
-      for (const name of await readdir(objects)) {
-        await bucket.write(objectPrefix + name, await readFile(path.join(objects, name)))
-      }
-      await expectOutputs('bucket', bucketUrl, s3Env(s3))
-      await expectToContinue(bucketUrl, s3Env(s3))
+  describeWithBucket('in a bucket', () => {
+    test('produces the recorded output', { timeout: slowTestMs }, async () => {
+      await using bucket = await fillBucket()
+      await expectOutputs('bucket', bucketUrl, bucket.env)
     })
   })
+
+  for (const layout of thoroughLayouts) {
+    const describeLayout = layout === 'bucket' ? describeWithBucket : describe
+    describeLayout(`in a ${layout}, after its writer was killed`, () => {
+      test('can be continued', { timeout: slowTestMs }, async () => {
+        await using bucket = layout === 'bucket' ? await fillBucket() : undefined
+        await expectToContinue(bucket ? bucketUrl : await unpack('folder'), bucket?.env)
+      })
+    })
+  }
 
   test('undo data restores changed, created and deleted keys after a compaction', async () => {
     await using server = await startEmbedded({ dataDir: await unpack('cluster') })

@@ -1,14 +1,14 @@
 // These tests check that data stored by released versions opens in full and produces the recorded
 // output. They cover the data directories of a stopped and of a killed member, a snapshot and, if
 // the release had them, exports, contexts and watch state files.
-import { execFile } from 'node:child_process'
-import { copyFile, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises'
+import { copyFile, mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { tsctl } from '../conformance/tools.js'
+import { TokenClient } from '../server/token-client.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { unpackArchive } from './archive.js'
 import { type Release, releases } from './releases.js'
 
 let dir = ''
@@ -17,12 +17,8 @@ beforeAll(async () => {
 })
 afterAll(() => rm(dir, { recursive: true, force: true }))
 
-async function unpack({ name, folder }: Release, which: 'stopped' | 'killed'): Promise<string> {
-  const to = path.join(dir, name, which)
-  await mkdir(to, { recursive: true })
-  await promisify(execFile)('tar', ['-xzf', path.join(folder, `${which}.tar.gz`), '-C', to])
-  return to
-}
+const unpack = ({ name, folder }: Release, which: 'stopped' | 'killed'): Promise<string> =>
+  unpackArchive(path.join(folder, `${which}.tar.gz`), { to: path.join(dir, name, which) })
 
 /** Every start triggers an election, so the Raft term is the only number that differs. */
 const withoutTerm = (text: string): string => text.replace(/"raft_term":\d+/g, '"raft_term":0')
@@ -45,7 +41,10 @@ describe.each(releases)('data of $name', (release) => {
 
   test('a killed member retains all acknowledged writes and its users', async () => {
     await using server = await startEmbedded({ dataDir: await unpack(release, 'killed') })
-    const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_USER: 'root:secret' }
+    // The recorded password hash has the default cost, so the commands share one login.
+    await using client = new TokenClient(server.port)
+    const token = await client.logIn('root', 'secret')
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_AUTH_JWT_TOKEN: token }
     for (const [line, expected] of Object.entries(answers.killed)) {
       const actual = (await outputOf(release, line, env)).replaceAll(server.endpoint, 'ENDPOINT')
       const recordedOutput = expected.replace(/127\.0\.0\.1:\d+/g, 'ENDPOINT')

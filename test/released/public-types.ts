@@ -33,7 +33,9 @@ const typeOnlyClasses = ['Cache', 'Transaction']
 export function currentTypeGraph(): TypeGraph {
   const api = new API({ cwd: root })
   try {
-    const snapshot = api.updateSnapshot({ openProjects: [path.join(root, 'tsconfig.json')] })
+    // The project of the whole checkout would also load every test and its libraries.
+    const config = path.join(import.meta.dirname, 'entry-points.tsconfig.json')
+    const snapshot = api.updateSnapshot({ openProjects: [config] })
     const [project] = snapshot.getProjects()
     const file = project?.program.getSourceFile(path.join(import.meta.dirname, 'entry-points.ts'))
     const module = file && project?.checker.getSymbolAtLocation(file)

@@ -29,9 +29,8 @@ describe.each(releases)('compatibility with $name', ({ surface: then }) => {
     (name, released) => {
       const current = currentVersion.commands[name]
       if (current === undefined) throw new Error(`the command ${name} is gone`)
-      expect(current.flags.map(normalizeFlag)).toEqual(
-        expect.arrayContaining(released.flags.map(normalizeFlag)),
-      )
+      const currentFlags = new Set(current.flags.map(normalizeFlag))
+      expect(released.flags.filter((flag) => !currentFlags.has(normalizeFlag(flag)))).toEqual([])
       // A command may accept more arguments than before, but must not accept fewer or require more.
       expect(current.arguments.length).toBeGreaterThanOrEqual(released.arguments.length)
       const countRequired = (all: readonly string[]): number =>
