@@ -1,5 +1,4 @@
-// Tests the diagnosis table, and the failure scenarios that take little time, as a user experiences
-// them. diagnosis.scheduled.test.ts runs every scenario.
+// Tests the diagnosis table, and where a command prints the explanation of a failure.
 import { describe, expect, test } from 'vitest'
 import { metricSteps } from '../../../src/cli/commands/doctor/metrics.js'
 import { quoteForLocalShell } from '../../../src/cli/framework/hints/suggested-command.js'
@@ -10,24 +9,10 @@ import {
   type Symptom,
 } from '../../../src/connection/diagnosis/diagnosis.js'
 import { type RunOptions, run } from '../../cli/framework/run.js'
-import { ignoreStalls } from '../../support/stalls.js'
 import { scenarios } from './all-scenarios.js'
 import { explanationPattern } from './explanation-patterns.js'
-import { describeScenarios } from './scenario-checks.js'
-
-ignoreStalls()
 
 const signs = Object.keys(diagnosisTable) as Symptom[]
-
-/** One scenario for each pair of an explanation and a finding. */
-const distinctScenarios = scenarios
-  .filter(({ isScheduled }) => !isScheduled)
-  .filter(
-    (it, _, all) => it === all.find(({ get, doctor }) => get === it.get && doctor === it.doctor),
-  )
-
-// A command that succeeds after the remedy shows that its problem is gone.
-describeScenarios(distinctScenarios, { repeatsDoctor: ({ get }) => get === undefined })
 
 test('a terminal shows the cause as the error, while scripts and etcdctl mode keep the etcdctl error line', async () => {
   const flags = ['--endpoints=127.0.0.1:1', '--command-timeout=1ms']

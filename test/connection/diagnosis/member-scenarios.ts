@@ -82,6 +82,7 @@ const startingOthers =
 export const memberScenarios: readonly Scenario[] = [
   {
     name: 'the first member of a new cluster',
+    isScheduled: true,
     get: 'neverMet',
     waits: true,
     doctor: 'neverMet',

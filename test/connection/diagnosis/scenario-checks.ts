@@ -63,6 +63,18 @@ export function describeScenarios(
   })
 }
 
+/**
+ * Defines a test for each distinct pair of an explanation and a finding, except the scheduled ones.
+ * If the command failed, its success after the remedy shows that the problem is gone.
+ */
+export function describeQuickScenarios(scenarios: readonly Scenario[]): void {
+  const quick = scenarios.filter(({ isScheduled }) => !isScheduled)
+  const distinct = quick.filter(
+    (it) => it === quick.find(({ get, doctor }) => get === it.get && doctor === it.doctor),
+  )
+  describeScenarios(distinct, { repeatsDoctor: ({ get }) => get === undefined })
+}
+
 const unfilledPlaceholder = /\{\w+\}|undefined/
 
 /**

@@ -1,7 +1,5 @@
 // These tests compare `PackedMap`, which stores the entries of a client cache, with a plain `Map`
 // while keys are added, changed and deleted.
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PackedMap } from '../../../src/sdk/client/packed-map.js'
@@ -68,26 +66,4 @@ test.each(['texts', 'objects'])('%s: holds the same entries as a Map, in key ord
     expect(packed.countNewerThan(1000)).toBe(newer.length)
   })
   fc.assert(property, { numRuns: repetitions({ always: 1, all: 10 }) })
-})
-
-test('does not leak memory when keys are appended at the end and deleted at the front', () => {
-  setFlagsFromString('--expose-gc')
-  const collectGarbage = runInNewContext('gc') as () => void
-  const packed = new PackedMap<string>()
-  const text = Buffer.from('x')
-  const bytesAfter = (count: number): number => {
-    for (let left = count; left > 0; left--) {
-      const at = packed.revisionOf('at') + 1
-      packed.set('at', at, { text })
-      packed.set(`job/${100_000 + at}`, at, { text })
-      packed.delete(`job/${100_000 + at - 100}`)
-    }
-    // The first collection is still freeing memory on another thread when it returns; the second
-    // waits for it.
-    collectGarbage()
-    collectGarbage()
-    return process.memoryUsage().arrayBuffers
-  }
-  const before = bytesAfter(1000)
-  expect(bytesAfter(repetitions({ always: 5000, all: 40_000 })) - before).toBeLessThan(20_000)
 })

@@ -12,27 +12,34 @@ import {
 } from '../../../../../src/cli/ui/model/equivalent-command.js'
 import { listSubdirectories } from '../../../../../src/cli/ui/model/keys/directory-entries.js'
 import type { ChangeIntent, WriteResult } from '../../../../../src/cli/ui/model/protocol.js'
+import type { Connection } from '../../../../../src/connection/connect.js'
+import { openEnd } from '../../../../../src/connection/key-range.js'
 import type { Source } from '../../../../../src/data/keyspace/sources/source.js'
 import { tsctl } from '../../../../conformance/tools.js'
+import { connected } from '../../../../connection/connecting.js'
+import { put } from '../../../../data/backup/random-writes.js'
 import { type EmbeddedServer, startEmbedded } from '../../../../support/embedded.js'
 import { startSyntheticBackup } from '../../../../support/synthetic-backup.js'
 import { startWebUiServer, type WebUiServer } from '../../../../support/web-ui-server.js'
 
 let server: EmbeddedServer
+let connection: Connection
 let page: WebUiServer
 let env: Record<string, string>
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
+  connection = await connected(server.endpoint)
   env = { ETCDCTL_ENDPOINTS: server.endpoint }
   page = await startWebUiServer(['ui', '--write'], env)
 })
 afterAll(async () => {
   await page[Symbol.asyncDispose]()
+  await connection.close()
   await server[Symbol.asyncDispose]()
 })
 beforeEach(async () => {
-  await run('del', '', '--prefix')
+  await connection.kv.deleteRange({ key: openEnd, range_end: openEnd })
 })
 
 async function run(...args: string[]): Promise<string> {
@@ -42,8 +49,10 @@ async function run(...args: string[]): Promise<string> {
 }
 
 async function revision(): Promise<number> {
-  return JSON.parse(await run('get', 'nothing', '-w', 'json')).header.revision
+  return Number((await connection.kv.range({ key: openEnd })).header?.revision)
 }
+
+const write = (key: string, value: string) => connection.kv.txn({ success: [put(key, value)] })
 
 /** Splits a tsctl command line into arguments as a shell does. */
 const splitWithShell = (line: string): string[] =>
@@ -59,9 +68,9 @@ const now = undefined
 
 describe('keys', () => {
   test('lists the keys under a prefix with their values', async () => {
-    await run('put', '/app/mode', 'live')
+    await write('/app/mode', 'live')
     await run('put', '/app/db/host', 'a\n b')
-    await run('put', '/apple', 'other')
+    await write('/apple', 'other')
     const rows = await rowsAt('/app/')
     expect(rows.map(({ key, value }) => [key, value?.text])).toEqual([
       ['/app/db/host', 'a b'],
@@ -83,7 +92,7 @@ describe('keys', () => {
   })
 
   test('lists the entries of a directory in order, and previews their values', async () => {
-    for (const key of ['a/b', 'a/b/1', 'a/b/2', 'a/c', 'ab']) await run('put', key, `of ${key}`)
+    for (const key of ['a/b', 'a/b/1', 'a/b/2', 'a/c', 'ab']) await write(key, `of ${key}`)
     const below = { prefix: 'a/', at: now }
     const [b, directory, c] = [
       { path: 'a/b', isDirectory: false },
@@ -99,14 +108,9 @@ describe('keys', () => {
   })
 
   test('pages by 1000 keys without duplicates', async () => {
-    const puts = Array.from({ length: 1500 }, (_, at) => `put big/${at} ${at}`)
-    for (let from = 0; from < puts.length; from += 100) {
-      const { code } = await tsctl.run(
-        ['txn'],
-        env,
-        `\n${puts.slice(from, from + 100).join('\n')}\n\n\n`,
-      )
-      expect(code).toBe(0)
+    const puts = Array.from({ length: 1500 }, (_, at) => put(`big/${at}`, `${at}`))
+    for (let from = 0; from < puts.length; from += 125) {
+      await connection.kv.txn({ success: puts.slice(from, from + 125) })
     }
     const first = await page.call('rows', { prefix: 'big/', after: undefined, at: now })
     expect([first.rows.length, first.hasMore]).toEqual([1000, true])
@@ -144,7 +148,7 @@ describe('keys', () => {
 
   test('masks a Kubernetes secret until it is explicitly revealed', async () => {
     const key = '/registry/secrets/default/password'
-    await run('put', key, 'hunter2')
+    await write(key, 'hunter2')
     expect((await rowsAt('/registry/'))[0]?.value).toEqual({ text: 'secret', isDescription: true })
     const masked = await page.call('value', { key, at: now })
     expect(JSON.stringify(masked)).not.toContain('hunter2')
@@ -156,12 +160,12 @@ describe('keys', () => {
 
 describe('past revisions', () => {
   test('shows which keys have changed since a revision, and how', async () => {
-    await run('put', '/app/limits', '{"burst":400}')
-    await run('put', '/app/old', 'x')
+    await write('/app/limits', '{"burst":400}')
+    await write('/app/old', 'x')
     const at = String(await revision())
-    await run('put', '/app/limits', '{"burst":1200,"queue":64}')
+    await write('/app/limits', '{"burst":1200,"queue":64}')
     await run('del', '/app/old')
-    await run('put', '/app/new', 'y')
+    await write('/app/new', 'y')
     const rows = await rowsAt('/app/', at)
     expect(
       rows.map(({ key, mark, oldValue, value }) => [key, mark, oldValue?.text, value?.text]),
@@ -202,7 +206,7 @@ describe('a change', () => {
   const value = (key: string) => run('get', key, '--print-value-only')
 
   test('is previewed, written only once, and can be undone', async () => {
-    await run('put', 'mode', 'live')
+    await write('mode', 'live')
     const at = await revision()
     const intent = { what: 'put', key: 'mode', value: 'test', revision: at } as const
     const plan = await createPlan(intent)
@@ -216,10 +220,10 @@ describe('a change', () => {
   })
 
   test('never overwrites a concurrent change by another client', async () => {
-    await run('put', 'mode', 'live')
+    await write('mode', 'live')
     const at = await revision()
     const plan = await createPlan({ what: 'put', key: 'mode', value: 'test', revision: at })
-    await run('put', 'mode', 'theirs')
+    await write('mode', 'theirs')
     const { skippedKeys, writtenCount: count } = await page.call('write', { plan: plan.id })
     expect([count, skippedKeys]).toEqual([0, [{ key: 'mode', reason: 'changed' }]])
     expect(await value('mode')).toBe('theirs\n')
@@ -228,12 +232,12 @@ describe('a change', () => {
   })
 
   test('restores a directory and keeps newer keys', async () => {
-    await run('put', '/app/a', '1')
-    await run('put', '/app/b', '2')
+    await write('/app/a', '1')
+    await write('/app/b', '2')
     const at = String(await revision())
-    await run('put', '/app/a', '9')
+    await write('/app/a', '9')
     await run('del', '/app/b')
-    await run('put', '/app/c', '3')
+    await write('/app/c', '3')
     const done = await written({ what: 'restore', key: undefined, prefix: '/app/', at })
     expect(done).toMatchObject({ writtenCount: 2, deletedCount: 0 })
     expect(await run('get', '/app/', '--prefix')).toBe('/app/a\n1\n/app/b\n2\n/app/c\n3\n')
@@ -242,19 +246,19 @@ describe('a change', () => {
   })
 
   test('deletes only the keys that the plan listed', async () => {
-    await run('put', '/app/a', '1')
+    await write('/app/a', '1')
     const plan = await createPlan({ what: 'deleteLevel', prefix: '/app/' })
-    await run('put', '/app/b', '2')
+    await write('/app/b', '2')
     expect(await page.call('write', { plan: plan.id })).toMatchObject({ deletedCount: 1 })
     expect(await run('get', '', '--prefix')).toBe('/app/b\n2\n')
   })
 
   test('leaves a leased key alone in a restore and in an undo', async () => {
     const [, lease = ''] = /^lease (\w+)/.exec(await run('lease', 'grant', '600')) ?? []
-    await run('put', 'k', 'old')
+    await write('k', 'old')
     const at = await revision()
-    const put = await createPlan({ what: 'put', key: 'k', value: 'new', revision: at })
-    const { id } = await page.call('write', { plan: put.id })
+    const plan = await createPlan({ what: 'put', key: 'k', value: 'new', revision: at })
+    const { id } = await page.call('write', { plan: plan.id })
     await run('put', 'k', 'new', '--lease', lease)
     for (const [intent, note] of [
       [{ what: 'undo', write: id }, 'was changed again'],
@@ -277,7 +281,7 @@ describe('a change', () => {
     await runEquivalentCommand({ what: 'put', key: 'k', value: '-1', revision: at })
     const [kv] = JSON.parse(await run('get', 'k', '-w', 'json')).kvs
     expect(kv).toMatchObject({ value: btoa('-1'), lease: expect.any(Number) })
-    await run('put', 'k', 'permanent')
+    await write('k', 'permanent')
     await runEquivalentCommand({ what: 'restore', key: 'k', prefix: '', at: String(at - 1) })
     expect(await run('get', 'k')).toBe('')
     // This key has other keys below it, and its name looks like a flag.
@@ -317,7 +321,7 @@ test('enforces protected prefixes and read-only contexts as the CLI does', async
   }
   await set('prod', '--protect', '/orders/')
   await set('archive', '--read-only')
-  await run('put', '/orders/1', 'x')
+  await write('/orders/1', 'x')
   {
     await using guarded = await startWebUiServer(['--context', 'prod', 'ui', '--write'], contexts)
     const plan = await guarded.call('plan', { what: 'delete', key: '/orders/1' })
@@ -338,9 +342,9 @@ test('enforces protected prefixes and read-only contexts as the CLI does', async
 
 test('browses a snapshot file like a cluster, at each of its revisions', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'screen-'))
-  await run('put', '/app/mode', 'live')
+  await write('/app/mode', 'live')
   const at = String(await revision())
-  await run('put', '/app/mode', 'test')
+  await write('/app/mode', 'test')
   const file = path.join(dir, 'backup.db')
   await run('snapshot', 'save', file)
   await using backup = await startWebUiServer(['ui', '/app/mode', '--from', file])
@@ -367,12 +371,12 @@ describe('a cluster and its backup', () => {
     contexts = { XDG_CONFIG_HOME: home }
     const folder = path.join(home, 'backup')
     await mkdir(folder)
-    await run('put', '/line/mode', 'old')
+    await write('/line/mode', 'old')
     first = await revision()
     const backup = await startSyntheticBackup(folder, server.endpoint)
     for (const value of ['live', 'test']) await run('put', '/line/mode', value)
     await backup.follow((at) => startTimeMs + (at - first) * minute)
-    await run('put', '/line/mode', 'live')
+    await write('/line/mode', 'live')
     await run('compact', String(first + 2))
     const set = ['context', 'set', 'prod', '--endpoints', server.endpoint, '--backup', folder]
     expect((await tsctl.run(set, contexts)).code).toBe(0)
@@ -463,7 +467,7 @@ describe('a cluster and its backup', () => {
 
 test('reads the old revisions of a cluster only on request, and names the member that it reads', async () => {
   await run('put', '/app/a', 'x'.repeat(1000))
-  await run('put', '/app/a', 'y')
+  await write('/app/a', 'y')
   const past = async () =>
     (await page.call('space', { prefix: '/app/', at: now })).total.pastBytes ?? 'not known'
   expect(await past()).toBe('not known')
@@ -546,7 +550,7 @@ test('a user restricted to one prefix sees only that prefix, and no result conta
 })
 
 test('treats an SVG image, which can contain scripts, as text', async () => {
-  await run('put', '/svg', '<svg xmlns="http://www.w3.org/2000/svg" onload="alert(1)"/>')
+  await write('/svg', '<svg xmlns="http://www.w3.org/2000/svg" onload="alert(1)"/>')
   const svg = await page.call('value', { key: '/svg', at: now })
   expect([svg?.imageUrl, svg?.kind, svg?.isText]).toEqual([undefined, 'text', true])
 })
@@ -566,7 +570,7 @@ test('does not scan all keys of a very large directory for subdirectories', asyn
 
 test('treats keys that differ only in slashes as distinct', async () => {
   const keys = ['/', '//', '//a', '/a', '/a/', '/a//', '/a//b', '/a/b', 'a', 'a/']
-  for (const key of keys) await run('put', key, `of ${key}`)
+  for (const key of keys) await write(key, `of ${key}`)
   expect((await rowsAt('')).map(({ key }) => key)).toEqual(keys)
   expect((await rowsAt('/a/')).map(({ key }) => key)).toEqual(['/a/', '/a//', '/a//b', '/a/b'])
   expect((await page.call('value', { key: '/a/', at: now }))?.stored).toBe('of /a/')
@@ -577,9 +581,9 @@ test('treats keys that differ only in slashes as distinct', async () => {
 test('follows a backup that grows and is pruned while it is open', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'screen-'))
   const since = Date.now() - 3_600_000
-  await run('put', 'followed', '1')
+  await write('followed', '1')
   const firstBackup = await startSyntheticBackup(folder, server.endpoint)
-  await run('put', 'followed', '2')
+  await write('followed', '2')
   const old = String(await revision())
   await firstBackup.follow(() => since)
   await using backup = await startWebUiServer(['ui', '--from', folder])
@@ -591,11 +595,11 @@ test('follows a backup that grows and is pruned while it is open', async () => {
     '2',
     ['1 → 2', '1'],
   ])
-  await run('put', 'followed', '3')
+  await write('followed', '3')
   // Otherwise the next snapshot would also contain the older revisions.
   await run('compact', String(await revision()))
   const next = await startSyntheticBackup(folder, server.endpoint)
-  await run('put', 'followed', '4')
+  await write('followed', '4')
   await next.follow(() => Date.now())
   // A browser reload sends the same request.
   expect((await backup.call('start', {})).revision).toBe(await revision())
