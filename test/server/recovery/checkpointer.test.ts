@@ -276,8 +276,8 @@ test('a shutdown skips a slow checkpoint and relies on the WAL', async () => {
 
 test('compacting recent changes does not rewrite a large database', async () => {
   const fixture = await createFixture()
-  // A database of up to 4 MiB is not large.
-  fixture.put(1200, Buffer.alloc(4000))
+  // The values that no round replaces must exceed the 4 MiB of a small database.
+  fixture.put(1500, Buffer.alloc(4000))
   await fixture.idleOneSecond()
   const before = await fixture.inode()
   for (let round = 0; round < repetitions({ always: 2, all: 5 }); round++) {
