@@ -45,8 +45,11 @@ export class BackupChecker {
   #newest: (ModelPosition & { segment: string | undefined }) | undefined
   /** For each whole snapshot file, the last time at which it did not exist yet. */
   readonly #snapshots = new Map<string, number>()
-  /** The snapshots that were damaged at the last check, before that step's new damage. */
-  #damagedSnapshots: readonly string[] = []
+  /**
+   * The entries of `#snapshots` that were intact at the last check, before that step's new damage.
+   * A prune that has already verified its snapshot cannot notice such damage.
+   */
+  #intactSnapshots = new Map<string, number>()
   #checkedAt = 0
 
   constructor(deps: CheckerDeps) {
@@ -232,19 +235,20 @@ export class BackupChecker {
       this.#snapshots.delete(name)
       if (!isOurs) continue
       this.counts.prunedSnapshots++
-      const hasOldIntact = [...this.#snapshots].some(
-        ([other, otherAbsentAt]) =>
-          other > name && otherAbsentAt < period.from && !this.#damagedSnapshots.includes(other),
+      const hasOldIntact = [...this.#intactSnapshots].some(
+        ([other, otherAbsentAt]) => other > name && otherAbsentAt < period.from,
       )
       assert(hasOldIntact, `${name} was removed, and no intact snapshot takes its place`)
     }
-    const lost = chain.runs.flatMap((run) => run.lostSnapshots)
-    if (isOurs) this.#damagedSnapshots = lost.map(({ snapshot }) => snapshot.file)
     for (const [name, { length }] of contents) {
       const isNew = name.endsWith('.db') && hasDigest(length) && !this.#snapshots.has(name)
       // A suspended agent finishes its upload late, so the age of that snapshot is not known.
       if (isNew)
         this.#snapshots.set(name, hadTwoAgents ? Number.NEGATIVE_INFINITY : this.#checkedAt)
     }
+    if (!isOurs) return
+    this.#intactSnapshots = new Map(this.#snapshots)
+    for (const { snapshot } of chain.runs.flatMap((run) => run.lostSnapshots))
+      this.#intactSnapshots.delete(snapshot.file)
   }
 }
