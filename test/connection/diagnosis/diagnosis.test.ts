@@ -75,7 +75,7 @@ describe('the diagnosis table', () => {
     // The others are tested in test/cli/commands/doctor/, as are the variants for a full database.
     // The problems of a backup are tested in backup-health.test.ts and context-backup.test.ts.
     // scripts/check/health.ts creates the faults of single members on real etcd clusters.
-    // Those that follow a restore are tested in incomplete-restore.test.ts.
+    // Those that follow a restore are tested in incomplete-restore*.test.ts.
     // Those that depend on how credentials are given are tested in hints/login-causes.test.ts.
     // Those that come from metrics are tested in doctor/metrics.test.ts.
     const otherSteps: readonly string[] = ['backup', 'consistency', ...metricSteps]

@@ -23,8 +23,8 @@ interface Finding {
 const doctorWithLongTimeout = ['doctor', '-w', 'json', '--timeout=5s']
 
 /**
- * Defines a test for each scenario. `repeatsDoctor` selects those in which `doctor` runs again after
- * the remedy, and must no longer report the problem.
+ * Defines a test for each scenario. `repeatsDoctor` selects those in which `doctor` runs again
+ * after the remedy, and must no longer report the problem.
  */
 export function describeScenarios(
   scenarios: readonly Scenario[],
@@ -35,7 +35,7 @@ export function describeScenarios(
 
     for (const scenario of scenarios) {
       const { name, args = ['get', 'k'], get, needsEtcd, isUnprivileged = false } = scenario
-      // The scenarios run sequentially, because in parallel they made each other's servers look slow.
+      // In parallel, the scenarios would make each other's servers look slow.
       test(name, async ({ skip }) => {
         skip(Boolean(needsEtcd) && skipsEtcd, etcdSkipReason)
         await using resources = new ScenarioResources()
