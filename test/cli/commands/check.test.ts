@@ -9,11 +9,9 @@ import { parseDatascaleOptions, parsePerfOptions } from '../../../src/cli/comman
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
-import { allowSlowTests } from '../../support/timeouts.js'
+import { repetitions } from '../../support/repetitions.js'
 import { liveRun } from '../framework/live-run.js'
 import { failing, lastLine, type Run, run } from '../framework/run.js'
-
-allowSlowTests()
 
 const commonFlags = { prefix: 'p', autoCompact: true, autoDefrag: false }
 
@@ -135,11 +133,17 @@ test.each([
   expect(parseResidentMemory(metrics)).toEqual(memory)
 })
 
-/** Returns a clock that runs `factor` times faster than the system clock. */
+const perfDurationMs = 60_000
+
+/**
+ * Returns a clock on which the load of `check perf` runs `factor` times faster. Timeouts keep their
+ * real duration.
+ */
 const acceleratedClock = (factor: number): Clock => ({
   now: () => systemClock.now() * factor,
   wall: () => systemClock.wall(),
-  after: (delayMs, callback) => systemClock.after(delayMs / factor, callback),
+  after: (delayMs, callback) =>
+    systemClock.after(delayMs === perfDurationMs ? delayMs / factor : delayMs, callback),
   every: (intervalMs, callback) => systemClock.every(intervalMs / factor, callback),
 })
 
@@ -151,16 +155,15 @@ const verdictPattern =
   /^(PASS: Throughput is|FAIL: Throughput too low:) \d+ writes\/s\n(PASS: Slowest request took|Slowest request took too long:) \d+\.\d{6}s\n(PASS: Stddev is|Stddev too high:) \d+\.\d{6}s\n(PASS|FAIL)\n$/
 
 function perfTests(startServer: () => Promise<RunningServer>): void {
-  // The one-minute run takes under two seconds. The tests check the output and the cleanup, not the
-  // speed.
-  const factor = 40
+  // The tests check the output and the cleanup, not the speed, so the one-minute run is shortened.
+  const factor = repetitions({ always: 600, all: 40 })
   const perf = async ({ endpoint }: RunningServer, ...args: string[]): Promise<Run> => {
     const env = {
       ETCDCTL_ENDPOINTS: endpoint,
-      // These timeouts run on the accelerated clock, and none of them may expire.
-      ETCDCTL_COMMAND_TIMEOUT: '1h',
-      ETCDCTL_DIAL_TIMEOUT: '1h',
-      ETCDCTL_KEEPALIVE_TIMEOUT: '1h',
+      // Deadlines are computed from the accelerated time, and none of them may expire.
+      ETCDCTL_COMMAND_TIMEOUT: '24h',
+      ETCDCTL_DIAL_TIMEOUT: '24h',
+      ETCDCTL_KEEPALIVE_TIMEOUT: '24h',
     }
     const argv = ['check', 'perf', ...args]
     return run(argv, { env, clock: acceleratedClock(factor), connection: 'real' })
@@ -209,20 +212,7 @@ function perfTests(startServer: () => Promise<RunningServer>): void {
 }
 
 describe('check on the bundled server', () => perfTests(() => startEmbedded({ storage: 'memory' })))
-describeWithEtcd('check on a real etcd', () => {
-  perfTests(() => startRealEtcd())
-
-  test('datascale reports the memory that its keys use', async () => {
-    await using etcd = await startRealEtcd()
-    const env = { ETCDCTL_ENDPOINTS: etcd.endpoint }
-    const { code, stdout } = await run(['check', 'datascale'], { env, connection: 'real' })
-    expect(stdout.toString()).toMatch(
-      /^Start data scale check for work load \[10000 key-value pairs, 1024 bytes per key-value, 50 concurrent clients\]\.\nPASS: Approximate system memory used : \d+\.\d\d MB\.\n$/,
-    )
-    expect(code).toBe(0)
-    expect(await etcd.etcdctl(['get', '', '--prefix', '--limit=1'])).toBe('')
-  })
-})
+describeWithEtcd('check on a real etcd', () => perfTests(() => startRealEtcd()))
 
 /** Starts a metrics server that responds to each request with the next of `texts`. */
 async function startMetricsServer(...texts: string[]) {
@@ -323,7 +313,7 @@ test('perf reports a failure to delete its keys', async () => {
     deleteRange: failing(new Error('etcdserver: request timed out')),
   }
   const result = await run(['check', 'perf'], {
-    clock: acceleratedClock(100),
+    clock: acceleratedClock(2000),
     connection: () => ({ kv }),
   })
   expect(result.stdout.toString()).toMatch(

@@ -9,9 +9,8 @@ import { expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { programArgv } from '../../../support/program.js'
-import { repetitions } from '../../../support/repetitions.js'
 
-const killCount = repetitions({ always: 6, all: 20 })
+const killCount = 20
 const writeCount = 500 * killCount
 const [program = '', ...programArgs] = programArgv()
 
