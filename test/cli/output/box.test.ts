@@ -5,6 +5,7 @@ import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { drawStreaming, drawTable, drawWithLibrary } from '../../../src/cli/output/box.js'
 import { loadPaint, noPaint } from '../../../src/cli/output/colors.js'
+import { repetitions } from '../../support/repetitions.js'
 
 const titles = ['KEY', 'HEALTH', 'ERROR']
 const unit = fc.constantFrom(...'ab |宽é\n', 'true', 'e\u0301', 'น้ำ', '👨\u200d👩\u200d👧', '🫠')
@@ -27,7 +28,8 @@ test.each([
     const property = fc.property(box, (one) => {
       expect([...drawStreaming(one, look)].join('')).toBe(drawWithLibrary(one, look))
     })
-    fc.assert(property, { examples: [[{ titles, rows: [], isLeftAligned: [true, false, false] }]] })
+    const empty = { titles, rows: [], isLeftAligned: [true, false, false] }
+    fc.assert(property, { examples: [[empty]], numRuns: repetitions({ always: 20, all: 100 }) })
   },
 )
 

@@ -86,7 +86,7 @@ describe.each(variants)('format $name (hex $hex, valuesOnly $valuesOnly)', (vari
         Buffer.concat(await printRaw(bytes, variant)).equals(await printDecoded(bytes, variant)),
       ).toBe(true)
     })
-    await fc.assert(property, { numRuns: repetitions({ always: 75, all: 300 }) })
+    await fc.assert(property, { numRuns: repetitions({ always: 20, all: 300 }) })
   })
 
   test('prints a range that is split across messages the same as a single message', async () => {
@@ -109,11 +109,14 @@ describe.each(variants)('format $name (hex $hex, valuesOnly $valuesOnly)', (vari
       const whole = await printDecoded(encode(message), variant)
       expect(Buffer.concat(printed).toString('hex')).toBe(whole.toString('hex'))
     })
-    await fc.assert(property, { numRuns: repetitions({ always: 25, all: 100 }) })
+    await fc.assert(property, { numRuns: repetitions({ always: 10, all: 100 }) })
   })
 
   test('splits a response larger than one chunk between key-values without losing data', async () => {
-    const sizes = [0, 1, 127, 128, 300_000, 5, 262_144, 262_143, 1_000_000, 0, 7, 90_000, 90_001]
+    const sizes = repetitions({
+      always: [0, 1, 127, 128, 262_144, 5, 262_143, 0, 7],
+      all: [0, 1, 127, 128, 300_000, 5, 262_144, 262_143, 1_000_000, 0, 7, 90_000, 90_001],
+    })
     const kvs = sizes.map((size, index) => ({
       key: Buffer.from(`k${index}`),
       create_revision: '2',
@@ -160,7 +163,7 @@ test.each(variants.filter(({ name }) => name !== 'protobuf'))(
         Buffer.concat(await printRaw(bytes, variant)).equals(await printDecoded(bytes, variant)),
       ).toBe(true)
     })
-    await fc.assert(property, { numRuns: repetitions({ always: 75, all: 300 }) })
+    await fc.assert(property, { numRuns: repetitions({ always: 20, all: 300 }) })
   },
 )
 
@@ -203,7 +206,7 @@ test('prints or rejects random bytes without hanging', async () => {
       }
     }
   })
-  await fc.assert(property, { numRuns: repetitions({ always: 125, all: 500 }) })
+  await fc.assert(property, { numRuns: repetitions({ always: 40, all: 500 }) })
 })
 
 test.each(['table', 'csv', 'jsonl'])('%s prints the rows of all messages', async (name) => {

@@ -106,7 +106,10 @@ test('fields and protobuf do not support row lists', async () => {
 })
 
 test('table rejects output that is too large', async () => {
-  const many = Array.from({ length: 20_000 }, () => row('a'.repeat(7000)))
+  // Every line is as wide as the widest one.
+  const many = Array.from({ length: 20_000 }, (_, index) =>
+    row(index === 0 ? 'a'.repeat(7000) : 'a'),
+  )
   await expect(printRows(many, 'table')).rejects.toThrow(
     /^too large for a table after \d+ rows: use --write-out=jsonl/,
   )

@@ -139,6 +139,6 @@ test('a table fits the terminal, and announces every value that it hides or shor
     },
   )
   // Shrinking a table takes minutes.
-  await fc.assert(property, { numRuns: repetitions({ always: 120, all: 400 }), endOnFailure: true })
+  await fc.assert(property, { numRuns: repetitions({ always: 80, all: 400 }), endOnFailure: true })
   expect([...outcomes].sort()).toEqual(['hidden', 'records', 'shortened', 'unused'])
 })

@@ -4,6 +4,8 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import type { Value } from '../../../src/cli/output/value.js'
+import { anyCharacter } from '../../data/documents/generated-text.js'
+import { repetitions } from '../../support/repetitions.js'
 import { bytes, formatAsRows } from './rows.js'
 
 async function readBack(values: readonly Value[]): Promise<unknown[][]> {
@@ -26,7 +28,7 @@ test('strings that look like other types remain strings', async () => {
 test('values of any shape round-trip', async () => {
   const text = fc.oneof(
     fc.constantFrom(...ambiguousStrings),
-    fc.string({ unit: 'binary', maxLength: 8 }),
+    fc.string({ unit: anyCharacter, maxLength: 8 }),
   )
   const leaf = fc.oneof(text, fc.integer(), fc.boolean(), fc.constant(null))
   const { value } = fc.letrec<{ value: Value }>((tie) => ({
@@ -41,7 +43,7 @@ test('values of any shape round-trip', async () => {
     const expected = values.map((a) => ({ a }))
     expect(await readBack(values)).toEqual([expected, expected])
   })
-  await fc.assert(property, { numRuns: 60 })
+  await fc.assert(property, { numRuns: repetitions({ always: 30, all: 60 }) })
 })
 
 test('writes multi-line text as a readable block scalar', async () => {

@@ -1,5 +1,21 @@
 // This module has generators of text for the tests that compare a parser with another one.
 import fc from 'fast-check'
+import { repetitions } from '../../support/repetitions.js'
+
+const surrogates = { first: 0xd800, count: 0x800 }
+
+/**
+ * Generates any code point except a surrogate. As the `unit` of `fc.string()`, it replaces
+ * 'binary', for which fast-check builds a table of a million entries.
+ */
+export const anyCharacter: fc.Arbitrary<string> = fc.nat(0x10ffff - surrogates.count).map(
+  (index) => String.fromCodePoint(index < surrogates.first ? index : index + surrogates.count),
+  (text) => {
+    if (typeof text !== 'string' || [...text].length !== 1) throw new Error('not one character')
+    const code = text.codePointAt(0) ?? 0
+    return code < surrogates.first ? code : code - surrogates.count
+  },
+)
 
 /** Generates up to `maxLength` tokens in a row. */
 export const joined = (token: fc.Arbitrary<string>, maxLength: number): fc.Arbitrary<string> =>
@@ -20,4 +36,5 @@ export const slightlyBroken = (
     })
 
 /** The number of generated files. `CASES=100000 npx vitest run FILE` tries more. */
-export const caseCount = (usual: number): number => Number(process.env.CASES ?? usual)
+export const caseCount = (counts: { always: number; all: number }): number =>
+  Number(process.env.CASES ?? repetitions(counts))

@@ -40,7 +40,7 @@ test('valid files give the values of JSON.parse', async () => {
     expect(problems).toEqual([])
     expectValuesOf(json, values)
   })
-  await fc.assert(property, { numRuns: caseCount(100) })
+  await fc.assert(property, { numRuns: caseCount({ always: 40, all: 100 }) })
 })
 
 test('broken files give the values of JSON.parse, a warning or a refusal', async () => {
@@ -51,7 +51,7 @@ test('broken files give the values of JSON.parse, a warning or a refusal', async
     const withoutTrailingCommas = json.replace(/("(?:[^"\\]|\\.)*")|,(?=\s*[}\]])/gs, '$1')
     expectValuesOf(withoutTrailingCommas, values)
   })
-  await fc.assert(property, { numRuns: caseCount(300) })
+  await fc.assert(property, { numRuns: caseCount({ always: 80, all: 300 }) })
 })
 
 test.each([

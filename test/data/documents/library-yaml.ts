@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import fc from 'fast-check'
 import { dump, load } from 'js-yaml'
 import { parse, stringify } from 'yaml'
-import { joined } from './generated-text.js'
+import { anyCharacter, joined } from './generated-text.js'
 
 interface Mapping {
   [name: string]: string | Mapping
@@ -19,7 +19,7 @@ const words = [
 const word = fc.oneof(
   { weight: 6, arbitrary: fc.constantFrom(...words.slice(0, 9)) },
   { weight: 3, arbitrary: fc.constantFrom(...words) },
-  { weight: 1, arbitrary: fc.string({ unit: 'binary', maxLength: 3 }) },
+  { weight: 1, arbitrary: fc.string({ unit: anyCharacter, maxLength: 3 }) },
 )
 const spacedWord = fc.tuple(word, fc.constantFrom(' ', ' ', ' ', '')).map((it) => it.join(''))
 const text = (wordsMax: number): fc.Arbitrary<string> =>

@@ -7,6 +7,7 @@ import { expect, test } from 'vitest'
 import { isJsonObject, parseExactJson } from '../../../src/data/kubernetes/json.js'
 import { toManifest } from '../../../src/data/kubernetes/manifest/manifest.js'
 import { decodeKubernetesObject, isKubernetesObject } from '../../../src/data/kubernetes/object.js'
+import { repetitions } from '../../support/repetitions.js'
 
 interface Recorded {
   key: string
@@ -131,6 +132,6 @@ test('corrupt bytes produce an object or a RangeError, and never hang', () => {
         expect(error).toBeInstanceOf(RangeError)
       }
     }),
-    { numRuns: 500, seed: 1 },
+    { numRuns: repetitions({ always: 150, all: 500 }), seed: 1 },
   )
 })

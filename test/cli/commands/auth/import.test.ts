@@ -7,13 +7,12 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { prefixRange } from '../../../../src/connection/key-range.js'
 import { type Connection, connect } from '../../../../src/sdk/client/client.js'
+import { anyCharacter } from '../../../data/documents/generated-text.js'
 import { copyLiveDataDir, startEmbedded } from '../../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
-import { allowSlowTests } from '../../../support/timeouts.js'
 import { type RunOptions, run } from '../../framework/run.js'
-
-allowSlowTests()
 
 const secrets = { ROOT: 's3cret-root', SHOP: 's3cret-shop' }
 const rootUser = { name: 'root', password: secrets.ROOT }
@@ -55,7 +54,19 @@ async function runAuth(endpoint: string, args: readonly string[], options: RunOp
   return `${code}\n${shown}`
 }
 
-function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string }>): void {
+const stride = repetitions({ always: 7, all: 1 })
+
+/** Returns the numbers from `first` in steps of `stride`, and the last two up to `last`. */
+const sweep = ({ first, last }: { first: number; last: number }): number[] =>
+  Array.from({ length: last - first + 1 }, (_, index) => first + index).filter(
+    (number) => (number - first) % stride === 0 || number >= last - 1,
+  )
+
+/** `includesClientCases` adds the tests of plans, contexts and killed runs. */
+function declareTests(
+  start: () => Promise<AsyncDisposable & { endpoint: string }>,
+  { includesClientCases }: { includesClientCases: boolean },
+): void {
   let server: Awaited<ReturnType<typeof start>>
   let admin: Connection
   const auth = (args: string[], options?: RunOptions) => runAuth(server.endpoint, args, options)
@@ -112,25 +123,10 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
     expect(await auth(['export'], asShop)).toMatch(/^1.*permission denied/s)
   })
 
-  test('a read-only context can plan, but not apply', async () => {
-    const home = await mkdtemp(path.join(tmpdir(), 'auth-context-'))
-    try {
-      const env = { XDG_CONFIG_HOME: home }
-      await run(['context', 'set', 'ro', '--endpoints', server.endpoint, '--read-only'], { env })
-      const inContext = async (...flags: string[]) => {
-        const args = ['--context', 'ro', 'auth', 'import', '-', ...flags]
-        return (await run(args, { env, stdin: 'roles: { a: }', connection: 'real' })).shown
-      }
-      expect(await inContext('--dry-run')).toBe('+ role a\n')
-      expect(await inContext()).toContain('is read-only: nothing was written')
-    } finally {
-      await rm(home, { recursive: true })
-    }
-  })
-
-  test('a changed file is planned, confirmed and applied', async () => {
-    await importText(firstFile)
-    const changes = `+ role audit
+  if (includesClientCases) {
+    test('a changed file is planned, confirmed and applied', async () => {
+      await importText(firstFile)
+      const changes = `+ role audit
 + role shop: write from a to c
 ~ user shop: + role audit
 ~ user shop: - role old
@@ -138,48 +134,70 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
 ~ role shop: read /shop/ (was readwrite)
 - role shop: read /shared/
 `
-    expect(await importText(secondFile, '--dry-run', '--exit-code')).toBe(
-      `7\n${changes}1 user is not in the file, but is kept (--prune removes it)\n` +
-        `1 role is not in the file, but is kept (--prune removes it)\n`,
-    )
-    expect(await importText(secondFile, '--prune')).toMatch(/^7.*delete 1 user and delete 1 role/s)
-    expect(await importText(secondFile, '--prune', '--yes')).toBe(
-      `0\n${changes}- user old\n- role old\n`,
-    )
-    expect(await importText(secondFile, '--prune', '--dry-run', '--exit-code')).toBe('0\n')
-    expect(await importText('enabled: false')).toMatch(/^7.*would disable authentication/s)
-    expect(await importText('enabled: false', '--yes')).toMatch(/^0.*authentication: disabled/s)
-  })
+      expect(await importText(secondFile, '--dry-run', '--exit-code')).toBe(
+        `7\n${changes}1 user is not in the file, but is kept (--prune removes it)\n` +
+          `1 role is not in the file, but is kept (--prune removes it)\n`,
+      )
+      expect(await importText(secondFile, '--prune')).toMatch(
+        /^7.*delete 1 user and delete 1 role/s,
+      )
+      expect(await importText(secondFile, '--prune', '--yes')).toBe(
+        `0\n${changes}- user old\n- role old\n`,
+      )
+      expect(await importText(secondFile, '--prune', '--dry-run', '--exit-code')).toBe('0\n')
+      expect(await importText('enabled: false')).toMatch(/^7.*would disable authentication/s)
+      expect(await importText('enabled: false', '--yes')).toMatch(/^0.*authentication: disabled/s)
+    })
 
-  test.each([
-    ['the first run', undefined, firstFile, 14],
-    ['a later run', firstFile, secondFile, 11],
-  ])('%s, killed after any write, is completed by the next', async (_what, before, text, count) => {
-    for (let writesMax = 1; writesMax <= count + 1; writesMax++) {
-      await clear()
-      if (before !== undefined) await importText(before)
-      const { output } = await importWithCut(text, writesMax)
-      expect(output).toMatch(writesMax > count ? /^0/ : /^1.*run the command again.*killed/s)
-      // Each command logs in as root on a new connection.
-      expect(await importText(text, '--prune', '--yes')).toMatch(/^0/)
-      expect(await importText(text, '--prune', '--dry-run', '--exit-code')).toBe('0\n')
-    }
-  })
+    test('a read-only context can plan, but not apply', async () => {
+      const home = await mkdtemp(path.join(tmpdir(), 'auth-context-'))
+      try {
+        const env = { XDG_CONFIG_HOME: home }
+        await run(['context', 'set', 'ro', '--endpoints', server.endpoint, '--read-only'], { env })
+        const inContext = async (...flags: string[]) => {
+          const args = ['--context', 'ro', 'auth', 'import', '-', ...flags]
+          return (await run(args, { env, stdin: 'roles: { a: }', connection: 'real' })).shown
+        }
+        expect(await inContext('--dry-run')).toBe('+ role a\n')
+        expect(await inContext()).toContain('is read-only: nothing was written')
+      } finally {
+        await rm(home, { recursive: true })
+      }
+    })
 
-  test.each([
-    ['another password', { password: 'forgotten' }],
-    ['no password', { options: { no_password: true } }],
-  ])('a root that existed with %s can log in, also after a killed run', async (_what, login) => {
-    const text =
-      'enabled: true\nroles: {}\nusers: { root: { roles: [root], passwordFrom: { env: ROOT } } }'
-    for (let writesMax = 2; writesMax <= 6; writesMax++) {
-      await clear()
-      await admin.auth.userAdd({ name: 'root', ...login })
-      expect((await importWithCut(text, writesMax)).output).toContain('killed')
-      expect(await importText(text)).toMatch(/^0/)
-      expect(await importText(text, '--dry-run', '--exit-code')).toBe('0\n')
-    }
-  })
+    test.each([
+      ['the first run', undefined, firstFile, 14],
+      ['a later run', firstFile, secondFile, 11],
+    ])(
+      '%s, killed after any write, is completed by the next',
+      async (_what, before, text, count) => {
+        for (const writesMax of sweep({ first: 1, last: count + 1 })) {
+          await clear()
+          if (before !== undefined) await importText(before)
+          const { output } = await importWithCut(text, writesMax)
+          expect(output).toMatch(writesMax > count ? /^0/ : /^1.*run the command again.*killed/s)
+          // Each command logs in as root on a new connection.
+          expect(await importText(text, '--prune', '--yes')).toMatch(/^0/)
+          expect(await importText(text, '--prune', '--dry-run', '--exit-code')).toBe('0\n')
+        }
+      },
+    )
+
+    test.each([
+      ['another password', { password: 'forgotten' }],
+      ['no password', { options: { no_password: true } }],
+    ])('a root that existed with %s can log in, also after a killed run', async (_what, login) => {
+      const text =
+        'enabled: true\nroles: {}\nusers: { root: { roles: [root], passwordFrom: { env: ROOT } } }'
+      for (const writesMax of sweep({ first: 2, last: 6 })) {
+        await clear()
+        await admin.auth.userAdd({ name: 'root', ...login })
+        expect((await importWithCut(text, writesMax)).output).toContain('killed')
+        expect(await importText(text)).toMatch(/^0/)
+        expect(await importText(text, '--dry-run', '--exit-code')).toBe('0\n')
+      }
+    })
+  }
 
   test('--reset-passwords sets the passwords that differ, and reports one that cannot work', async () => {
     await importText(firstFile)
@@ -229,7 +247,7 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
   test('generated users and grants survive export, import and export', async () => {
     const name = fc.oneof(
       fc.constantFrom('root', 'null', '1.10', '7', '<<', '__proto__', 'a: b', ' #', 'x\ny', 'yes'),
-      fc.string({ minLength: 1, maxLength: 5, unit: 'binary' }),
+      fc.string({ minLength: 1, maxLength: 5, unit: anyCharacter }),
     )
     const key = fc
       .array(fc.constantFrom(0, 0x0a, 0x2f, 0x30, 0x61, 0xff), { minLength: 1, maxLength: 2 })
@@ -269,12 +287,19 @@ function declareTests(start: () => Promise<AsyncDisposable & { endpoint: string 
       expect(await importText(JSON.stringify(document))).toMatch(/^0/)
       expect(await auth(['export'])).toBe(exported)
     })
-    await fc.assert(property, { numRuns: Number(process.env.RUNS ?? 5) })
+    await fc.assert(property, {
+      numRuns: Number(process.env.RUNS ?? repetitions({ always: 2, all: 5 })),
+    })
   })
 }
 
-describe('on the bundled server', () => declareTests(() => startEmbedded({ storage: 'memory' })))
-describeWithEtcd('on etcd', () => declareTests(() => startRealEtcd()))
+describe('on the bundled server', () =>
+  declareTests(() => startEmbedded({ storage: 'memory' }), { includesClientCases: true }))
+describeWithEtcd('on etcd', () =>
+  declareTests(() => startRealEtcd(), {
+    includesClientCases: repetitions({ always: false, all: true }),
+  }),
+)
 
 describe('with files', () => {
   let dir = ''

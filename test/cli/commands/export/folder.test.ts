@@ -11,6 +11,7 @@ import { CommandError } from '../../../../src/cli/framework/errors.js'
 import { type Files, systemFiles } from '../../../../src/platform/files.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import { run } from '../../framework/run.js'
 
@@ -69,7 +70,7 @@ test('arbitrary keys and values survive export and import byte for byte', async 
         expect(await tsctl('import', folder)).toBe('0 | nothing to change')
       },
     ),
-    { numRuns: 25, seed: 14 },
+    { numRuns: repetitions({ always: 4, all: 25 }), seed: 14 },
   )
 })
 

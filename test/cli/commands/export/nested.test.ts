@@ -7,7 +7,7 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { displayText } from '../../../../src/cli/output/display-text.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { caseCount } from '../../../data/documents/generated-text.js'
+import { anyCharacter, caseCount } from '../../../data/documents/generated-text.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { run } from '../../framework/run.js'
 
@@ -102,7 +102,7 @@ const awkwardText = fc.oneof(
     unit: fc.constantFrom(...'ab  \n\n\t\r\0:/#&*!|>-?\'"\\{}[],%\u00a0\ufeff\u2028😀'),
   }),
   fc.string({ unit: fc.constantFrom(...'ab \n\t#'), maxLength: 8 }),
-  fc.string({ unit: 'binary', maxLength: 3 }),
+  fc.string({ unit: anyCharacter, maxLength: 3 }),
 )
 const bytes = fc.uint8Array({ maxLength: 4 }).map((array) => Buffer.from(array))
 const textBytes = awkwardText.map((text) => Buffer.from(text))
@@ -155,7 +155,7 @@ test('import finds no drift in the export of any keys, or the export refuses and
       expect(imported, exported.stdout).toEqual(noDrift)
     },
   )
-  await fc.assert(property, { numRuns: caseCount(25) })
+  await fc.assert(property, { numRuns: caseCount({ always: 8, all: 25 }) })
 })
 
 test.each([

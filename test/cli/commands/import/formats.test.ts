@@ -1,5 +1,6 @@
 // Tests how `import` and `diff` choose the format of a file, and which keys they refuse to prune.
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import fc from 'fast-check'
@@ -8,6 +9,7 @@ import { Etcd } from '../../../../src/sdk/client/client.js'
 import { caseCount } from '../../../data/documents/generated-text.js'
 import { libraryFiles } from '../../../data/documents/library-yaml.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import { run } from '../../framework/run.js'
 
@@ -28,10 +30,10 @@ beforeEach(() => etcd.deletePrefix(''))
 
 const tsctl = liveTsctl(() => server)
 
-async function write(name: string, content: string): Promise<string> {
+function write(name: string, content: string): string {
   const file = path.join(dir, name)
-  await mkdir(path.dirname(file), { recursive: true })
-  await writeFile(file, content)
+  mkdirSync(path.dirname(file), { recursive: true })
+  writeFileSync(file, content)
   return file
 }
 
@@ -80,7 +82,7 @@ describe('the format', () => {
     ['a.json', '{"header":{},"b":1}', [], 'b=1'],
     ['a.yaml', 'a: 1\ns: []', ['--lists=index'], 'a=1'],
   ])('of %s with %j and %j gives %s', async (name, content, flags, keys) => {
-    expect(await tsctl('import', await write(name, content), ...flags)).toMatch(/^0 .* deleted$/)
+    expect(await tsctl('import', write(name, content), ...flags)).toMatch(/^0 .* deleted$/)
     expect(await allKeys()).toBe(keys)
   })
 
@@ -97,7 +99,7 @@ describe('the format', () => {
     ['a.yaml', 'A=1', [], 'A=1', 'reading the file in the env format instead'],
     ['a.jsonl', '{"a":1}', [], 'a=1', 'reading the file in the json format instead'],
   ])('of %s with %j and %j gives %s and a warning', async (name, content, flags, keys, warning) => {
-    expect(await tsctl('import', await write(name, content), ...flags)).toContain(warning)
+    expect(await tsctl('import', write(name, content), ...flags)).toContain(warning)
     expect(await allKeys()).toBe(keys)
   })
 
@@ -105,7 +107,7 @@ describe('the format', () => {
     ['yaml', 'A=1', 'expected an object'],
     ['jsonl', '{"a":1}', 'line 1: the key is missing'],
   ])('%s, if it is chosen, rules out %j', async (format, content, cause) => {
-    expect(await tsctl('import', await write('a', content), '--format', format)).toContain(cause)
+    expect(await tsctl('import', write('a', content), '--format', format)).toContain(cause)
   })
 
   test.each<[string, string, string]>([
@@ -115,12 +117,12 @@ describe('the format', () => {
     ['a.yaml', '<html><title>Error: 502</title></html>', 'the input is HTML'],
     ['a.json', `{${header},"deleted":1}`, 'only the output of `get -w json`'],
   ])('of %s rules out %j', async (name, content, cause) => {
-    expect(await tsctl('import', await write(name, content))).toContain(cause)
+    expect(await tsctl('import', write(name, content))).toContain(cause)
     expect(await allKeys()).toBe('')
   })
 })
 
-test.each([
+const likelyMistakes = [
   ['a.json', '{"v": "C:\\apps"}', 'invalid escape sequence'],
   ['a.json', 'v: 1', 'invalid JSON'],
   ['a.json', 'v=1', 'invalid JSON'],
@@ -138,16 +140,32 @@ test.each([
   ['a.env', '# a\n\ufeffb=1', 'line 2: the line starts with a byte-order mark'],
   ['a.yaml', '# c\rb: 2\nc: 1\n', 'line 1: a comment has a CR without LF'],
   ['a.env', '# c\rb=2\nc=1\n', 'line 1: a comment has a CR without LF'],
-])(
-  'the likely mistake in %s, %j, is an error for --prune and diff, unless --force is given',
+] as const
+
+const forceRefusal = expect.stringMatching(/^1 \| Error: .*--force/)
+
+test.each(likelyMistakes)(
+  'the likely mistake in %s, %j, is a warning, and an error for --prune',
   async (name, content, cause) => {
-    const file = await write(name, content)
-    const refusal = expect.stringMatching(/^1 \| Error: .*--force/)
-    expect(await tsctl('import', file, ...prune('/app'))).toEqual(refusal)
-    expect(await tsctl('diff', '/app', '--to', file)).toEqual(refusal)
+    const file = write(name, content)
+    expect(await tsctl('import', file, ...prune('/app'))).toEqual(forceRefusal)
     const output = await tsctl('import', file)
     expect(output).toMatch(/^0 \| 1 written, 0 deleted \| Warning: /)
     expect(output).toContain(cause)
+  },
+)
+
+test.each(
+  repetitions({
+    always: [...new Map(likelyMistakes.map((row) => [row[0], row])).values()],
+    all: [...likelyMistakes],
+  }),
+)(
+  'the likely mistake in %s, %j, is an error for diff, and --force accepts it',
+  async (name, content) => {
+    const file = write(name, content)
+    expect(await tsctl('diff', '/app', '--to', file)).toEqual(forceRefusal)
+    const output = await tsctl('import', file)
     expect(await tsctl('import', file, ...prune('/app'), '--force')).toBe(output)
     const drift = await tsctl('diff', '--to-prefix=/app', '/app', '--to', file, '--force')
     expect(drift).toMatch(/^0 \| Warning: /)
@@ -160,7 +178,7 @@ test('--prefix is answered with the flag that import has', async () => {
 
 test('--lists index writes numbered keys, prunes removed items, and agrees with diff', async () => {
   await putAll('/app/servers', '/app/servers/2/url')
-  const file = await write('a.txt', 'servers:\n- url: a\n- [1.10, null]\n')
+  const file = write('a.txt', 'servers:\n- url: a\n- [1.10, null]\n')
   const flags = ['--lists', 'index', '--format', 'yaml']
   expect(await tsctl('import', file, ...flags, ...prune('/app'))).toBe('0 | 3 written, 2 deleted')
   expect(await allKeys()).toBe('/app/servers/0/url=a /app/servers/1/0=1.10 /app/servers/1/1=null')
@@ -174,7 +192,7 @@ test.each([
   ['shop/mode: live', '/shop'],
   ['/shop/mode: live', 'shop'],
 ])('the whole keys of %j are a likely mistake below %s', async (content, prefix) => {
-  const file = await write('a.yaml', content)
+  const file = write('a.yaml', content)
   const cause = 'line \\d: the name ".+" already starts with the prefix'
   expect(await tsctl('import', file, ...prune(prefix))).toMatch(RegExp(`^1 .*${cause}`))
   expect(await tsctl('diff', prefix, '--to', file)).toMatch(RegExp(`^1 .*${cause}`))
@@ -185,7 +203,7 @@ test.each(['shop: {name: x}', 'shop: 1\nshop/name: x', '/shopping/name: x'])(
   '%j has no whole keys below /shop',
   async (content) => {
     await putAll('/shop/stale')
-    const file = await write('a.yaml', content)
+    const file = write('a.yaml', content)
     expect(await tsctl('import', file, ...prune('/shop'))).toMatch(/^0 .* 1 deleted$/)
   },
 )
@@ -197,7 +215,7 @@ test.each([
 ])('--prune replaces %s with a misreading of %j only with --force', async (...row) => {
   const [key, content, result, cause] = row
   await putAll(key)
-  const args = ['import', await write('a.yaml', content), ...prune('/shop')]
+  const args = ['import', write('a.yaml', content), ...prune('/shop')]
   expect(await tsctl(...args)).toMatch(RegExp(`^1 .*replace ${key} with .*${cause}.*--force`))
   expect(await allKeys()).toBe(`${key}=old`)
   expect(await tsctl(...args, '--force')).toMatch(/^0 \| 1 written, 1 deleted \| Warning: /)
@@ -212,14 +230,14 @@ test('whatever a YAML library writes is imported unchanged, also with --prune', 
     await etcd.deletePrefix('')
     if (isPruned) await putAll('/app/stale/key')
     const flags = isPruned ? prune('/app') : ['--to-prefix', '/app']
-    const output = await tsctl('import', await write('a.yaml', file.text), ...flags)
+    const output = await tsctl('import', write('a.yaml', file.text), ...flags)
     expect(output).toMatch(/^0 \| \d+ written, \d deleted$/)
     const values: Record<string, string> = {}
     for await (const { key, valueBytes } of etcd.list(''))
       values[key.slice('/app/'.length)] = `${valueBytes}`
     expect(values).toEqual(file.values)
   })
-  await fc.assert(property, { numRuns: caseCount(60), endOnFailure: true })
+  await fc.assert(property, { numRuns: caseCount({ always: 10, all: 60 }), endOnFailure: true })
 })
 
 describe('a prefix of only separators', () => {
@@ -229,7 +247,7 @@ describe('a prefix of only separators', () => {
     [exported, '/'],
   ])('is not pruned by %j at %s before one of its keys exists', async (content, prefix) => {
     await putAll(`${prefix}billing/mode`)
-    const file = await write('a', content)
+    const file = write('a', content)
     const refusal = /^1 \| Error: .*is a shell variable unset/
     expect(await tsctl('import', file, ...prune(prefix), '--dry-run')).toMatch(refusal)
     expect(await tsctl('import', file, ...prune(prefix))).toMatch(refusal)
@@ -239,7 +257,7 @@ describe('a prefix of only separators', () => {
 
   test('is accepted if the plan deletes nothing', async () => {
     await putAll('other')
-    const file = await write('a.yaml', 'mode: live')
+    const file = write('a.yaml', 'mode: live')
     expect(await tsctl('import', file, ...prune('/'))).toBe('0 | 1 written, 0 deleted')
   })
 })
@@ -251,7 +269,7 @@ test.each([
   'a key with the value %s is neither written nor pruned, and is no drift',
   async (value, lists) => {
     await putAll('/app/web/tls', '/app/web/tls/stale')
-    const file = await write('a.yaml', `web:\n  port: 1\n  tls: ${value}\n  new: ${value}`)
+    const file = write('a.yaml', `web:\n  port: 1\n  tls: ${value}\n  new: ${value}`)
     const summary = await tsctl('import', file, '--lists', lists, ...prune('/app'))
     expect(summary).toBe('0 | 1 written, 1 deleted')
     expect(await allKeys()).toBe('/app/web/port=1 /app/web/tls=old')
@@ -272,14 +290,14 @@ test.each(['plain', 'export'])(
     await putAll('/app/mode')
     const folder = path.join(dir, kind)
     if (kind === 'export') await tsctl('export', '/app', '--to-dir', folder)
-    await write(`${kind}/mode`, 'old')
+    write(`${kind}/mode`, 'old')
     await mkdir(path.join(folder, 'a/shared'), { recursive: true })
     await putAll('/app/a/shared/host')
     const args = ['import', folder, '--files']
     expect(await tsctl(...args, ...prune('/app'))).toMatch(/^1 .*shared is an empty folder/)
-    await write(`${kind}/a/shared/.git`, 'gitdir: ..')
+    write(`${kind}/a/shared/.git`, 'gitdir: ..')
     expect(await tsctl(...args, '--to-prefix', '/app')).toMatch(/^0 .*shared is an empty folder/)
-    await write(`${kind}/a/shared/.gitkeep`, '')
+    write(`${kind}/a/shared/.gitkeep`, '')
     expect(await tsctl(...args, ...prune('/app'))).toBe('0 | 0 written, 1 deleted')
   },
 )
@@ -287,7 +305,7 @@ test.each(['plain', 'export'])(
 describe('a prefix that ends with the separator', () => {
   test('does not prune other subdirectories before a key of the file exists', async () => {
     await putAll('/prod/shop/mode', '/prod/billing/mode')
-    const file = await write('a.yaml', 'mode: live')
+    const file = write('a.yaml', 'mode: live')
     const refusal = /^1 \| Error: .*delete \/prod\/billing\/mode.*is a shell variable unset/
     expect(await tsctl('import', file, ...prune('/prod/'))).toMatch(refusal)
     expect(await tsctl('import', file, ...prune('/prod/'), '--force', '--dry-run')).toMatch(
@@ -302,7 +320,7 @@ describe('a prefix that ends with the separator', () => {
     ['/shop/db/old', 'db: {new: 1}'],
   ])('lets its only key %s be renamed', async (key, content) => {
     await putAll(key)
-    const file = await write('a.yaml', content)
+    const file = write('a.yaml', content)
     expect(await tsctl('import', file, ...prune('/shop/'))).toBe('0 | 1 written, 1 deleted')
   })
 })
@@ -318,7 +336,7 @@ test.each([
   ['message: closed\nstatus: 503', false],
   ['error: red\nwarning: yellow', false],
 ])('whether --prune takes %j for an error message is %s', async (content, isError) => {
-  const file = await write('a', content)
+  const file = write('a', content)
   for (const lists of ['json', 'index']) {
     const output = await tsctl('import', file, '--lists', lists, ...prune('/app'))
     expect(output).toMatch(isError ? /^1 .*only an error message/ : /^0 /)
@@ -327,7 +345,7 @@ test.each([
 
 test('--prune keeps the keys of ignored files, and diff agrees', async () => {
   await putAll('/f/.htpasswd', '/f/.well-known/s', '/f/.stale')
-  for (const name of ['.htpasswd', '.well-known/s', 'a']) await write(`dots/${name}`, 'new')
+  for (const name of ['.htpasswd', '.well-known/s', 'a']) write(`dots/${name}`, 'new')
   const folder = path.join(dir, 'dots')
   const keys = '/f/.htpasswd, /f/.well-known/s'
   expect(await tsctl('import', folder, '--files', ...prune('/f'))).toBe(
@@ -341,14 +359,14 @@ test('--prune keeps the keys of ignored files, and diff agrees', async () => {
 })
 
 test('a file name in decomposed form gets a warning', async () => {
-  const folder = path.dirname(await write('nfd/e\u0301', '1'))
+  const folder = path.dirname(write('nfd/e\u0301', '1'))
   expect(await tsctl('import', folder, '--files')).toMatch(/^0 .*decomposed Unicode/)
   expect(await allKeys()).toBe('\u00e9=1')
 })
 
 test('a Git LFS pointer is a likely mistake', async () => {
   const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'0'.repeat(64)}\nsize 1\n`
-  const file = await write('lfs/a.properties', pointer)
+  const file = write('lfs/a.properties', pointer)
   for (const input of [[file], [path.dirname(file), '--files']]) {
     expect(await tsctl('import', ...input, ...prune('/app'))).toMatch(/^1 .*Git LFS pointer/)
     expect(await tsctl('import', ...input)).toMatch(/^0 .*Git LFS pointer/)
@@ -356,7 +374,7 @@ test('a Git LFS pointer is a likely mistake', async () => {
 })
 
 test('--separator with JSON Lines and a prefix is a likely mistake', async () => {
-  const file = await write('a.jsonl', '{"key":"a","value":"1"}')
+  const file = write('a.jsonl', '{"key":"a","value":"1"}')
   const args = ['import', file, '--separator', '.']
   expect(await tsctl(...args, ...prune('app'))).toMatch(/^1 .*--separator does not apply/)
   expect(await tsctl(...args, '--to-prefix', 'app')).toMatch(/^0 .*--separator does not apply/)
@@ -371,7 +389,7 @@ test.each([[[]], [['--prune']]])('a lease on a key of the file is named with %j'
   const [, lease = ''] = /lease (\w+)/.exec(await tsctl('lease', 'grant', '600')) ?? []
   await tsctl('put', '/app/a', '1', '--lease', lease)
   const importValue = async (value: number, ...more: string[]) =>
-    tsctl('import', await write('a.yaml', `a: ${value}`), '--to-prefix', '/app', ...flags, ...more)
+    tsctl('import', write('a.yaml', `a: ${value}`), '--to-prefix', '/app', ...flags, ...more)
   expect(await importValue(1)).toMatch(
     /^0 \| nothing to change \| .*keep their leases.*: \/app\/a$/,
   )
@@ -390,7 +408,7 @@ test.each([
   ],
   ['a.json', '{"users": {}, "roles": {a: []}}', 'invalid JSON'],
 ])('auth import treats %s with %j as a likely mistake', async (name, content, cause) => {
-  const args = ['auth', 'import', await write(name, content), '--dry-run']
+  const args = ['auth', 'import', write(name, content), '--dry-run']
   expect(await tsctl(...args, '--prune')).toMatch(RegExp(`^1 \\| Error: .*${cause}`))
   expect(await tsctl(...args, '--prune', '--force')).not.toContain('--force')
   expect(await tsctl(...args)).toMatch(RegExp(`^0 .*Warning: .*${cause}`, 's'))

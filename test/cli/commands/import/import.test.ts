@@ -6,6 +6,7 @@ import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { anyCharacter } from '../../../data/documents/generated-text.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { repetitions } from '../../../support/repetitions.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
@@ -52,7 +53,7 @@ async function allKeys(prefix = ''): Promise<string[]> {
 test('arbitrary keys and values survive export and import byte for byte', async () => {
   const data = fc.uint8Array({ minLength: 1, maxLength: 20 })
   const text = fc
-    .string({ minLength: 1, maxLength: 20, unit: 'binary' })
+    .string({ minLength: 1, maxLength: 20, unit: anyCharacter })
     .map((one) => Buffer.from(one))
   const entry = fc.tuple(fc.oneof(data, text), fc.oneof(fc.uint8Array({ maxLength: 20 }), text))
   await fc.assert(

@@ -14,6 +14,7 @@ import {
 import type { SourceSpec } from '../../../../src/data/keyspace/sources/source-spec.js'
 import { systemClock as clock } from '../../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { type BackedUpCluster, startBackedUpCluster } from './backed-up-cluster.js'
 
 let cluster: BackedUpCluster
@@ -126,7 +127,7 @@ test('joins the backup and the cluster, and finds keys that disappeared in a gap
 
 test('a small window gives the same keys in several passes', async () => {
   const spec = { kind: 'path', path: cluster.folder } as const
-  const { rows } = await search({ spec, windowBytesMax: 3000 })
+  const { rows } = await search({ spec, windowBytesMax: repetitions({ always: 9000, all: 3000 }) })
   expect(rows).toEqual(expected({ after: 1, to: backupEnd }))
   expect(rows.length).toBeGreaterThan(200)
 })

@@ -16,6 +16,7 @@ import {
   openExportFromBuffer,
 } from '../../../../src/data/keyspace/export/open-export.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
+import { repetitions } from '../../../support/repetitions.js'
 
 const count = 4000
 const keyOf = (at: number): string => `k/${String(at).padStart(5, '0')}`
@@ -77,7 +78,7 @@ describe.each(Object.keys(texts))('%s', (kind) => {
         const one = rows.filter((row) => row.key === start)
         expect(found).toEqual((size === 0 ? one : expected).map(({ key, value }) => [key, value]))
       }),
-      { numRuns: 15, seed: 14 },
+      { numRuns: repetitions({ always: 4, all: 15 }), seed: 14 },
     )
     await source.close()
   })
@@ -129,7 +130,7 @@ test('counts the keys of many ranges in one pass', async () => {
       expect(await counting.countKeys(ranges)).toEqual(counts)
       expect(passCount).toBe(1)
     }),
-    { numRuns: 15, seed: 14 },
+    { numRuns: repetitions({ always: 4, all: 15 }), seed: 14 },
   )
   expect(await counting.countKeys([{ key: openEnd, range_end: openEnd }])).toEqual([count])
 })

@@ -8,6 +8,8 @@ import {
   isIgnoredName,
   keyToFileNames,
 } from '../../../../src/data/keyspace/export/file-names.js'
+import { repetitions } from '../../../support/repetitions.js'
+import { anyCharacter } from '../../documents/generated-text.js'
 
 const separator = Buffer.from('/')
 const level = { keyPrefix: Buffer.from('app/'), separator }
@@ -42,7 +44,7 @@ test('the key that equals the directory prefix has a reserved file name', () => 
 })
 
 const part = fc.oneof(
-  fc.string({ maxLength: 8, unit: 'binary' }).map((text) => Buffer.from(text)),
+  fc.string({ maxLength: 8, unit: anyCharacter }).map((text) => Buffer.from(text)),
   fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes)),
   fc.constantFrom('', '.', '~', 'con', 'COM1.x', '%', '%41', '%more', 'A', 'a'.repeat(700)),
 )
@@ -68,7 +70,7 @@ test('every key round-trips, even on a file system that decomposes Unicode (NFD)
         expect(Buffer.byteLength(name)).toBeLessThanOrEqual(143)
       }
     }),
-    { seed: 14, numRuns: 500 },
+    { seed: 14, numRuns: repetitions({ always: 150, all: 500 }) },
   )
 })
 

@@ -9,24 +9,19 @@ import {
 import { createKeyValue } from '../../../../src/data/keyspace/key-values.js'
 import { createClusterSource } from '../../../../src/data/keyspace/sources/cluster-source.js'
 import { systemClock } from '../../../../src/platform/clock.js'
-import type { Change } from '../../../../src/protocol/etcd/key-value-view.js'
 import { createManualClock } from '../../../support/manual-clock.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { open } from '../sample-history.js'
 
 const range = { key: Buffer.from('hot'), range_end: Buffer.alloc(0) }
-
-const change = (revision: number, valueBytes: number): Change => ({
-  revision,
-  isDeletion: false,
-  pair: createKeyValue({ key: range.key, value: Buffer.alloc(valueBytes), lease: 0n }),
-})
 
 /**
  * Returns a fake server that sends 1000 changes at a time and pauses for `pauseMs` between batches.
  */
 function slowServer(revisions: readonly number[], { valueBytes = 10, pauseMs = 100 } = {}) {
   const clock = createManualClock()
+  const pair = createKeyValue({ key: range.key, value: Buffer.alloc(valueBytes), lease: 0n })
   const open = new Set<number>()
   const watchStarts: number[] = []
   let mostOpen = 0
@@ -38,7 +33,7 @@ function slowServer(revisions: readonly number[], { valueBytes = 10, pauseMs = 1
       const inSpan = revisions.filter((one) => one >= from && one <= to)
       for (let at = 0; at < inSpan.length; at += 1000) {
         if (at > 0) clock.advance(pauseMs)
-        yield inSpan.slice(at, at + 1000).map((revision) => change(revision, valueBytes))
+        yield inSpan.slice(at, at + 1000).map((revision) => ({ revision, isDeletion: false, pair }))
       }
     } finally {
       open.delete(from)
@@ -78,7 +73,7 @@ describe('with a server that pauses between batches', () => {
         expect(await readRevisions(server, revisions)).toEqual(revisions)
         expect(server.open.size).toBe(0)
       }),
-      { numRuns: 30, seed: 13 },
+      { numRuns: repetitions({ always: 8, all: 30 }), seed: 13 },
     )
   })
 
@@ -127,13 +122,14 @@ test('a server that does not pause is read with one watch', async () => {
 })
 
 describeWithEtcd('a real etcd', () => {
-  test('returns every change of a key that was changed 6,000 times', async () => {
+  test('returns every change of a key that was changed thousands of times', async () => {
+    const changeCount = repetitions({ always: 3100, all: 6000 })
     await using etcd = await startRealEtcd()
     const connection = await open(etcd.endpoint)
     onTestFinished(() => connection.close())
     let count = 0
     const write = async (): Promise<void> => {
-      while (count < 6000)
+      while (count < changeCount)
         await connection.kv.put({ key: range.key, value: Buffer.from(`${count++}`) })
     }
     await Promise.all(Array.from({ length: 100 }, write))

@@ -10,6 +10,7 @@ import { systemClock as clock } from '../../../../src/platform/clock.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { run } from '../../../cli/framework/run.js'
 import { startEmbedded } from '../../../support/embedded.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { countingConnection } from '../counting-connection.js'
 import { open } from '../sample-history.js'
 
@@ -54,7 +55,7 @@ test('an undo does not read more because of unrelated writes between its revisio
   for (const keys of keyGroups) {
     revisions.push(await write(keys, 'new'))
     // In total, these are more changes than are watched for a single range of revisions.
-    await Promise.all(Array.from({ length: 100 }, () => write(['other'], '')))
+    await Promise.all(Array.from({ length: 82 }, () => write(['other'], '')))
   }
   const { connection, keysRead, callCount } = countingConnection(await open(server.endpoint))
   const args = ['rollback', 'app/', '--changes', revisions.join()]
@@ -130,7 +131,7 @@ test('a comparison with an older revision reads only the keys that changed', asy
         expect(actual).toEqual(expected)
       },
     ),
-    { seed: 7, numRuns: 25 },
+    { seed: 7, numRuns: repetitions({ always: 8, all: 25 }) },
   )
   expect(keysRead()).toBeLessThan(1000)
   await real.close()

@@ -101,7 +101,7 @@ test('random keys give the same names and counts as splitting each key', async (
         expect(usage.total.keyCount).toBe(all.length)
       },
     ),
-    { numRuns: repetitions({ always: 50, all: 200 }) },
+    { numRuns: repetitions({ always: 15, all: 200 }) },
   )
 })
 
@@ -149,7 +149,7 @@ test('querying many ranges at once finds the same names as reading all keys', as
         expect(await listNames(listedKeys(unique))).toEqual([...expected])
       },
     ),
-    { numRuns: repetitions({ always: 50, all: 200 }) },
+    { numRuns: repetitions({ always: 15, all: 200 }) },
   )
 })
 

@@ -93,7 +93,7 @@ const value = fc.constantFrom('', '1', '2', '\xff\n')
 const write = fc.record({ key, value: fc.option(value, { nil: undefined, freq: 3 }) })
 const writes = fc.array(write, { minLength: 1, maxLength: 12 })
 const prefix = fc.constantFrom('', 'app', 'app/b')
-const settings = { seed: 14, numRuns: repetitions({ always: 10, all: 25 }) }
+const settings = { seed: 14, numRuns: repetitions({ always: 5, all: 25 }) }
 
 test('rollback --prune restores a prefix, and a second run has nothing to change', async () => {
   await fc.assert(
@@ -170,7 +170,7 @@ test('rollback --changes with several ranges equals the union of the individual 
       expect((await plan(chosenPrefix, spans.join())).sort()).toEqual(expected.sort())
       changeCount += expected.length
     }),
-    { ...settings, numRuns: repetitions({ always: 15, all: 40 }) },
+    { ...settings, numRuns: repetitions({ always: 4, all: 40 }) },
   )
   expect(changeCount).toBeGreaterThan(0)
 })

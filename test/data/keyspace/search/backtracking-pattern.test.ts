@@ -6,6 +6,7 @@ import { compileBacktrackingPattern } from '../../../../src/data/keyspace/search
 import { compileRegex } from '../../../../src/data/keyspace/search/pattern.js'
 import { parseRegex } from '../../../../src/data/keyspace/search/regex-syntax.js'
 import { SourceError } from '../../../../src/data/keyspace/sources/source.js'
+import { repetitions } from '../../../support/repetitions.js'
 
 const compile = (expression: RegExp, reserveSteps?: number) =>
   compileBacktrackingPattern(expression, parseRegex(expression), reserveSteps)
@@ -40,7 +41,7 @@ test('any expression matches the same texts as the JavaScript engine', () => {
         texts.map((one) => expression.test(one)),
       )
     }),
-    { numRuns: 500 },
+    { numRuns: repetitions({ always: 100, all: 500 }) },
   )
 })
 

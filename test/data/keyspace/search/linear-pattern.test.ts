@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { compileLinearPattern } from '../../../../src/data/keyspace/search/linear-pattern.js'
 import { compileGlob, compileRegex } from '../../../../src/data/keyspace/search/pattern.js'
+import { repetitions } from '../../../support/repetitions.js'
 
 const atoms = [
   'a',
@@ -45,7 +46,7 @@ test('any expression matches the same texts as the JavaScript engine', () => {
         texts.map((one) => expression.test(one)),
       )
     }),
-    { numRuns: 1000 },
+    { numRuns: repetitions({ always: 250, all: 1000 }) },
   )
 })
 

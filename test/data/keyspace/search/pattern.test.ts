@@ -1,6 +1,7 @@
 // Tests the globs and regular expressions that users type on the command line.
 import { expect, test } from 'vitest'
 import { compileGlob, compileRegex } from '../../../../src/data/keyspace/search/pattern.js'
+import { repetitions } from '../../../support/repetitions.js'
 
 test.each([
   ['*.json', 'a.json', 'ajson'],
@@ -38,7 +39,8 @@ test('rejects an invalid pattern', () => {
 })
 
 test.each(['a?', '(a|a)', '(\\w?)'])('many copies of %s do not backtrack', (part) => {
-  const source = `${part.repeat(60)}${'a'.repeat(60)}b`
-  expect(compileRegex(source).test('a'.repeat(120))).toBe(false)
-  expect(compileRegex(`(?=a)${source}`).test('a'.repeat(120))).toBe(false)
+  const count = repetitions({ always: 40, all: 60 })
+  const source = `${part.repeat(count)}${'a'.repeat(count)}b`
+  expect(compileRegex(source).test('a'.repeat(2 * count))).toBe(false)
+  expect(compileRegex(`(?=a)${source}`).test('a'.repeat(2 * count))).toBe(false)
 })

@@ -1,4 +1,5 @@
 // Tests which texts are passed to the JavaScript engine, and the time limit that applies there.
+import { isDeepStrictEqual } from 'node:util'
 import { expect, test } from 'vitest'
 import { compileRegex } from '../../../../src/data/keyspace/search/pattern.js'
 import {
@@ -44,7 +45,8 @@ test.each([/(\w|\d)+ \1/, /(?<=(a|.){2})\1|1/u, /(😀|A|\n)(?!a|1)(a|1a|)/iu, /
     let texts = ['']
     for (let length = 1; length <= 4; length++) {
       texts = texts.flatMap((text) => [...'a1 |\n😀'].map((character) => text + character))
-      for (const text of texts) expect(atomic.exec(text)).toEqual(expression.exec(text))
+      const differs = (text: string) => !isDeepStrictEqual(atomic.exec(text), expression.exec(text))
+      expect(texts.filter(differs)).toEqual([])
     }
   },
 )

@@ -7,6 +7,7 @@ import { compileGlob, compileRegex } from '../../../../src/data/keyspace/search/
 import { createMatcher, type Search } from '../../../../src/data/keyspace/search/search-filter.js'
 import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import { RangeResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { repetitions } from '../../../support/repetitions.js'
 
 interface KeyAndValue {
   key: Buffer
@@ -71,7 +72,7 @@ test.each(searches)('a search for %s finds exactly the matching keys', (_what, s
       )
       expect(runSearch(all, search)).toEqual(expected)
     }),
-    { numRuns: 200 },
+    { numRuns: repetitions({ always: 50, all: 200 }) },
   )
 })
 

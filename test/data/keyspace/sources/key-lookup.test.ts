@@ -10,7 +10,10 @@ import {
   RangeResponse,
 } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { listedKeys } from '../listed-keys.js'
+
+const numRuns = repetitions({ always: 25, all: 100 })
 
 interface CallStats {
   calls: number
@@ -73,6 +76,7 @@ test('fetches any keys from any store, in the requested order', async () => {
       const expected = lookups.map((one) => (store.has(one) ? `${one} ${Number(one)}` : undefined))
       expect(await pickAll(picker, lookups)).toEqual(expected)
     }),
+    { numRuns },
   )
 })
 
@@ -90,10 +94,14 @@ test.each([
 test('large values are fetched a few at a time, even after many small ones', async () => {
   const names = numberedKeys(1000)
   const large = Buffer.alloc(1_400_000)
-  const store = new Map(names.map((name, at) => [name, at < 960 ? Buffer.alloc(1) : large]))
+  // Together, the large values exceed the limit of one response.
+  const largeCount = repetitions({ always: 13, all: 40 })
+  const store = new Map(
+    names.map((name, at) => [name, at < names.length - largeCount ? Buffer.alloc(1) : large]),
+  )
   const stats: CallStats = { calls: 0, largestResponseBytes: 0 }
   const found = await pickAll(pickerFor(store, stats), names)
-  expect(found.filter((one) => one?.endsWith(' 1400000'))).toHaveLength(40)
+  expect(found.filter((one) => one?.endsWith(' 1400000'))).toHaveLength(largeCount)
   expect(stats.largestResponseBytes).toBeLessThan(17_000_000)
 })
 
@@ -131,6 +139,7 @@ test('fetches any keys from a file, in the requested order', async () => {
       const expected = lookups.map((one) => (existing.includes(one) ? one : undefined))
       expect((await readFromFile(existing, lookups)).found).toEqual(expected)
     }),
+    { numRuns },
   )
 })
 

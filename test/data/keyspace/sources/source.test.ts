@@ -23,6 +23,7 @@ import { run } from '../../../cli/framework/run.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { noBucket } from '../../../support/fake-bucket.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { startTestAgent } from '../../backup/test-agent.js'
 import {
   type KeyChange,
@@ -192,7 +193,7 @@ function suite(kind: string, fixture: () => Fixture, { hasHistory }: Traits = fu
         const [one] = await opened.source.get([range.key])
         expect(one && toKeyState(one)).toEqual(all.find(({ key }) => key === from))
       }),
-      { numRuns: 25 },
+      { numRuns: repetitions({ always: 5, all: 25 }) },
     )
   })
 
