@@ -7,6 +7,7 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { open, writeSampleHistory } from '../../data/keyspace/sample-history.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 import { lastLine, run } from '../framework/run.js'
 
 /**
@@ -92,8 +93,15 @@ async function stdoutOf(args: readonly string[], env: Env): Promise<string> {
  * Runs every scenario against one source. The callback returns the environment and the value of
  * --from.
  */
-function scenarioTests(from: () => { env: Env; from?: string }): void {
-  test.each(scenarios)(
+/** Returns the scenarios for a further source. The three values of `third` cover all of them. */
+const thirdOfScenarios = (third: number): typeof scenarios =>
+  repetitions<typeof scenarios>({
+    always: scenarios.filter((_, index) => index % 3 === third),
+    all: scenarios,
+  })
+
+function scenarioTests(selected: typeof scenarios, from: () => { env: Env; from?: string }): void {
+  test.each(selected)(
     '%j prints the expected output',
     async ([command = '', ...more], expected) => {
       const { env, from: source } = from()
@@ -127,10 +135,11 @@ afterAll(async () => {
 })
 
 describe('the bundled server', () => {
-  describe('at the current revision', () => scenarioTests(() => ({ env: env(server.endpoint) })))
+  describe('at the current revision', () =>
+    scenarioTests(scenarios, () => ({ env: env(server.endpoint) })))
   describe('addressed by URL, at an older revision', () => {
     beforeAll(() => makeLaterChanges(connection))
-    scenarioTests(() => ({
+    scenarioTests(thirdOfScenarios(0), () => ({
       env: env('127.0.0.1:1'),
       from: `http://${server.endpoint}@${lastRevision}`,
     }))
@@ -171,9 +180,13 @@ describeWithEtcd('a real etcd', () => {
   })
   afterAll(() => etcd?.[Symbol.asyncDispose]())
   describe('at an older revision', () => {
-    scenarioTests(() => ({ env: env(etcd.endpoint), from: String(lastRevision) }))
+    scenarioTests(thirdOfScenarios(1), () => ({
+      env: env(etcd.endpoint),
+      from: String(lastRevision),
+    }))
   })
-  describe('saved to a snapshot file', () => scenarioTests(() => ({ env: {}, from: snapshotFile })))
+  describe('saved to a snapshot file', () =>
+    scenarioTests(thirdOfScenarios(2), () => ({ env: {}, from: snapshotFile })))
 
   test(
     'diff compares a file with the cluster, and a file with itself at another ' + 'time',

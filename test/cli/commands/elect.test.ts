@@ -5,6 +5,7 @@ import { parseElectOptions } from '../../../src/cli/commands/elect.js'
 import { etcdctl } from '../../conformance/tools.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 import { liveRun } from '../framework/live-run.js'
 import { failing, lastLine, run } from '../framework/run.js'
 import { queueKeys, waitForQueueLength } from './queue-keys.js'
@@ -169,8 +170,8 @@ function electionTests(startServer: () => Promise<RunningServer>): void {
       expect([await ours.code, await listener.code]).toEqual([0, 0])
     })
 
-    test('only one of twenty candidates leads at a time', async () => {
-      const candidates = Array.from({ length: 20 }, (_, index) => {
+    test('only one of several candidates leads at a time', async () => {
+      const candidates = Array.from({ length: repetitions({ always: 4, all: 20 }) }, (_, index) => {
         const args = ['elect', name, `candidate${index}`]
         if (index % 2 === 0) {
           const run = liveRun(args, env)

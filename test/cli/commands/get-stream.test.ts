@@ -6,6 +6,7 @@ import { startFakeServer } from '../../connection/fake-server.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { needsEtcdBefore } from '../../support/etcd-version.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 import { liveRun } from '../framework/live-run.js'
 import { lastLine, type Run, run } from '../framework/run.js'
 
@@ -44,7 +45,13 @@ describe('get --stream prints the same output as get', () => {
     ['k', '--prefix', '--sort-by=MODIFY', '--limit=15'],
     ['k', '--prefix', '--hex'],
   ]
-  const cases = formats.flatMap((format) => ranges.map((range) => [format, range] as const))
+  const all = formats.flatMap((format) => ranges.map((range) => [format, range] as const))
+  // Every format prints the first range, and every other range has one format.
+  const always = all.filter(([format, range]) => {
+    const index = ranges.indexOf(range)
+    return index === 0 || format === formats[index % formats.length]
+  })
+  const cases = repetitions({ always, all })
   test.each(cases)('%s: %s', async (format, range) => {
     const whole = await tsctl(['get', ...range, '-w', format])
     const streamed = await tsctl(['get', ...range, '-w', format, '--stream'])

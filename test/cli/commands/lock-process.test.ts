@@ -5,9 +5,9 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
-import { describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { startServer as startBundled } from '../../../src/sdk/test-server/library.js'
 import { etcdctl } from '../../conformance/tools.js'
-import { startEmbedded } from '../../support/embedded.js'
 import { programArgv } from '../../support/program.js'
 import {
   describeWithEtcd,
@@ -15,6 +15,7 @@ import {
   skipsEtcd,
   startRealEtcd,
 } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 import { run } from '../framework/run.js'
 
 const [program = '', ...programArgs] = programArgv()
@@ -40,11 +41,18 @@ function start(args: readonly string[], endpoint: string): StartedProcess {
 
 interface RunningServer extends AsyncDisposable {
   readonly endpoint: string
+  /** A server without this clock expires its leases in real time. */
+  readonly clock?: { advance(duration: string): Promise<void> }
 }
 
 function processTests(startServer: () => Promise<RunningServer>): void {
+  let server: RunningServer
+  beforeAll(async () => {
+    server = await startServer()
+  })
+  afterAll(() => server[Symbol.asyncDispose]())
+
   test.each(['SIGINT', 'SIGTERM'] as const)('forwards %s to the command', async (signal) => {
-    await using server = await startServer()
     const trap = `trap 'exit 9' ${signal.slice(3)}; echo ready; while :; do sleep 0.02; done`
     const { child, firstLine, ended } = start(
       ['lock', 'n', '--', 'sh', '-c', trap],
@@ -61,7 +69,6 @@ function processTests(startServer: () => Promise<RunningServer>): void {
   ])(
     'the command inherits exactly the file descriptors that a shell opened with %s',
     async (redirections, all) => {
-      await using server = await startServer()
       const each = 'for n in 0 1 2 3 4 5 6 7 8 9; do [ -e /dev/fd/$n ] && printf $n >&3; done'
       const script = `"$0" "$@" lock n -- sh -c '${each}' ${redirections} >/dev/null`
       const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH }
@@ -71,7 +78,6 @@ function processTests(startServer: () => Promise<RunningServer>): void {
   )
 
   test('without a command, the first signal releases the lock', async () => {
-    await using server = await startServer()
     const { child, firstLine, ended } = start(['lock', 'n'], server.endpoint)
     expect(await firstLine).toMatch(/^n\/[0-9a-f]+$/)
     child.kill('SIGTERM')
@@ -86,12 +92,12 @@ function processTests(startServer: () => Promise<RunningServer>): void {
     'the lock of a killed holder passes to %s after the TTL',
     async (waiter, { skip }) => {
       skip(waiter === 'etcdctl' && skipsEtcd, etcdSkipReason)
-      await using server = await startServer()
-      const ttlSeconds = 2
+      const ttlSeconds = server.clock === undefined ? 2 : 600
       const holder = start(['lock', 'n', `--ttl=${ttlSeconds}`], server.endpoint)
       await holder.firstLine
       holder.child.kill('SIGKILL')
       await holder.ended
+      await server.clock?.advance(`${ttlSeconds + 1}s`)
       const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
       const args = ['lock', 'n', 'true']
       const next =
@@ -101,6 +107,7 @@ function processTests(startServer: () => Promise<RunningServer>): void {
   )
 }
 
-describe('lock as a process, on the bundled server', () =>
-  processTests(() => startEmbedded({ storage: 'memory' })))
-describeWithEtcd('lock as a process, on a real etcd', () => processTests(() => startRealEtcd()))
+describe('lock as a process, on the bundled server', () => processTests(() => startBundled()))
+for (const startEtcd of repetitions({ always: [], all: [startRealEtcd] })) {
+  describeWithEtcd('lock as a process, on a real etcd', () => processTests(() => startEtcd()))
+}

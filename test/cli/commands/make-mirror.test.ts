@@ -7,10 +7,12 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { parseMakeMirrorOptions } from '../../../src/cli/commands/make-mirror.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { tsctl } from '../../conformance/tools.js'
+import { withMember } from '../../support/cluster.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { createManualClock } from '../../support/manual-clock.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 import { lastLine, run } from '../framework/run.js'
 
 const defaults = {
@@ -187,6 +189,16 @@ function startMirror(
 const waitForKey = (onDestination: ReturnType<typeof client>, key: string): Promise<string> =>
   onDestination('wait', key, '--timeout=0')
 
+const numberedKeys = (count: number): string[] =>
+  Array.from({ length: count }, (_, index) => `k${String(index).padStart(4, '0')}`)
+
+/** Stores each key as its own value, a hundred keys in each revision. */
+const putKeys = (server: RunningServer, keys: readonly string[]): Promise<void> =>
+  withMember(server, async ({ kv }) => {
+    const puts = keys.map((key) => ({ request_put: { key: bytes(key), value: bytes(key) } }))
+    while (puts.length > 0) await kv.txn({ success: puts.splice(0, 100) })
+  })
+
 function mirrorTests(startSource: StartServer, startDestination: StartServer): void {
   test('copies existing keys and later changes under the destination prefix', async () => {
     await using source = await startSource()
@@ -205,47 +217,14 @@ function mirrorTests(startSource: StartServer, startDestination: StartServer): v
     )
   })
 
-  test('copies all keys unchanged if no prefix is given', async () => {
+  test('copies more keys than one response holds', async () => {
     await using source = await startSource()
     await using destination = await startDestination()
     const [onSource, onDestination] = [client(source), client(destination)]
-    await onSource('put', '\x00first', '1')
-    await onSource('put', 'z', '2')
-    await using _mirror = startMirror([source, destination], [])
-    await waitForKey(onDestination, 'z')
-    await onSource('put', 'last', '3')
-    await waitForKey(onDestination, 'last')
-    expect(await onDestination(...getAllArgs)).toBe(await onSource(...getAllArgs))
-  })
-
-  test('copies more keys than one response holds, in transactions of --max-txn-ops operations', async () => {
-    await using source = await startSource()
-    await using destination = await startDestination()
-    const [onSource, onDestination] = [client(source), client(destination)]
-    const txn = async (keys: readonly string[]): Promise<void> => {
-      const puts = keys.map((key) => `put ${key} ${key}\n`).join('')
-      const env = { ETCDCTL_ENDPOINTS: source.endpoint }
-      await run(['txn'], { env, stdin: `\n${puts}\n\n`, connection: 'real' })
-    }
-    const numbered = Array.from({ length: 2010 }, (_, i) => `k${String(i).padStart(4, '0')}`)
-    for (let at = 0; at < numbered.length; at += 100) await txn(numbered.slice(at, at + 100))
-    await using _mirror = startMirror(
-      [source, destination],
-      ['--prefix=k', '--no-dest-prefix', '--max-txn-ops=4'],
-    )
-    await waitForKey(onDestination, '2009')
-    await txn(Array.from({ length: 10 }, (_, i) => `knew${i}`))
-    await waitForKey(onDestination, 'new9')
-    const { kvs } = JSON.parse(await onDestination('get', 'new', '--prefix', '-w', 'json'))
-    const revisions = kvs.map((kv: { mod_revision: number }) => kv.mod_revision)
-    const [first] = revisions
-    // The ten changes of one revision are written in batches of four.
-    const together = [0, 0, 0, 0, 1, 1, 1, 1, 2, 2]
-    expect(revisions).toEqual(together.map((part) => first + part))
-    const base = JSON.parse(await onDestination('get', '000', '--prefix', '-w', 'json')).kvs
-    expect(base.map((kv: { mod_revision: number }) => kv.mod_revision)).toEqual([
-      ...[2, 2, 2, 2, 3, 3, 3, 3, 4, 4],
-    ])
+    const count = repetitions({ always: 1010, all: 2010 })
+    await putKeys(source, numberedKeys(count))
+    await using _mirror = startMirror([source, destination], ['--prefix=k', '--no-dest-prefix'])
+    await waitForKey(onDestination, String(count - 1))
     const copy = await onDestination(...getAllArgs)
     const original = await onSource('get', 'k', '--prefix')
     expect(copy).toBe(original.replace(/^k(.*)\n(.*)\n/gm, '$1\n$2\n'))
@@ -260,6 +239,52 @@ function mirrorTests(startSource: StartServer, startDestination: StartServer): v
     await using _mirror = startMirror([source, destination], [])
     await waitForKey(onDestination, 'f')
     expect(await onDestination(...getAllArgs)).toBe(await onSource(...getAllArgs))
+  })
+}
+
+/** Defines the tests of the flags that select and group the changes. */
+function flagTests(startSource: StartServer, startDestination: StartServer): void {
+  test('copies all keys unchanged if no prefix is given', async () => {
+    await using source = await startSource()
+    await using destination = await startDestination()
+    const [onSource, onDestination] = [client(source), client(destination)]
+    await onSource('put', '\x00first', '1')
+    await onSource('put', 'z', '2')
+    await using _mirror = startMirror([source, destination], [])
+    await waitForKey(onDestination, 'z')
+    await onSource('put', 'last', '3')
+    await waitForKey(onDestination, 'last')
+    expect(await onDestination(...getAllArgs)).toBe(await onSource(...getAllArgs))
+  })
+
+  test('writes transactions of --max-txn-ops operations', async () => {
+    await using source = await startSource()
+    await using destination = await startDestination()
+    const [onSource, onDestination] = [client(source), client(destination)]
+    await putKeys(source, numberedKeys(10))
+    await using _mirror = startMirror(
+      [source, destination],
+      ['--prefix=k', '--no-dest-prefix', '--max-txn-ops=4'],
+    )
+    await waitForKey(onDestination, '0009')
+    await putKeys(
+      source,
+      Array.from({ length: 10 }, (_, i) => `knew${i}`),
+    )
+    await waitForKey(onDestination, 'new9')
+    const { kvs } = JSON.parse(await onDestination('get', 'new', '--prefix', '-w', 'json'))
+    const revisions = kvs.map((kv: { mod_revision: number }) => kv.mod_revision)
+    const [first] = revisions
+    // The ten changes of one revision are written in batches of four.
+    const together = [0, 0, 0, 0, 1, 1, 1, 1, 2, 2]
+    expect(revisions).toEqual(together.map((part) => first + part))
+    const base = JSON.parse(await onDestination('get', '000', '--prefix', '-w', 'json')).kvs
+    expect(base.map((kv: { mod_revision: number }) => kv.mod_revision)).toEqual([
+      ...[2, 2, 2, 2, 3, 3, 3, 3, 4, 4],
+    ])
+    const copy = await onDestination(...getAllArgs)
+    const original = await onSource('get', 'k', '--prefix')
+    expect(copy).toBe(original.replace(/^k(.*)\n(.*)\n/gm, '$1\n$2\n'))
   })
 
   test('--rev resumes at a revision without copying earlier keys', async () => {
@@ -325,11 +350,15 @@ const startBundled: StartServer = () => startEmbedded({ storage: 'memory' })
 
 describe('make-mirror from one bundled server to another', () => {
   mirrorTests(startBundled, startBundled)
+  flagTests(startBundled, startBundled)
   failureTests(startBundled, startBundled)
 })
-describeWithEtcd('make-mirror from the bundled server to a real etcd', () =>
-  mirrorTests(startBundled, () => startRealEtcd()),
-)
-describeWithEtcd('make-mirror from a real etcd to the bundled server', () =>
-  mirrorTests(() => startRealEtcd(), startBundled),
-)
+
+const suitesWithEtcd = repetitions({ always: [mirrorTests], all: [mirrorTests, flagTests] })
+
+describeWithEtcd('make-mirror from the bundled server to a real etcd', () => {
+  for (const defineTests of suitesWithEtcd) defineTests(startBundled, () => startRealEtcd())
+})
+describeWithEtcd('make-mirror from a real etcd to the bundled server', () => {
+  for (const defineTests of suitesWithEtcd) defineTests(() => startRealEtcd(), startBundled)
+})

@@ -2,6 +2,7 @@
 // them, also on the bundled server.
 import { test } from 'vitest'
 import { describeWithEtcd } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 import { situations } from '../../support/situations/all-situations.js'
 import { checkSituation } from '../../support/situations/check-situation.js'
 import { runInProcess } from '../../support/situations/command-runners.js'
@@ -9,8 +10,16 @@ import { ignoreStalls } from '../../support/stalls.js'
 
 ignoreStalls()
 
+const quick = situations.filter(({ isQuick }) => isQuick)
+
+// doctor/database.test.ts has the findings and the remedies for a full database too.
+const selected = repetitions({
+  always: quick.filter(({ finding }) => finding === 'none' || finding.problem !== 'noSpace'),
+  all: quick,
+})
+
 describeWithEtcd('a situation gives its finding, which its remedy removes', () => {
-  for (const situation of situations.filter(({ isQuick }) => isQuick)) {
+  for (const situation of selected) {
     test(`${situation.args[0]}: ${situation.name}`, async () => {
       const options = { program: 'etcd', runner: runInProcess, isMachineBusy: true } as const
       await checkSituation(situation, options)

@@ -298,11 +298,9 @@ test('Ctrl-C during save leaves no file', async () => {
 test('save removes the partial file if the connection breaks midway', async () => {
   await using server = await startEmbedded()
   await using connection = await connected(server.endpoint)
-  const value = Buffer.alloc(1_000_000, 'v')
-  for (let index = 0; index < 10; index++)
-    await connection.kv.put({ key: Buffer.from(`k${index}`), value })
+  await connection.kv.put({ key: Buffer.from('k'), value: Buffer.alloc(1_000_000, 'v') })
   const target = { host: '127.0.0.1', port: server.port }
-  await using proxy = await startCuttingProxy({ target, nextLimitBytes: () => 3_000_000 })
+  await using proxy = await startCuttingProxy({ target, nextLimitBytes: () => 300_000 })
   await writeFile(file, 'the one before')
   const argv = ['snapshot', 'save', file, `--endpoints=127.0.0.1:${proxy.port}`]
   const result = await run(argv, { connection: 'real' })

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ContextError } from '../../../src/connection/errors.js'
 import { MemberListResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { type ProcessCluster, startProcessCluster } from '../../support/cluster.js'
+import { type RunningCluster, startCluster } from '../../../src/sdk/test-server/cluster.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/real-etcd.js'
 import { skippingClock } from '../../support/skipping-clock.js'
 import { ignoreStalls } from '../../support/stalls.js'
@@ -204,9 +204,9 @@ test('says that the quota is not reported if neither the status nor the metrics 
 })
 
 describe('a three-member cluster', () => {
-  let cluster: ProcessCluster
+  let cluster: RunningCluster
   beforeAll(async () => {
-    cluster = await startProcessCluster({ programs: ['tsctl', 'tsctl', 'tsctl'] })
+    cluster = await startCluster()
   })
   afterAll(() => cluster?.[Symbol.asyncDispose]())
 
@@ -217,10 +217,10 @@ describe('a three-member cluster', () => {
     const [first, second, third] = cluster.members
     const whole = await status(third?.endpoint)
     expect(`${whole.stdout}`).toMatch(
-      /^m1 .*\nm2 .*\nm3 .*\n3 of 3 members .* 1 failure; data not compared\n$/m,
+      /^member-1 .*\nmember-2 .*\nmember-3 .*\n3 of 3 members .* 1 failure; data not compared\n$/m,
     )
     expect(whole.code).toBe(0)
-    await first?.stop('SIGKILL')
+    await first?.kill()
     // The timeout is a minute, so a prompt result shows that a closed port is reported immediately.
     const rest = await status(`${first?.endpoint},${second?.endpoint}`, '-w=jsonl')
     const rows = `${rest.stdout}`.trimEnd().split('\n')

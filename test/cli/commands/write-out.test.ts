@@ -1,6 +1,6 @@
-// These tests run every command that etcdctl lacks with every --write-out format. Each format must
-// be printed or refused, unless the command is listed as an exception. A new command fails the
-// first test until it is added to one of the lists.
+// These tests run every command that etcdctl lacks with the --write-out formats, and the full suite
+// tries every pair. Each format must be printed or refused, unless the command is listed as an
+// exception. A new command fails the first test until it is added to one of the lists.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -9,6 +9,7 @@ import { parse as parseYaml } from 'yaml'
 import { table } from '../../../src/cli/commands/table.js'
 import { type FormatName, formatNames } from '../../../src/cli/output/result.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { repetitions } from '../../support/repetitions.js'
 import { startSyntheticBackup } from '../../support/synthetic-backup.js'
 import { run } from '../framework/run.js'
 
@@ -139,8 +140,16 @@ const recognizers: Partial<Record<FormatName, (text: string) => boolean>> = {
   markdown: (text) => /^\| .* \|\n\| :?---/m.test(text),
 }
 
+/** Returns the formats for the line at `position`. Any three adjacent lines cover all formats. */
+const selectFormats = (position: number): readonly FormatName[] =>
+  repetitions({
+    always: formatNames.filter((_, index) => index % 3 === position % 3),
+    all: [...formatNames],
+  })
+
 test.each(printingLines)('`%s` prints or refuses each format', async (line, formats) => {
-  for (const format of formatNames) {
+  const position = printingLines.findIndex(([other]) => other === line)
+  for (const format of selectFormats(position)) {
     const { code, stdout, stderr, dialled } = await tsctl(`${line} -w ${format}`)
     if (!formats.includes(format)) {
       expect({ format, code, stdout, dialled }).toEqual({
@@ -161,7 +170,7 @@ test.each(printingLines)('`%s` prints or refuses each format', async (line, form
 
 test.each(summaryLines)('`%s` accepts and ignores each format', async (line) => {
   const { stdout } = await tsctl(line)
-  for (const format of formatNames)
+  for (const format of selectFormats(summaryLines.indexOf(line)))
     expect(await tsctl(`${line} -w ${format}`), format).toMatchObject({ code: 0, stdout })
 })
 

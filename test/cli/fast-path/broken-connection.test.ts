@@ -1,8 +1,9 @@
-// This test cuts the connection of a put at every byte offset, including in the middle of a frame.
-// The put must be applied at most once, and may succeed only if it was applied.
+// This test cuts the connection of a put after a growing number of bytes, including in the middle
+// of a frame. The put must be applied at most once, and may succeed only if it was applied.
 import { expect, test } from 'vitest'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
 import { startEmbedded } from '../../support/embedded.js'
+import { repetitions } from '../../support/repetitions.js'
 import { run } from '../framework/run.js'
 import { runWithFastPath } from './run.js'
 
@@ -23,7 +24,8 @@ test('applies a put at most once, wherever its connection is cut', async () => {
     return JSON.parse(`${stdout}`).kvs?.[0].version ?? 0
   }
   const codes = new Set<number>()
-  for (let bytes = 1; bytes < 200; bytes++) {
+  const stride = repetitions({ always: 6, all: 1 })
+  for (let bytes = 1; bytes < 200; bytes += stride) {
     limitBytes = bytes
     const key = `cut after ${bytes}`
     const { code } = await runWithFastPath(['put', key, 'v', `--endpoints=127.0.0.1:${proxy.port}`])

@@ -5,6 +5,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseFastCommand } from '../../../src/cli/fast-path/commands.js'
 import { bareServer, sendResponse } from '../../protocol/grpc/http2-server.js'
+import { repetitions } from '../../support/repetitions.js'
 import { run } from '../framework/run.js'
 import { runWithFastPath } from './run.js'
 
@@ -100,6 +101,7 @@ test('sends the same requests as the full CLI for any arguments', async () => {
       .map((parts) => parts.flat()),
   )
   const env = fc.constantFrom({}, { ETCDCTL_WRITE_OUT: 'json' }, { ETCDCTL_API: '3' })
+  const numRuns = repetitions({ always: 80, all: 500 })
   let fastPathCount = 0
   await fc.assert(
     fc.asyncProperty(line, env, async (args, extraEnv) => {
@@ -111,7 +113,7 @@ test('sends the same requests as the full CLI for any arguments', async () => {
       expect(requests.splice(0)).toEqual(fullCliRequests)
       if (!usedFullCli) fastPathCount++
     }),
-    { numRuns: 500 },
+    { numRuns },
   )
-  expect(fastPathCount).toBeGreaterThan(50)
+  expect(fastPathCount).toBeGreaterThan(numRuns / 10)
 })

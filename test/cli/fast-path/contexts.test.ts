@@ -6,6 +6,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseFastCommand } from '../../../src/cli/fast-path/commands.js'
 import { isWindows } from '../../support/other-systems.js'
+import { repetitions } from '../../support/repetitions.js'
 import { connectOptionsFor, withContexts } from '../framework/contexts/with-contexts.js'
 
 const contextsText = `current: plain
@@ -101,6 +102,7 @@ test('connects as the full CLI does for any mix of flags, variables and contexts
     { requiredKeys: [] },
   )
   const programs = fc.constantFrom('tsctl', 'tsctl', 'etcdctl')
+  const numRuns = repetitions({ always: 120, all: 400 })
   let fastPathCount = 0
   await fc.assert(
     fc.asyncProperty(flags, variables, programs, async (args, env, program) => {
@@ -117,7 +119,7 @@ test('connects as the full CLI does for any mix of flags, variables and contexts
       const { host, port } = request.address
       expect(full.endpoints[0].replace('https://', '')).toBe(`${host}:${port}`)
     }),
-    { numRuns: 400 },
+    { numRuns },
   )
-  expect(fastPathCount).toBeGreaterThan(100)
+  expect(fastPathCount).toBeGreaterThan(numRuns / 4)
 })

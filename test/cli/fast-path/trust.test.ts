@@ -1,6 +1,4 @@
 // These tests check that no request is sent over TLS to a server whose certificate is not trusted.
-// They spawn processes because the single executable (TSCTL_BINARY) has its own socket
-// implementation.
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
@@ -9,6 +7,7 @@ import { expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { serve } from '../../protocol/grpc/harness.js'
 import { programArgv } from '../../support/program.js'
+import { repetitions } from '../../support/repetitions.js'
 import { runWithFastPath } from './run.js'
 
 const tls = path.join(import.meta.dirname, '../../../fixtures/tls')
@@ -32,6 +31,21 @@ async function startTlsServer(cert: string, tlsOptions: { key?: string; ca?: str
 }
 
 const run = promisify(execFile)
+
+/** The single executable (TSCTL_BINARY) has its own socket implementation, so it is spawned. */
+const spawnsProgram = repetitions({ always: process.env.TSCTL_BINARY !== undefined, all: true })
+
+async function get(flags: readonly string[], env: Record<string, string> = {}) {
+  const args = ['get', 'k', ...flags]
+  if (!spawnsProgram) return runWithFastPath(args, { env })
+  const [program = '', ...programArgs] = programArgv()
+  return run(program, [...programArgs, ...args], { env }).then(
+    (output) => ({ ...output, code: 0 }),
+    (error: { code: number; stdout: string; stderr: string }) => error,
+  )
+}
+
+const success = { code: 0, stdout: 'k\nv\n', stderr: '' }
 
 test.each<[what: string, shown: string[], trusted: string, stderr?: string]>([
   ['a chain up to a root', ['server', 'intermediate'], 'root'],
@@ -68,17 +82,16 @@ test.each<[what: string, shown: string[], trusted: string, stderr?: string]>([
   const { requests, port } = await startTlsServer(
     presentedChain.map((name) => readPem(chainFile(name))).join(''),
   )
-  const [program = '', ...args] = programArgv()
   const connectionFlags = [
     `--endpoints=https://127.0.0.1:${port}`,
     `--cacert=${chainFile(trusted)}`,
   ]
-  const env = { PATH: process.env.PATH }
-  const running = run(program, [...args, 'get', 'k', ...connectionFlags], { env })
+  const result = await get(connectionFlags, { PATH: process.env.PATH ?? '' })
   if (stderr === undefined) {
-    expect(await running).toEqual({ stdout: 'k\nv\n', stderr: '' })
+    expect(result).toMatchObject(success)
   } else {
-    await expect(running).rejects.toMatchObject({ stderr: expect.stringContaining(stderr) })
+    expect(result.code).not.toBe(0)
+    expect(result.stderr).toContain(stderr)
     expect(requests).toEqual([])
   }
 })
@@ -93,10 +106,8 @@ test.each<[flags: string[], env: Record<string, string>]>([
   const { port } = await startTlsServer(readPem(path.join(tls, 'server.crt')), {
     key: readPem(path.join(tls, 'server.key')),
   })
-  const [program = '', ...args] = programArgv()
   for (const host of ['127.0.0.1', 'localhost']) {
-    const line = [...args, 'get', 'k', `--endpoints=https://${host}:${port}`, ...flags]
-    expect(await run(program, line, { env })).toEqual({ stdout: 'k\nv\n', stderr: '' })
+    expect(await get([`--endpoints=https://${host}:${port}`, ...flags], env)).toMatchObject(success)
   }
 })
 

@@ -1,5 +1,14 @@
 // `World` has the servers and the files that commands use, and searches them for the mark.
-import { closeSync, openSync, readdirSync, readSync, statSync } from 'node:fs'
+import {
+  closeSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -180,11 +189,11 @@ export async function createWorld(kind: ServerKind): Promise<World> {
     const names = { HOME: home, DIR: dir, OTHER: `http://${scene.otherAddress}` }
     const expand = (text: string): string =>
       text.replaceAll(/\b(HOME|DIR|OTHER)\b/g, (name) => names[name as keyof typeof names])
-    await mkdir(home)
+    mkdirSync(home)
     const givenFiles = Object.entries(given.files ?? {}).map(([name, text]) => [name, expand(text)])
     for (const [name = '', text = ''] of givenFiles) {
-      await mkdir(path.dirname(path.join(home, name)), { recursive: true })
-      await writeFile(path.join(home, name), text, { mode: 0o600 })
+      mkdirSync(path.dirname(path.join(home, name)), { recursive: true })
+      writeFileSync(path.join(home, name), text, { mode: 0o600 })
     }
     const timeout = isPatient ? '24h' : kind === 'absent' ? '1s' : '8s'
     const env = {
@@ -224,7 +233,7 @@ export async function createWorld(kind: ServerKind): Promise<World> {
       )
     const lasting = [...stored, objects].flatMap(search).filter(({ text }) => !reported.has(text))
     for (const { text } of lasting) reported.add(text)
-    await rm(home, { recursive: true })
+    rmSync(home, { recursive: true })
     s3.requests.length = 0
     return {
       code,

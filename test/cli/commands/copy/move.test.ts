@@ -1,6 +1,7 @@
 // Tests `copy --move`: an old key is deleted only together with the write of its copy, and one undo
 // restores everything. A proxy loses messages, and lets another client write at a chosen moment.
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { Etcd } from '../../../../src/sdk/client/client.js'
 import {
   type Drop,
   type DroppingProxy,
@@ -11,18 +12,21 @@ import { type ContextsFixture, withContexts } from '../../framework/contexts/wit
 import type { Run, RunOptions } from '../../framework/run.js'
 
 let server: EmbeddedServer
+let etcd: Etcd
 let proxy: DroppingProxy
 let contexts: ContextsFixture
 
 beforeAll(async () => {
   // With this odd limit, splitting a transaction by operations would separate a pair.
   server = await startEmbedded({ storage: 'memory', config: { maxTxnOps: 5 } })
+  etcd = new Etcd(server.endpoint)
   proxy = await startDroppingProxy(server.endpoint)
   contexts = await withContexts(
     `contexts:\n  safe:\n    endpoints: [${server.endpoint}]\n    protect: [/a/z]\n`,
   )
 })
 afterAll(async () => {
+  await etcd.close()
   await proxy[Symbol.asyncDispose]()
   await server[Symbol.asyncDispose]()
   contexts[Symbol.dispose]()
@@ -36,8 +40,12 @@ const direct = async (line: string): Promise<string> => `${(await tsctl(line)).s
 const moveThroughProxy = (options?: RunOptions): Promise<Run> =>
   tsctl(`copy /a /b --move --yes --endpoints ${proxy.endpoint}`, options)
 const terminal = { columns: 80 }
-const dump = async (): Promise<string> =>
-  (await direct('get / --prefix')).replace(/(.*)\n(.*)\n/g, '$1=$2 ').trim()
+
+async function dump(): Promise<string> {
+  const pairs: string[] = []
+  for await (const { key, valueBytes } of etcd.list('/')) pairs.push(`${key}=${valueBytes}`)
+  return pairs.join(' ')
+}
 
 async function undo({ stderr }: Run, expectedCode = 0): Promise<string> {
   const commands = [...stderr.matchAll(/undo: tsctl .*(rollback .*)/g)]
@@ -52,8 +60,9 @@ const moved = '/ab=4 /b=0 /b/x=1 /b/y=2 /b/z=3'
 
 beforeEach(async () => {
   proxy.choose = () => undefined
-  await direct('del / --prefix')
-  for (const pair of initial.split(' ')) await direct(`put ${pair.replace('=', ' ')}`)
+  await etcd.deletePrefix('/')
+  const pairs = initial.split(' ').map((pair) => pair.split('='))
+  await Promise.all(pairs.map(([key = '', value = '']) => etcd.put(key, value)))
 })
 
 test('renames a prefix, and one undo reverts that even after a compaction', async () => {

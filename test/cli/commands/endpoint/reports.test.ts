@@ -3,7 +3,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { textWidth } from '../../../../src/cli/output/text-width.js'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { type ProcessCluster, startProcessCluster } from '../../../support/cluster.js'
+import { type RunningCluster, startCluster } from '../../../../src/sdk/test-server/cluster.js'
+import { etcdctl } from '../../../conformance/tools.js'
 import { installedVersion } from '../../../support/etcd-version.js'
 import { withAsciiBorders } from '../../../support/etcdctl-differences.js'
 import { describeWithEtcd } from '../../../support/real-etcd.js'
@@ -12,9 +13,9 @@ import { failing, type RunOptions, run } from '../../framework/run.js'
 
 ignoreStalls()
 
-let cluster: ProcessCluster
+let cluster: RunningCluster
 beforeAll(async () => {
-  cluster = await startProcessCluster({ programs: ['tsctl', 'tsctl', 'tsctl'] })
+  cluster = await startCluster()
   await tsctl(['put', '/app/name', 'shop'])
   await tsctl(['put', `/app/${'a-long-segment/'.repeat(9)}url`, 'a long value\n'.repeat(30)])
   await tsctl(['put', '/app/worker', 'up', '--ttl=1h'])
@@ -124,7 +125,9 @@ describe('TSCTL_STATUS_COLUMNS', () => {
 
   describeWithEtcd('beside etcdctl', () => {
     test('its version gives the same columns', async () => {
-      const theirs = withAsciiBorders(await cluster.etcdctl(['endpoint', 'status', '-w=table']))
+      const env = { ETCDCTL_ENDPOINTS: cluster.endpoints.join() }
+      const { stdout } = await etcdctl.run(['endpoint', 'status', '-w=table'], env)
+      const theirs = withAsciiBorders(stdout)
       const ours = await status(installedVersion, '-w=table')
       const firstColumns = (table: Buffer) => cellsOf(table).map((cells) => cells.slice(0, 3))
       expect(cellsOf(ours.stdout)[0]).toEqual(cellsOf(Buffer.from(theirs))[0])

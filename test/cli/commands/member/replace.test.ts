@@ -22,6 +22,7 @@ import {
 import { freePorts } from '../../../support/free-ports.js'
 import { programArgv } from '../../../support/program.js'
 import { etcdSkipReason, skipsEtcd } from '../../../support/real-etcd.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { lastLine, type Run, run } from '../../framework/run.js'
@@ -43,7 +44,7 @@ afterEach(async () => {
 // Without the strict check, the members need not have been connected for five seconds.
 const flags = ['--strict-reconfig-check=false', '--heartbeat-interval=50']
 
-const programs: Program[] = ['tsctl', 'etcd']
+const programs = repetitions<Program[]>({ always: ['etcd'], all: ['tsctl', 'etcd'] })
 
 test.for(programs)('replaces a dead member of a %s cluster', async (program, { skip }) => {
   skip(program === 'etcd' && skipsEtcd, etcdSkipReason)

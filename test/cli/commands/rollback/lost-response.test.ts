@@ -4,12 +4,16 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { openEnd } from '../../../../src/connection/key-range.js'
+import { TxnRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { withMember } from '../../../support/cluster.js'
 import {
   type Drop,
   type DroppingProxy,
   startDroppingProxy,
 } from '../../../support/dropping-proxy.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { type Run, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
@@ -47,24 +51,42 @@ async function undo({ stderr }: Run): Promise<void> {
 
 const dump = (): Promise<string> => direct(['get', '', '--prefix'])
 
-const rows = (prefix: string, count: number): string =>
-  Array.from({ length: count }, (_, index) =>
-    JSON.stringify({ key: `${prefix}/${100 + index}`, value: `value of ${prefix}` }),
-  ).join('\n')
+const putsOf = (prefix: string, count: number) =>
+  Array.from({ length: count }, (_, index) => ({
+    request_put: {
+      key: Buffer.from(`${prefix}/${100 + index}`),
+      value: Buffer.from(`value of ${prefix}`),
+    },
+  }))
 
-beforeEach(async () => {
-  await direct(['del', '', '--prefix'])
-  await direct(['import', '-'], [rows('one', 1), rows('many', 130), rows('old', 130)].join('\n'))
-})
+beforeEach(() =>
+  withMember(server, async ({ kv }) => {
+    await kv.deleteRange({ key: openEnd, range_end: openEnd })
+    const puts = [...putsOf('one', 1), ...putsOf('many', 130), ...putsOf('old', 130)]
+    while (puts.length > 0) await kv.txn({ success: puts.splice(0, 128) })
+  }),
+)
+
+/** The message of a gRPC request follows a header of five bytes. */
+const isWrite = (method: string, request: Buffer): boolean =>
+  method === 'Txn' &&
+  TxnRequest.decode(request.subarray(5)).success.some(({ request_range }) => !request_range)
+
+/** Every write is lost once, and so is every read whose position is a multiple of this. */
+const readStride = repetitions({ always: 12, all: 1 })
 
 test.each(['request', 'response'] as const)(
   'a plan is undone completely, whichever %s is lost',
   async (what) => {
     await direct(['put', 'one/000', 'new'])
     const before = await dump()
-    for (let lostCall = 1, calls = 1; lostCall <= calls; lostCall++) {
-      calls = 0
-      proxy.choose = () => (++calls === lostCall ? { what } : undefined)
+    /** For each call of the latest run, whether it writes. */
+    let calls = [false]
+    for (let lostCall = 1; lostCall <= calls.length; lostCall++) {
+      if (!calls[lostCall - 1] && (lostCall - 1) % readStride !== 0) continue
+      calls = []
+      proxy.choose = (method, request) =>
+        calls.push(isWrite(method, request)) === lostCall ? { what } : undefined
       // The first transaction creates, replaces and deletes keys. The second only deletes.
       const result = await throughProxy(['copy', 'one', 'old', '--prune'])
       expect(result.shown, `call ${lostCall}`).toContain('2 written, 129 deleted')

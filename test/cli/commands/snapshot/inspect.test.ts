@@ -123,7 +123,7 @@ const smallSnapshot = () =>
 const offsetsToTest = (bytes: Buffer): number[] =>
   [...bytes.keys()]
     .filter((at) => at % 64 === 0 || bytes.subarray(at - 1, at + 2).some((byte) => byte !== 0))
-    .filter((_, index) => index % repetitions({ always: 5, all: 1 }) === 0)
+    .filter((_, index) => index % repetitions({ always: 23, all: 1 }) === 0)
 
 test('every command detects a flipped bit at any offset', async () => {
   const bytes = await smallSnapshot()
@@ -162,7 +162,8 @@ test('every command detects truncation at any length, and restore also detects a
 test('with --skip-hash-check, a damaged file is either restored or rejected without leftovers', async () => {
   const bytes = await smallSnapshot()
   let restoredCount = 0
-  for (let offset = 0; offset < bytes.length; offset += 7) {
+  const stride = repetitions({ always: 127, all: 7 })
+  for (let offset = 0; offset < bytes.length; offset += stride) {
     const files = new FakeFiles({ random: seededRandom(offset) })
     const handle = await files.open('/s', 'create')
     const before = bytes.readUInt8(offset)

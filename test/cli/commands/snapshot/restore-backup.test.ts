@@ -1,5 +1,6 @@
 // Tests that a restore from a continuous backup gives the cluster that was asked for: the same
 // state on every member, the users of the moment, and the keys of one backup.
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -47,7 +48,7 @@ interface BackupOptions {
  * alternate, one each minute: revision 2 is in the snapshot of 14:00, revision 3 is written at
  * 14:01, and the second snapshot is taken at 14:02.
  */
-async function writeBackup(name: string, options: BackupOptions = {}): Promise<string[]> {
+async function appendHistory(name: string, options: BackupOptions): Promise<string[]> {
   const {
     cluster = 'a',
     historyNumber = 1,
@@ -76,6 +77,27 @@ async function writeBackup(name: string, options: BackupOptions = {}): Promise<s
   }
   await writer.close()
   return (await readdir(folder)).map((file) => path.join(folder, file))
+}
+
+/** The files of each backup with a single history, by its options. */
+const recordedBackups = new Map<string, [file: string, content: Buffer][]>()
+
+/** Acts as `appendHistory()`, but copies a new backup from an earlier one with the same options. */
+async function writeBackup(name: string, options: BackupOptions = {}): Promise<string[]> {
+  const folder = path.join(dir, name)
+  if (existsSync(folder)) return appendHistory(name, options)
+  const recorded = recordedBackups.get(JSON.stringify(options))
+  if (recorded === undefined) {
+    const files = await appendHistory(name, options)
+    recordedBackups.set(
+      JSON.stringify(options),
+      files.map((file) => [path.basename(file), readFileSync(file)]),
+    )
+    return files
+  }
+  mkdirSync(folder, { recursive: true })
+  for (const [file, content] of recorded) writeFileSync(path.join(folder, file), content)
+  return recorded.map(([file]) => path.join(folder, file))
 }
 
 /** Runs a command line at 14:10. `D` stands for the temporary directory. */

@@ -27,10 +27,11 @@ const writeSecond = (server: Server, writers: readonly Writer[]) => (): Promise<
     await responses.next()
     let count = 0
     for (const { perSecond, put } of writers) {
-      for (let index = 0; index < perSecond; index++, count++) {
-        const [key, value] = put(index)
-        await kv.put({ key: Buffer.from(key), value: Buffer.from(value) })
-      }
+      const pairs = Array.from({ length: perSecond }, (_, index) => put(index))
+      await Promise.all(
+        pairs.map(([key, value]) => kv.put({ key: Buffer.from(key), value: Buffer.from(value) })),
+      )
+      count += perSecond
     }
     while (count > 0) count -= (await responses.next()).value.events.length
     await responses.return?.()
@@ -106,7 +107,8 @@ test('a slow disk is named', async () => {
   const disk = { syncMs: 0 }
   await using server = await startServerWithDisk(disk)
   disk.syncMs = 40
-  const load = writeSecond(server, [{ ...knownWriters.noise, perSecond: 6 }])
+  // Writers take turns, so each of these puts has its own fsync.
+  const load = writeSecond(server, Array(6).fill({ ...knownWriters.noise, perSecond: 1 }))
   const text = await runSteppedTop([endpointFlag(server)], [load])
   disk.syncMs = 0
   expect(text).toMatch(/^Member a has a slow disk: the [\w ]+ of its fsync times is above \d+ ms/m)

@@ -1,7 +1,6 @@
 // This helper runs `tsctl top` on a clock whose seconds a test ends one by one, so that rates are
 // exact and no real time is spent. Short timers, such as those of reconnects, run in real time.
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
-import { eventually } from '../../../support/cluster.js'
 import { run } from '../../framework/run.js'
 
 export interface SteppedClock extends Clock {
@@ -14,8 +13,10 @@ export interface SteppedClock extends Clock {
 export function createSteppedClock(): SteppedClock {
   let nowMs = 0
   let waiting: (() => void) | undefined
-  const untilWaiting = async (): Promise<void> =>
-    void (await eventually('a sample', async () => waiting))
+  const listeners: (() => void)[] = []
+  const untilWaiting = async (): Promise<void> => {
+    if (waiting === undefined) await new Promise<void>((resolve) => listeners.push(resolve))
+  }
   return {
     ...systemClock,
     now: () => nowMs,
@@ -25,6 +26,7 @@ export function createSteppedClock(): SteppedClock {
       // Of the timers of one second, only the wait between two samples holds the process.
       const hold = (): void => {
         waiting = callback
+        for (const notify of listeners.splice(0)) notify()
       }
       return { cancel() {}, hold }
     },
