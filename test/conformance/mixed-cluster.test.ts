@@ -1,11 +1,11 @@
 // This test grows a cluster in which etcd and the bundled server each join from the other's
-// snapshot, follow and lead. It needs no election timeout, because a single member elects itself at
+// snapshot, follow and lead. It waits for no election, because a single member elects itself at
 // once and leadership is then transferred. mixed-cluster.scheduled.test.ts adds crashes.
 import { expect, test } from 'vitest'
 import {
   type ClusterMember,
   eventually,
-  longestElectionTimeoutFlag,
+  longElectionTimeoutFlag,
   startProcessCluster,
   withMember,
 } from '../support/cluster.js'
@@ -14,7 +14,7 @@ import { describeWithEtcd } from '../support/real-etcd.js'
 import { checkVoterWorks } from './voter-check.js'
 
 const flags = [
-  ...['--unsafe-no-fsync', '--heartbeat-interval=50', longestElectionTimeoutFlag],
+  ...['--unsafe-no-fsync', '--heartbeat-interval=50', longElectionTimeoutFlag],
   // Otherwise the membership can change only after five seconds.
   '--strict-reconfig-check=false',
 ]

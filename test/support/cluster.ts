@@ -87,10 +87,10 @@ export interface ProcessCluster extends AsyncDisposable {
 }
 
 /**
- * A member with this flag starts no election on a slow machine. The bundled server also waits that
- * long at its first start, unless it is alone or joins a running cluster.
+ * This timeout outlasts the stalls of a busy machine. A much longer one would delay a start: etcd
+ * can lose the proposal that publishes it, and repeats it after 5 s and two election timeouts.
  */
-export const longestElectionTimeoutFlag = '--election-timeout=50000'
+export const longElectionTimeoutFlag = '--election-timeout=5000'
 
 /** Creates a new cluster and starts all of its members. */
 export async function startProcessCluster(options: ClusterOptions): Promise<ProcessCluster> {

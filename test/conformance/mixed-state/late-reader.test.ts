@@ -4,7 +4,7 @@ import { open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { TokenClient } from '../../server/token-client.js'
 import { bytes } from '../../support/bytes.js'
-import { eventually, longestElectionTimeoutFlag } from '../../support/cluster.js'
+import { eventually, longElectionTimeoutFlag } from '../../support/cluster.js'
 import { copyLiveDataDir, startEmbedded } from '../../support/embedded.js'
 import { createEmbeddedCluster } from '../../support/embedded-cluster.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
@@ -71,7 +71,7 @@ describeWithEtcd('etcd', () => {
     await using cluster = await createEmbeddedCluster({
       programs: ['tsctl', 'tsctl', 'etcd'],
       flags,
-      etcdFlags: [longestElectionTimeoutFlag],
+      etcdFlags: [longElectionTimeoutFlag],
     })
     const [first, second, etcd] = cluster.members
     if (!first || !second || !etcd) throw new Error('a member is missing')

@@ -12,7 +12,7 @@ import { bytes } from '../../support/bytes.js'
 import {
   type ClusterMember,
   eventually,
-  longestElectionTimeoutFlag,
+  longElectionTimeoutFlag,
   type ProcessCluster,
 } from '../../support/cluster.js'
 import { startCluster } from '../../support/embedded-cluster.js'
@@ -156,7 +156,7 @@ describeWithEtcd('a cluster that is shared with etcd', () => {
       programs,
       flags,
       bundledFlags: ['--max-learners=2'],
-      etcdFlags: [longestElectionTimeoutFlag],
+      etcdFlags: [longElectionTimeoutFlag],
     })
     clients = new MemberClients(cluster.members)
     minorVersion = await eventually('a cluster version', async () => {
