@@ -128,7 +128,10 @@ export async function openMomentRecords(
   const close = async (): Promise<void> => {
     await records.close()
     for (const index of indexes) await index.close()
-    for (const handle of handles.values()) await (await handle).close()
+    // The read that needed a file has already reported if it could not be opened.
+    for (const opened of await Promise.allSettled(handles.values())) {
+      if (opened.status === 'fulfilled') await opened.value.close()
+    }
   }
   return {
     file: records.file,

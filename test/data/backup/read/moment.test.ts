@@ -1,0 +1,29 @@
+// Tests that the records of a moment release their files.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { readChain } from '../../../../src/data/backup/chain/chain.js'
+import { newestMoment, openMomentRecords } from '../../../../src/data/backup/read/moment.js'
+import { createFolderStore } from '../../../../src/data/backup/store/store.js'
+import { systemFiles } from '../../../../src/platform/files.js'
+import { withMember } from '../../../support/cluster.js'
+import { startEmbedded } from '../../../support/embedded.js'
+import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
+
+test('a segment that is pruned during a read fails that read, but not the close', async () => {
+  const folder = await mkdtemp(path.join(tmpdir(), 'moment-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  await using server = await startEmbedded({ storage: 'memory' })
+  const backup = await startSyntheticBackup(folder, server.endpoint)
+  await withMember(server, ({ kv }) => kv.put({ key: Buffer.from('k') }))
+  await backup.follow(() => 0)
+  const store = createFolderStore(folder, systemFiles)
+  const moment = newestMoment(await readChain(store)) ?? expect.unreachable()
+  const records = await openMomentRecords(store, moment)
+  for (const { name } of moment.segments) await store.remove(name)
+
+  // The offsets of the segments follow those of the snapshot.
+  await expect(records.read(2 ** 31, 1)).rejects.toMatchObject({ code: 'ENOENT' })
+  await expect(records.close()).resolves.toBeUndefined()
+})
