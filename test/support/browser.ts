@@ -2,21 +2,12 @@
 // If there is none, the suites that need it are skipped with that reason; with INTEROP=required
 // they fail instead.
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { existsSync } from 'node:fs'
-import path from 'node:path'
 import { type Browser, chromium } from 'playwright-core'
 import { beforeAll, describe, vi } from 'vitest'
+import { findProgram } from './find-program.js'
 import { needsInstalled } from './skipping.js'
 
-const program =
-  process.env.CHROMIUM ?? findOnPath(['chromium', 'chromium-browser', 'google-chrome'])
-
-function findOnPath(names: readonly string[]): string | undefined {
-  const folders = (process.env.PATH ?? '').split(path.delimiter)
-  return names
-    .flatMap((name) => folders.map((folder) => path.join(folder, name)))
-    .find((file) => existsSync(file))
-}
+const program = process.env.CHROMIUM ?? findProgram('chromium', 'chromium-browser', 'google-chrome')
 
 /** Declares a suite that needs a browser. */
 export function describeWithBrowser(name: string, suite: () => void): void {

@@ -1,7 +1,7 @@
 // This module starts a real single-member etcd for a test, on free ports and with a temporary data
 // directory. If etcd is not installed, the suites that need it are skipped with that reason; with
 // INTEROP=required (the interop CI job) they fail instead.
-import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -9,12 +9,13 @@ import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { describe } from 'vitest'
+import { findProgram } from './find-program.js'
 import { freePorts } from './free-ports.js'
 import { skipWhen } from './skipping.js'
 
 export { freePorts } from './free-ports.js'
 
-const isEtcdInstalled = isInstalled('etcd') && isInstalled('etcdctl')
+const isEtcdInstalled = ['etcd', 'etcdctl'].every((name) => findProgram(name) !== undefined)
 
 /** Whether tests that need etcd are skipped. With INTEROP=required they run, and fail. */
 export const skipsEtcd = !isEtcdInstalled && process.env.INTEROP !== 'required'
@@ -172,7 +173,3 @@ async function startProcess(args: readonly string[], cwd: string): Promise<Child
 }
 
 const readyPattern = /"msg":"(serving client (traffic|requests)|started gRPC proxy|ready to proxy)/
-
-function isInstalled(program: string): boolean {
-  return spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined
-}

@@ -1,22 +1,22 @@
 // This module starts a real kine, the SQL-backed etcd substitute of k3s, on a temporary SQLite
 // database. The program is the one that KINE names, or else `kine` on the PATH. If it is missing,
 // the suites that need it are skipped with that reason.
-import { spawn, spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { describe } from 'vitest'
+import { findProgram } from './find-program.js'
 import { freePorts } from './free-ports.js'
 import { skipWhen } from './skipping.js'
 
 const program = process.env.KINE ?? 'kine'
-const isInstalled = spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined
 
 /** Declares a suite that needs a real kine. If KINE is set, the suite is never skipped. */
 export function describeWithKine(name: string, suite: () => void): void {
-  const isMissing = !isInstalled && process.env.KINE === undefined
+  const isMissing = process.env.KINE === undefined && findProgram(program) === undefined
   describe(name, skipWhen(isMissing, 'kine is not installed'), suite)
 }
 

@@ -5,7 +5,7 @@
 // If the server is not on PATH, the suites that need it are skipped with that reason. With
 // INTEROP=required they fail instead, unless S3_SERVER=none declares that this machine cannot run
 // it. SeaweedFS 4.18 blocks writers for the first 15 seconds, so CI installs an older version.
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -18,6 +18,7 @@ import {
 } from '@aws-sdk/client-s3'
 import { describe } from 'vitest'
 import { withEnvironmentVariables } from '../../src/platform/environment.js'
+import { findProgram } from './find-program.js'
 import { freePorts } from './free-ports.js'
 import { skipWhen } from './skipping.js'
 
@@ -28,7 +29,7 @@ const defaultProgram: S3Program = isMinio ? 'minio' : 'weed'
 
 /** Declares a suite that needs an S3 server. */
 export function describeWithS3(name: string, suite: () => void, program = defaultProgram): void {
-  const isInstalled = spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined
+  const isInstalled = findProgram(program) !== undefined
   const { INTEROP, S3_SERVER } = process.env
   const isRequired = INTEROP === 'required' && S3_SERVER !== 'none'
   describe(
