@@ -37,7 +37,7 @@ test('a failure ends neither its step nor the run, and the table says how to rep
 })
 
 test.each([
-  [['etcd-3.3'], /^Error: unknown step etcd-3.3; choose from: etcd-3.5, /],
+  [['etcd-3.3'], /^Error: unknown step etcd-3.3; choose from: suite, etcd-3.5, /],
   [['--seed', 'x'], /^Error: --seed must be a number/],
 ])('the script refuses %j', (args, message) => {
   const argv = ['scripts/scheduled/main.mjs', ...args]

@@ -356,7 +356,7 @@ export const clusterScenarios: readonly Scenario[] = [
     doctor: 'memoryFull',
     setUp: withFakeMember(
       { alarm: 1, status: { errors: [new EtcdError('memoryFull').message] } },
-      'test/server/full-memory.test.ts fills one, and does what the remedy says',
+      'test/server/full-memory.scheduled.test.ts fills one, and does what the remedy says',
     ),
   },
   ...onBothServers(
