@@ -3,13 +3,18 @@
 // file, so the errors in test/ are removed from its output.
 import '../../test/support/aws-isolation.mjs'
 import { spawnSync } from 'node:child_process'
+import { availableParallelism } from 'node:os'
 import path from 'node:path'
 import { root } from '../../packaging/options.mjs'
 
 const project = path.resolve(process.argv[2] ?? path.join(root, 'tsconfig.source.json'))
 const tsc = path.join(root, 'node_modules/typescript/bin/tsc')
 
-const { status, stdout } = spawnSync(process.execPath, [tsc, '--pretty', 'false', '-p', project], {
+// tsc uses four checkers by default. They repeat part of the work, which pays only on four cores.
+const checkers = String(Math.min(4, availableParallelism()))
+const args = [tsc, '--pretty', 'false', '--checkers', checkers, '-p', project]
+
+const { status, stdout } = spawnSync(process.execPath, args, {
   cwd: path.dirname(project),
   encoding: 'utf8',
   stdio: ['ignore', 'pipe', 'inherit'],
