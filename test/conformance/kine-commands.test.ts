@@ -105,7 +105,8 @@ describeWithKine('on kine', () => {
   afterAll(() => Promise.all([kine?.close(), etcd?.close()]))
 
   test.for(cases)('$outcome: $line', async (it) => {
-    const before = await kine.readKeys()
+    const mayBeRefused = it.outcome === 'refused' || !hasKeyRanges
+    const before = mayBeRefused ? await kine.readKeys() : undefined
     const actual = await kine.tsctl(it)
     if (it.outcome === 'refused' || (!hasKeyRanges && actual.stderr.includes('upgrade kine'))) {
       expect(actual.stderr).toMatch(/the server at \S+ is kine, which does not support .+; .+/)

@@ -6,15 +6,15 @@ import {
   type ClusterMember,
   eventually,
   longElectionTimeoutFlag,
-  startProcessCluster,
   withMember,
 } from '../support/cluster.js'
 import { joinCluster, promote, putMany } from '../support/cluster-calls.js'
+import { startCluster } from '../support/embedded-cluster.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
 import { checkVoterWorks } from './voter-check.js'
 
 const flags = [
-  ...['--unsafe-no-fsync', '--heartbeat-interval=50', longElectionTimeoutFlag],
+  ...['--unsafe-no-fsync', '--heartbeat-interval=100', longElectionTimeoutFlag],
   // Otherwise the membership can change only after five seconds.
   '--strict-reconfig-check=false',
 ]
@@ -26,7 +26,7 @@ const bundledFlags = [
 
 describeWithEtcd('a cluster of etcd and tsctl', () => {
   test('each joins the other from a snapshot, is promoted and leads', async () => {
-    await using cluster = await startProcessCluster({ programs: ['tsctl'], flags, bundledFlags })
+    await using cluster = await startCluster({ programs: ['tsctl'], flags, bundledFlags })
     const [first] = cluster.members as [ClusterMember]
     const { ID } = await withMember(first, ({ lease }) => lease.leaseGrant({ TTL: '1000' }))
     await putMany(first, 100, { bytes: 2_000 })

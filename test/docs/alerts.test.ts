@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
+import { repetitions } from '../support/repetitions.js'
 
 const guides = path.join(import.meta.dirname, '../../docs/guides')
 const rules: { alert: string }[] = readdirSync(guides)
@@ -27,10 +28,14 @@ interface Scenario {
 const behind = (fromMinute: number) => ({ alert: 'EtcdBackupBehind', fromMinute })
 const upToDate = (time: number): number => time - 1
 
+const phases = [1, 29, 59]
+const selectPhases = (index: number): number[] =>
+  repetitions({ always: phases.filter((_, at) => at === index % phases.length), all: phases })
+
 /** Each upload starts `phase` seconds into its interval, and takes two seconds. */
-const healthyScenarios: Scenario[] = [15, 60, 120].flatMap((scrapeSeconds) =>
-  [0, 5, 60, 600].flatMap((uploadSeconds) =>
-    [1, 29, 59].map((phase) => ({
+const healthyScenarios: Scenario[] = [15, 60, 120].flatMap((scrapeSeconds, row) =>
+  [0, 5, 60, 600].flatMap((uploadSeconds, column) =>
+    selectPhases(row + column).map((phase) => ({
       name: `scrapes every ${scrapeSeconds} s, uploads every ${uploadSeconds} s at ${phase} s`,
       scrapeSeconds,
       uploadSeconds,

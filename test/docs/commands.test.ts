@@ -11,7 +11,7 @@ import { commandsPage } from './commands.js'
 
 allowSlowTests()
 
-const stride = repetitions({ always: 8, all: 1 })
+const stride = repetitions({ always: 16, all: 1 })
 const isSampled = (index: number): boolean => (index + Number(process.env.SEED ?? 1)) % stride === 0
 
 test('the command reference is up to date (npm run manual)', async () => {

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { ExitCode } from '../../src/platform/exit-codes.js'
+import { repetitions } from '../support/repetitions.js'
 import { allowSlowTests } from '../support/timeouts.js'
 import { recordTranscripts } from './transcript.js'
 
@@ -32,12 +33,13 @@ test('the page has a row for each named exit code, and no other', () => {
 })
 
 test('the built program exits with the documented codes', async () => {
-  const cases = Object.entries(ExitCode).flatMap(([name, code]) =>
-    examples[name as keyof typeof ExitCode].map((args) => ({
+  const cases = Object.entries(ExitCode).flatMap(([name, code]) => {
+    const all = examples[name as keyof typeof ExitCode]
+    return repetitions({ always: all.slice(0, 1), all }).map((args) => ({
       line: `(tsctl ${args}) &>/dev/null; echo $?`,
       code,
-    })),
-  )
+    }))
+  })
   const setup = ['tsctl put a 1', 'tsctl compaction 2']
   const [, ...printed] = await recordTranscripts([setup, ...cases.map(({ line }) => [line])])
   expect(printed).toEqual(cases.map(({ line, code }) => `$ ${line}\n${code}\n`))

@@ -13,7 +13,7 @@ import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-
 import { firstSeeds, repetitions } from '../support/repetitions.js'
 import { type Fields, type Method, outcomeOf, TokenClient } from './token-client.js'
 
-const callsPerSeed = 300
+const callsPerSeed = repetitions({ always: 200, all: 300 })
 const users = ['root', 'ann', 'bob', 'carl']
 const roles = ['root', 'some', 'more']
 const intervals = [

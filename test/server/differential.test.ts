@@ -11,7 +11,7 @@ import { firstSeeds, repetitions } from '../support/repetitions.js'
 import { type KnownState, type RandomRequest, randomRequest } from './random-requests.js'
 import { differByCheckOrder, responseDifferences } from './version-differences.js'
 
-const requestsPerSeed = 400
+const requestsPerSeed = repetitions({ always: 250, all: 400 })
 
 describeWithEtcd('the bundled server and a real etcd', () => {
   let embedded: EmbeddedServer

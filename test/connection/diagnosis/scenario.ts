@@ -7,6 +7,7 @@ import path from 'node:path'
 import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { type Run, type RunOptions, run } from '../../cli/framework/run.js'
+import { repetitions } from '../../support/repetitions.js'
 import { tlsFixture } from '../../support/tls-fixture.js'
 
 export interface Scenario {
@@ -131,6 +132,15 @@ export async function pem(...names: string[]): Promise<string> {
 const nobodyId = 65_534
 
 /**
+ * Loading the system's authorities takes most of the time of a command with TLS, so `npm test`
+ * replaces them with one that has signed none of the scenarios' certificates.
+ */
+const authorityEnv = repetitions<Record<string, string>>({
+  always: { SSL_CERT_FILE: tlsFixture('members/ca.crt'), SSL_CERT_DIR: '/nonexistent' },
+  all: {},
+})
+
+/**
  * Runs the CLI with `setup`. If the scenario tests file permissions, it runs as an unprivileged
  * user.
  */
@@ -139,7 +149,8 @@ export async function runIn(args: readonly string[], setup: ScenarioSetup): Prom
   const isRoot = process.geteuid?.() === 0
   if (isUnprivileged && isRoot) process.seteuid?.(nobodyId)
   try {
-    return await run([...args, ...flags], { connection: 'real', ...environment })
+    const env = { ...authorityEnv, ...environment.env }
+    return await run([...args, ...flags], { connection: 'real', ...environment, env })
   } finally {
     if (isUnprivileged && isRoot) process.seteuid?.(0)
   }

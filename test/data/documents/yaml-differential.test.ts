@@ -6,7 +6,7 @@ import { type DocumentNode, WrittenProblem } from '../../../src/data/documents/d
 import { parseYaml } from '../../../src/data/documents/yaml.js'
 import { caseCount } from './generated-text.js'
 
-const numRuns = caseCount({ always: 40, all: 200 })
+const numRuns = caseCount({ always: 20, all: 200 })
 const schema = FAILSAFE_SCHEMA.withTags(mergeTag, realMapTag)
 const refused = Symbol('refused')
 

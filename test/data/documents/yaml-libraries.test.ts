@@ -9,5 +9,5 @@ test('what a library writes is read unchanged', async () => {
   const property = fc.asyncProperty(libraryFiles, async ({ text, values }) => {
     expect(await readSettings(text, 'a.yaml')).toEqual({ values, problems: [] })
   })
-  await fc.assert(property, { numRuns: caseCount({ always: 100, all: 600 }), endOnFailure: true })
+  await fc.assert(property, { numRuns: caseCount({ always: 40, all: 600 }), endOnFailure: true })
 })

@@ -78,7 +78,7 @@ test('any bytes lead to a valid snapshot or to a SnapshotError', async () => {
         expect((await verifySnapshot(member.target, { files })).findings).toEqual([])
     },
   )
-  await fc.assert(property, { numRuns: repetitions({ always: 6, all: 60 }) })
+  await fc.assert(property, { numRuns: repetitions({ always: 3, all: 60 }) })
 })
 
 test('a database that the whole WAL contradicts is not called exact', async () => {

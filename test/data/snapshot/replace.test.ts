@@ -246,7 +246,7 @@ function crashingFiles(crashAt: number, otherDisk?: string): Files & { hasCrashe
 test.each([false, true])(
   'a second run completes a restore from its own database after any crash (WAL disk: %s)',
   async (hasWalDisk) => {
-    const stride = repetitions({ always: 7, all: 1 })
+    const stride = repetitions({ always: 11, all: 1 })
     const blockedStates = new Set<boolean>()
     for (let crashAt = 1, hasCrashed = true; hasCrashed; crashAt += stride) {
       const member = await createMember(requests)

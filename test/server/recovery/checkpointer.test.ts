@@ -373,7 +373,7 @@ test('the file matches the state after any writes, deletions and compactions', a
       await fixture.idleOneSecond()
       await fixture.expectSaved()
     }),
-    { numRuns: repetitions({ always: 10, all: 30 }), seed: 1 },
+    { numRuns: repetitions({ always: 5, all: 30 }), seed: 1 },
   )
 })
 

@@ -4,6 +4,7 @@
 import { cp, rm } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
+import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
 import { connected, failure } from '../../connection/connecting.js'
 import { copyLiveDataDir, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
@@ -158,15 +159,22 @@ const rootUser = { name: 'root', password: 'of all' }
 const reader = { name: 'reader', password: 'of some' }
 
 async function createUsers(etcd: RealEtcd): Promise<void> {
-  await etcd.etcdctl(['put', 'a1', 'v'])
-  await etcd.etcdctl(['user', 'add', `${rootUser.name}:${rootUser.password}`])
-  await etcd.etcdctl(['user', 'add', `${reader.name}:${reader.password}`])
-  await etcd.etcdctl(['user', 'add', 'certified', '--no-password'])
-  await etcd.etcdctl(['user', 'grant-role', 'root', 'root'])
-  await etcd.etcdctl(['role', 'add', 'reader'])
-  await etcd.etcdctl(['role', 'grant-permission', 'reader', 'read', 'a', 'c'])
-  await etcd.etcdctl(['user', 'grant-role', 'reader', 'reader'])
-  await etcd.etcdctl(['auth', 'enable'])
+  await using connection = await connected(etcd.endpoint)
+  const { kv, auth } = connection
+  await kv.put({ key: Buffer.from('a1'), value: Buffer.from('v') })
+  await auth.userAdd(rootUser)
+  await auth.userAdd(reader)
+  await auth.userAdd({ name: 'certified', options: { no_password: true } })
+  await auth.userGrantRole({ user: 'root', role: 'root' })
+  await auth.roleAdd({ name: 'reader' })
+  const perm = {
+    permType: Permission_Type.READ,
+    key: Buffer.from('a'),
+    range_end: Buffer.from('c'),
+  }
+  await auth.roleGrantPermission({ name: 'reader', perm })
+  await auth.userGrantRole({ user: 'reader', role: 'reader' })
+  await auth.authEnable()
 }
 
 /**

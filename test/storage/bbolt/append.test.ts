@@ -101,7 +101,7 @@ test('appends random batches of items of all sizes', async () => {
         }),
       )
     }),
-    { numRuns: repetitions({ always: 5, all: 40 }) },
+    { numRuns: repetitions({ always: 3, all: 40 }) },
   )
 })
 

@@ -205,7 +205,7 @@ test('results with indexes equal those without, even if indexes are missing or c
       expect(await queryAll(store, moment, queryKeys)).toEqual(expected)
     }
   })
-  const numRuns = repetitions({ always: 4, all: 25 })
+  const numRuns = repetitions({ always: 2, all: 25 })
   await fc.assert(property, { numRuns })
   expect(indexedCount).toBeGreaterThan(numRuns)
 })

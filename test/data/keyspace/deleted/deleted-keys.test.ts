@@ -113,8 +113,16 @@ async function search({ spec = { kind: 'cluster' }, hasBackup = true, ...query }
   return { ...deleted, keys, rows }
 }
 
+let fullSearch: ReturnType<typeof search> | undefined
+
+/** Returns the result of a search with the default options, which the tests share. */
+function searchAll(): ReturnType<typeof search> {
+  fullSearch ??= search({})
+  return fullSearch
+}
+
 test('joins the backup and the cluster, and finds keys that disappeared in a gap', async () => {
-  const { rows, keys, afterRevision, warnings } = await search({})
+  const { rows, keys, afterRevision, warnings } = await searchAll()
   expect(rows).toEqual(expected({ after: 1, to: newest() }))
   expect(afterRevision).toBe(1)
   expect(warnings.join()).toContain(`revisions ${gap.after + 1} to ${gap.to} are not recorded`)
@@ -156,6 +164,6 @@ test('without values, the keys keep their sizes and revisions', async () => {
   const describe = ({ keys }: Awaited<ReturnType<typeof search>>) =>
     keys.map(({ kv }) => [String(kv.key), kv.valueSize, kv.modRevision])
   const withoutValues = await search({ withValues: false })
-  expect(describe(withoutValues)).toEqual(describe(await search({})))
+  expect(describe(withoutValues)).toEqual(describe(await searchAll()))
   expect(withoutValues.keys.filter(({ kv }) => kv.value.length > 0)).toEqual([])
 })

@@ -18,7 +18,8 @@ import {
 import { systemFiles as files } from '../../../../src/platform/files.js'
 import { repetitions } from '../../../support/repetitions.js'
 
-const count = 4000
+/** A file must be longer than the chunks of 256 KiB in which it is read. */
+const count = repetitions({ always: 3000, all: 4000 })
 const keyOf = (at: number): string => `k/${String(at).padStart(5, '0')}`
 /** Some values span several lines in YAML and resemble the structure around them. */
 const longValue = (at: number): string =>
@@ -78,7 +79,7 @@ describe.each(Object.keys(texts))('%s', (kind) => {
         const one = rows.filter((row) => row.key === start)
         expect(found).toEqual((size === 0 ? one : expected).map(({ key, value }) => [key, value]))
       }),
-      { numRuns: repetitions({ always: 4, all: 15 }), seed: 14 },
+      { numRuns: repetitions({ always: 3, all: 15 }), seed: 14 },
     )
     await source.close()
   })
@@ -130,7 +131,7 @@ test('counts the keys of many ranges in one pass', async () => {
       expect(await counting.countKeys(ranges)).toEqual(counts)
       expect(passCount).toBe(1)
     }),
-    { numRuns: repetitions({ always: 4, all: 15 }), seed: 14 },
+    { numRuns: repetitions({ always: 3, all: 15 }), seed: 14 },
   )
   expect(await counting.countKeys([{ key: openEnd, range_end: openEnd }])).toEqual([count])
 })

@@ -7,7 +7,9 @@ import { findChangedKeysByWatch } from '../../../../src/data/keyspace/history/to
 import { compareSources } from '../../../../src/data/keyspace/plans/compare.js'
 import { createClusterSource } from '../../../../src/data/keyspace/sources/cluster-source.js'
 import { systemClock as clock } from '../../../../src/platform/clock.js'
+import { PutRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
+import { requestField } from '../../../../src/server/proposer.js'
 import { run } from '../../../cli/framework/run.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { repetitions } from '../../../support/repetitions.js'
@@ -51,11 +53,17 @@ test('an undo does not read more because of unrelated writes between its revisio
     Array.from({ length: 20 }, (_, at) => `app/${1000 + part * 20 + at}`),
   )
   for (const keys of keyGroups) await write(keys, 'old')
+  const { proposer } = server.server.service
+  const unrelated = PutRequest.encode(
+    PutRequest.fromPartial({ key: Buffer.from('other') }),
+  ).finish()
   const revisions: unknown[] = []
   for (const keys of keyGroups) {
     revisions.push(await write(keys, 'new'))
     // In total, these are more changes than are watched for a single range of revisions.
-    await Promise.all(Array.from({ length: 82 }, () => write(['other'], '')))
+    await Promise.all(
+      Array.from({ length: 82 }, () => proposer.propose(requestField.put, unrelated)),
+    )
   }
   const { connection, keysRead, callCount } = countingConnection(await open(server.endpoint))
   const args = ['rollback', 'app/', '--changes', revisions.join()]
@@ -131,7 +139,7 @@ test('a comparison with an older revision reads only the keys that changed', asy
         expect(actual).toEqual(expected)
       },
     ),
-    { seed: 7, numRuns: repetitions({ always: 8, all: 25 }) },
+    { seed: 7, numRuns: repetitions({ always: 5, all: 25 }) },
   )
   expect(keysRead()).toBeLessThan(1000)
   await real.close()

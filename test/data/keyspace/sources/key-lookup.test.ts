@@ -13,7 +13,7 @@ import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
 import { repetitions } from '../../../support/repetitions.js'
 import { listedKeys } from '../listed-keys.js'
 
-const numRuns = repetitions({ always: 25, all: 100 })
+const numRuns = repetitions({ always: 12, all: 100 })
 
 interface CallStats {
   calls: number

@@ -193,7 +193,7 @@ function suite(kind: string, fixture: () => Fixture, { hasHistory }: Traits = fu
         const [one] = await opened.source.get([range.key])
         expect(one && toKeyState(one)).toEqual(all.find(({ key }) => key === from))
       }),
-      { numRuns: repetitions({ always: 5, all: 25 }) },
+      { numRuns: repetitions({ always: 3, all: 25 }) },
     )
   })
 

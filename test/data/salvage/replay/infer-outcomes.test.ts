@@ -158,6 +158,6 @@ test('every inferred outcome is that of the member, and most are inferred', () =
       if (outcome.revision !== undefined) expect(outcome.revision).toBe(revision)
     }
   })
-  fc.assert(property, { numRuns: repetitions({ always: 50, all: 200 }), endOnFailure: true })
+  fc.assert(property, { numRuns: repetitions({ always: 25, all: 200 }), endOnFailure: true })
   expect(counts.inferred / counts.updates).toBeGreaterThan(0.5)
 })

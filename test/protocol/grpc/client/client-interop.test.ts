@@ -170,7 +170,7 @@ test('every kind of call succeeds with any server settings and any chunk boundar
         close()
       }
     }),
-    { numRuns: repetitions({ always: 2, all: 6 }) },
+    { numRuns: repetitions({ always: 1, all: 6 }) },
   )
 })
 
