@@ -44,6 +44,9 @@ const runShell = (script: string, endpoint = ''): Promise<ProcessResult> =>
     ),
   )
 
+const put = (server: { endpoint: string }, key: string, value: string) =>
+  withMember(server, ({ kv }) => kv.put({ key: Buffer.from(key), value: Buffer.from(value) }))
+
 test('exits with the exit code of the command', async () => {
   expect(await runShell('tsctl version')).toMatchObject({ code: 0, stderr: '' })
   expect(await runShell('tsctl put')).toMatchObject({ code: 128 })
@@ -73,10 +76,11 @@ test('reports "no space left on device" when the output device is full', needsLi
 
 test('the built program appends to a file without changing what it held', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
+  await put(server, 'k', 'v'.repeat(3000))
   const program = programArgv()
     .map((arg) => `'${arg}'`)
     .join(' ')
-  const script = `f=$(mktemp); echo first >"$f"; tsctl put k ${'v'.repeat(3000)} >/dev/null
+  const script = `f=$(mktemp); echo first >"$f"
     ${program} get k >>"$f"; ${program} get k --prefix >>"$f"; cat "$f"; rm "$f"`
   const { stdout } = await runShell(script, server.endpoint)
   expect(String(stdout)).toBe(`first\n${`k\n${'v'.repeat(3000)}\n`.repeat(2)}`)
@@ -126,9 +130,10 @@ test.each(repetitions({ always: ['version'], all: ['version', 'server --help'] }
 
 test('the build escapes the same CSV cells as the source, including non-ASCII ones', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
-  const script = `tsctl put a '£5' && tsctl put b '＝1+1' && tsctl get a c -w csv --columns value`
-  const { stdout } = await runShell(script, server.endpoint)
-  expect(String(stdout).split(/\r?\n/).slice(3, 5)).toEqual(['"£5"', `"'＝1+1"`])
+  await put(server, 'a', '£5')
+  await put(server, 'b', '＝1+1')
+  const { stdout } = await runShell('tsctl get a c -w csv --columns value', server.endpoint)
+  expect(String(stdout).split(/\r?\n/).slice(1, 3)).toEqual(['"£5"', `"'＝1+1"`])
 })
 
 describeWithEtcd('against a real etcd', () => {
@@ -137,9 +142,6 @@ describeWithEtcd('against a real etcd', () => {
     etcd = await startRealEtcd()
   })
   afterAll(() => etcd[Symbol.asyncDispose]())
-
-  const put = (key: string, value: string) =>
-    withMember(etcd, ({ kv }) => kv.put({ key: Buffer.from(key), value: Buffer.from(value) }))
 
   test('round-trips binary keys and values', async () => {
     const script = "tsctl put $'\\xff\\n\\x80k' $'v\\xc3'; tsctl get $'\\xff\\n\\x80k'"
@@ -159,7 +161,7 @@ describeWithEtcd('against a real etcd', () => {
 
   test('writes output larger than the pipe buffer in full, and tolerates an early close', async () => {
     const value = 'x'.repeat(300_000)
-    for (let i = 0; i < 10; i++) await put(`large/${i}`, value)
+    for (let i = 0; i < 10; i++) await put(etcd, `large/${i}`, value)
     const whole = await runShell('tsctl get large/ --prefix | wc -c', etcd.endpoint)
     expect(`${whole.stdout}`.trim()).toBe(String(10 * (300_000 + 'large/0\n\n'.length)))
     const script = 'set -o pipefail; tsctl get large/ --prefix | head -1'
@@ -182,7 +184,7 @@ describeWithEtcd('against a real etcd', () => {
     ['through the default signal action', [], { code: null, signal: 'SIGINT', stderr: '' }],
     ['in a container', ['--import', fakePid1Module], { code: 130, signal: null, stderr: '' }],
   ])('exits on Ctrl-C %s', async (_when, flags, expected) => {
-    await put('sig', 'v')
+    await put(etcd, 'sig', 'v')
     const args = [...flags, cliPath, 'watch', 'sig', '--rev=1', '--endpoints', etcd.endpoint]
     const child = spawn(process.execPath, args)
     const end = waitForExit(child)

@@ -6,23 +6,25 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import type { Connection } from '../../../src/connection/connect.js'
+import { openEnd } from '../../../src/connection/key-range.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
-import { Etcd } from '../../../src/sdk/client/client.js'
 import { open } from '../../data/keyspace/sample-history.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { repetitions } from '../../support/repetitions.js'
 import { liveTsctl } from '../framework/live-tsctl.js'
 import { type RunOptions, run } from '../framework/run.js'
 
 let server: EmbeddedServer
 let otherServer: EmbeddedServer
-let etcd: Etcd
+let connection: Connection
 let dir = ''
 /** The output of `export app`: three keys, of which the last has a lease. */
 let fullExport = ''
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   otherServer = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
+  connection = await open(server.endpoint)
   dir = await mkdtemp(path.join(tmpdir(), 'pipelines-'))
   const runOnOther = liveTsctl(() => otherServer)
   await runOnOther('put', 'app/a', 'new')
@@ -34,14 +36,17 @@ beforeAll(async () => {
   await runOnOther('export', 'app', '--to-dir', tempPath('folder'))
 })
 afterAll(async () => {
-  await etcd.close()
+  await connection.close()
   await server[Symbol.asyncDispose]()
   await otherServer[Symbol.asyncDispose]()
   await rm(dir, { recursive: true, force: true })
 })
 beforeEach(async () => {
-  await etcd.deletePrefix('')
-  for (const key of ['app/a', 'app/b', 'app/z', 'application', 'new/a']) await etcd.put(key, 'old')
+  await connection.kv.deleteRange({ key: openEnd, range_end: openEnd })
+  const success = ['app/a', 'app/b', 'app/z', 'application', 'new/a'].map((key) => ({
+    request_put: { key: Buffer.from(key), value: Buffer.from('old') },
+  }))
+  await connection.kv.txn({ success })
 })
 
 const tempPath = (name: string): string => path.join(dir, name)
@@ -55,10 +60,8 @@ function tsctl(
 }
 
 async function clusterState(): Promise<{ revision: number; keys: string[] }> {
-  const { stdout } = await tsctl({}, 'get', '', '--prefix', '-w', 'json')
-  const { header, kvs = [] } = JSON.parse(stdout.toString())
-  const keys = kvs.map(({ key }: { key: string }) => Buffer.from(key, 'base64').toString())
-  return { revision: header.revision, keys }
+  const { header, kvs } = await connection.kv.range({ key: openEnd, range_end: openEnd })
+  return { revision: Number(header?.revision), keys: kvs.map(({ key }) => `${key}`) }
 }
 
 const lines = (text: string): string[] => text.trimEnd().split('\n')
@@ -114,11 +117,14 @@ describe('import of a broken input', () => {
       () => fullExport.replace('"app/a"', '"apart"'),
       /the key "apart" is not below the export's prefix "app"/,
     ],
-  ])('rejects %s and writes nothing', async (_what, input, expectedError) => {
+  ])('rejects %s and writes nothing', async (what, input, expectedError) => {
     const before = await clusterState()
     const stdin = await input()
     await writeFile(tempPath('input'), stdin)
-    for (const args of [['-'], [tempPath('input')], ['-', '--to-prefix', 'app']]) {
+    const all = [['-'], [tempPath('input')], ['-', '--to-prefix', 'app']]
+    // The inputs share the ways to pass them, by the length of their descriptions.
+    const always = all.filter((_, index) => index === what.length % all.length)
+    for (const args of repetitions({ always, all })) {
       const { code, stderr } = await tsctl({ stdin }, 'import', ...args, '--prune', '--yes')
       expect(stderr).toMatch(expectedError)
       expect(code).toBeGreaterThan(0)

@@ -154,7 +154,10 @@ interface RunningServer extends AsyncDisposable {
 const verdictPattern =
   /^(PASS: Throughput is|FAIL: Throughput too low:) \d+ writes\/s\n(PASS: Slowest request took|Slowest request took too long:) \d+\.\d{6}s\n(PASS: Stddev is|Stddev too high:) \d+\.\d{6}s\n(PASS|FAIL)\n$/
 
-function perfTests(startServer: () => Promise<RunningServer>): void {
+function perfTests(
+  startServer: () => Promise<RunningServer>,
+  { includesAllCases }: { includesAllCases: boolean },
+): void {
   // The tests check the output and the cleanup, not the speed, so the one-minute run is shortened.
   const factor = repetitions({ always: 600, all: 40 })
   const perf = async ({ endpoint }: RunningServer, ...args: string[]): Promise<Run> => {
@@ -190,6 +193,8 @@ function perfTests(startServer: () => Promise<RunningServer>): void {
     expect(writes).toBeLessThanOrEqual(9001)
   })
 
+  if (!includesAllCases) return
+
   test('perf honors --auto-compact and --auto-defrag, and stops early on a signal', async () => {
     await using server = await startServer()
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
@@ -211,8 +216,11 @@ function perfTests(startServer: () => Promise<RunningServer>): void {
   })
 }
 
-describe('check on the bundled server', () => perfTests(() => startEmbedded({ storage: 'memory' })))
-describeWithEtcd('check on a real etcd', () => perfTests(() => startRealEtcd()))
+describe('check on the bundled server', () =>
+  perfTests(() => startEmbedded({ storage: 'memory' }), { includesAllCases: true }))
+describeWithEtcd('check on a real etcd', () =>
+  perfTests(() => startRealEtcd(), { includesAllCases: repetitions({ always: false, all: true }) }),
+)
 
 /** Starts a metrics server that responds to each request with the next of `texts`. */
 async function startMetricsServer(...texts: string[]) {

@@ -44,7 +44,10 @@ interface RunningServer extends AsyncDisposable {
 }
 
 /** Defines the election tests for one kind of server. Each test uses its own election name. */
-function electionTests(startServer: () => Promise<RunningServer>): void {
+function electionTests(
+  startServer: () => Promise<RunningServer>,
+  { includesAllCases }: { includesAllCases: boolean },
+): void {
   let server: RunningServer
   let env: Record<string, string>
   let name: string
@@ -82,6 +85,8 @@ function electionTests(startServer: () => Promise<RunningServer>): void {
     await tsctl('del', '--prefix', `${name}/`)
     expect([await leader.code, leader.stderr()]).toEqual([1, 'Error: elect: session expired\n'])
   })
+
+  if (!includesAllCases) return
 
   test('a signal while waiting deletes the key of the candidate', async () => {
     const leader = liveRun(['elect', name, 'p1'], env)
@@ -198,5 +203,9 @@ function electionTests(startServer: () => Promise<RunningServer>): void {
 }
 
 describe('elections on the bundled server', () =>
-  electionTests(() => startEmbedded({ storage: 'memory' })))
-describeWithEtcd('elections on a real etcd', () => electionTests(() => startRealEtcd()))
+  electionTests(() => startEmbedded({ storage: 'memory' }), { includesAllCases: true }))
+describeWithEtcd('elections on a real etcd', () =>
+  electionTests(() => startRealEtcd(), {
+    includesAllCases: repetitions({ always: false, all: true }),
+  }),
+)

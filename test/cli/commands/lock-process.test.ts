@@ -52,7 +52,9 @@ function processTests(startServer: () => Promise<RunningServer>): void {
   })
   afterAll(() => server[Symbol.asyncDispose]())
 
-  test.each(['SIGINT', 'SIGTERM'] as const)('forwards %s to the command', async (signal) => {
+  // child-process.test.ts sends SIGTERM to `lock` too.
+  const signals = repetitions<NodeJS.Signals[]>({ always: ['SIGINT'], all: ['SIGINT', 'SIGTERM'] })
+  test.each(signals)('forwards %s to the command', async (signal) => {
     const trap = `trap 'exit 9' ${signal.slice(3)}; echo ready; while :; do sleep 0.02; done`
     const { child, firstLine, ended } = start(
       ['lock', 'n', '--', 'sh', '-c', trap],

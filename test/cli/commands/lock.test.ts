@@ -123,13 +123,10 @@ interface RunningServer extends AsyncDisposable {
 
 const startBundled = (): Promise<RunningServer> => startEmbedded({ storage: 'memory' })
 
-/**
- * Defines the lock tests for one kind of server. Each test uses its own lock name.
- * `includesClientCases` adds those of flags and of the child, which hardly depend on the server.
- */
+/** Defines the lock tests for one kind of server. Each test uses its own lock name. */
 function lockTests(
   startServer: () => Promise<RunningServer>,
-  { includesClientCases }: { includesClientCases: boolean },
+  { includesAllCases }: { includesAllCases: boolean },
 ): void {
   let server: RunningServer
   let dir: string
@@ -193,6 +190,8 @@ function lockTests(
     await Promise.all(waiting)
     expect(await readFile(order, 'utf8')).toBe('1\n2\n3\n')
   })
+
+  if (!includesAllCases) return
 
   test('if the middle waiter gives up, the last one still waits for the holder', async () => {
     const holder = liveRun(['lock', name], env)
@@ -291,154 +290,149 @@ function lockTests(
     expect(isAlive(pid)).toBe(false)
   })
 
-  if (includesClientCases) {
-    test('replaces a non-positive TTL with the default and prints a warning', async () => {
-      const result = await tsctl('lock', name, '--ttl=0', ...sh('exit 0'))
-      expect(result).toMatchObject({
-        code: 0,
-        stderr: '--ttl=0 is not positive, so the default of 60 seconds is used\n',
-      })
+  test('replaces a non-positive TTL with the default and prints a warning', async () => {
+    const result = await tsctl('lock', name, '--ttl=0', ...sh('exit 0'))
+    expect(result).toMatchObject({
+      code: 0,
+      stderr: '--ttl=0 is not positive, so the default of 60 seconds is used\n',
     })
+  })
 
-    test('a signal while waiting deletes the key of the waiter', async () => {
-      const holder = liveRun(['lock', name], env)
-      await holder.waitForOutput(/\n\n/)
-      const waiter = liveRun(['lock', name], env)
-      await waitForKeyCount(2)
-      waiter.interrupt()
-      expect(await waiter.code).toBe(1)
-      expect(waiter.stderr()).toBe('Error: context canceled\n')
-      expect(waiter.stdout()).toBe('')
-      expect(await keys()).toHaveLength(1)
-      holder.interrupt()
-      await holder.code
-    })
+  test('a signal while waiting deletes the key of the waiter', async () => {
+    const holder = liveRun(['lock', name], env)
+    await holder.waitForOutput(/\n\n/)
+    const waiter = liveRun(['lock', name], env)
+    await waitForKeyCount(2)
+    waiter.interrupt()
+    expect(await waiter.code).toBe(1)
+    expect(waiter.stderr()).toBe('Error: context canceled\n')
+    expect(waiter.stdout()).toBe('')
+    expect(await keys()).toHaveLength(1)
+    holder.interrupt()
+    await holder.code
+  })
 
-    test.each(['0', '1ms'])('--wait %s obtains a free lock', async (wait) => {
-      expect(await tsctl('lock', name, '--wait', wait, ...sh('exit 3'))).toMatchObject({ code: 3 })
-    })
+  test.each(['0', '1ms'])('--wait %s obtains a free lock', async (wait) => {
+    expect(await tsctl('lock', name, '--wait', wait, ...sh('exit 3'))).toMatchObject({ code: 3 })
+  })
 
-    test.each([
-      ['0', 'is held'],
-      ['100ms', 'is still held after 0.1s'],
-    ])('--wait %s gives up on a held lock, and leaves no key or lease', async (wait, state) => {
-      const holder = liveRun(['lock', name], env)
-      await holder.waitForOutput(/\n\n/)
-      const listLeases = async () => `${(await tsctl('lease', 'list')).stdout}`.split('\n').slice(1)
-      const heldKeys = await keys()
-      const leases = await listLeases()
-      const file = path.join(dir, name)
-      const result = await tsctl('lock', name, '--wait', wait, ...sh(`touch ${file}`))
-      expect(result).toMatchObject({ code: 7, stderr: `Error: the lock "${name}" ${state}\n` })
-      expect(await keys()).toEqual(heldKeys)
-      expect(leases).toEqual(expect.arrayContaining(await listLeases()))
-      await expect(readFile(file)).rejects.toThrow('ENOENT')
-      holder.interrupt()
-      await holder.code
-    })
+  test.each([
+    ['0', 'is held'],
+    ['100ms', 'is still held after 0.1s'],
+  ])('--wait %s gives up on a held lock, and leaves no key or lease', async (wait, state) => {
+    const holder = liveRun(['lock', name], env)
+    await holder.waitForOutput(/\n\n/)
+    const listLeases = async () => `${(await tsctl('lease', 'list')).stdout}`.split('\n').slice(1)
+    const heldKeys = await keys()
+    const leases = await listLeases()
+    const file = path.join(dir, name)
+    const result = await tsctl('lock', name, '--wait', wait, ...sh(`touch ${file}`))
+    expect(result).toMatchObject({ code: 7, stderr: `Error: the lock "${name}" ${state}\n` })
+    expect(await keys()).toEqual(heldKeys)
+    expect(leases).toEqual(expect.arrayContaining(await listLeases()))
+    await expect(readFile(file)).rejects.toThrow('ENOENT')
+    holder.interrupt()
+    await holder.code
+  })
 
-    test.each([
-      ['runs the command if the lock is released in time', 0, 3],
-      ['does not run the command if the process was suspended for longer', 7_200_000, 7],
-    ])('--wait %s', async (_what, suspendedMs, code) => {
-      const holder = liveRun(['lock', name], env)
-      await holder.waitForOutput(/\n\n/)
-      let offsetMs = 0
-      const clock = { ...systemClock, now: () => systemClock.now() + offsetMs }
-      const argv = ['lock', name, '--ttl=1d', '--wait=1h', ...sh('exit 3')]
-      const waiter = liveRun(argv, env, { clock })
-      await waitForKeyCount(2)
-      offsetMs = suspendedMs
-      holder.interrupt()
-      expect([await holder.code, await waiter.code]).toEqual([0, code])
-    })
+  test.each([
+    ['runs the command if the lock is released in time', 0, 3],
+    ['does not run the command if the process was suspended for longer', 7_200_000, 7],
+  ])('--wait %s', async (_what, suspendedMs, code) => {
+    const holder = liveRun(['lock', name], env)
+    await holder.waitForOutput(/\n\n/)
+    let offsetMs = 0
+    const clock = { ...systemClock, now: () => systemClock.now() + offsetMs }
+    const argv = ['lock', name, '--ttl=1d', '--wait=1h', ...sh('exit 3')]
+    const waiter = liveRun(argv, env, { clock })
+    await waitForKeyCount(2)
+    offsetMs = suspendedMs
+    holder.interrupt()
+    expect([await holder.code, await waiter.code]).toEqual([0, code])
+  })
 
-    test('a lost lease also ends the processes that the command started', async () => {
-      const file = path.join(dir, `${name}.pid`)
-      const lock = liveRun(
-        ['lock', name, '--ttl=600', ...sh(`sleep 600 & echo $! >${file}; wait`)],
-        env,
-      )
-      const pid = await eventually('the command runs', async () => {
-        return Number(await readFile(file, 'utf8')) || undefined
-      })
-      await tsctl('lease', 'revoke', leaseIdOf(await keys()))
-      expect(await lock.code).toBe(1)
-      const running = await listProcesses({ pid, marker: 'none' })
-      expect(running?.some((other) => other.pid === pid)).toBe(false)
-    })
-
-    test('a command continues with a warning when the key is deleted', async () => {
-      const flag = path.join(await mkdtemp(path.join(tmpdir(), 'lock-')), 'finish')
-      const script = 'until [ -e "$0" ]; do sleep 0.05; done; rm -r "$(dirname "$0")"'
-      const lock = liveRun(['lock', name, '--ttl=600', '--', 'sh', '-c', script, flag], env)
-      await waitForKeyCount(1)
-      await tsctl('del', '--prefix', `${name}/`)
-      await eventually('the warning', async () => lock.stderr() || undefined)
-      await writeFile(flag, '')
-      expect([await lock.code, lock.stderr()]).toEqual([
-        0,
-        expect.stringMatching(/^Warning: .* gone/),
-      ])
-    })
-
-    test('does not overwrite an existing ETCD_LOCK_KEY', async () => {
-      const outputFile = path.join(dir, name)
-      const argv = ['lock', name, ...sh(`echo $ETCD_LOCK_KEY > ${outputFile}`)]
-      await run(argv, { env: { ...env, ETCD_LOCK_KEY: 'mine' }, connection: 'real' })
-      expect(await readFile(outputFile, 'utf8')).toBe('mine\n')
-    })
-
-    test.each([
-      ['exit 7', 7, 'exit status 7'],
-      ['kill -KILL $$', 255, 'signal: killed'],
-      ['kill -TERM $$', 255, 'signal: terminated'],
-    ])(
-      'reports a command that ends with %s and releases the lock',
-      async (script, code, message) => {
-        const result = await tsctl('lock', name, ...sh(script))
-        expect(result).toMatchObject({ code, stderr: `Error: ${message}\n` })
-        expect(await keys()).toEqual([])
-      },
+  test('a lost lease also ends the processes that the command started', async () => {
+    const file = path.join(dir, `${name}.pid`)
+    const lock = liveRun(
+      ['lock', name, '--ttl=600', ...sh(`sleep 600 & echo $! >${file}; wait`)],
+      env,
     )
-
-    test('reports a missing command and releases the lock', async () => {
-      const result = await tsctl('lock', name, 'no-such-command-zz')
-      expect(result).toMatchObject({
-        code: 1,
-        stderr: 'Error: exec: "no-such-command-zz": executable file not found in $PATH\n',
-      })
-      expect(await keys()).toEqual([])
+    const pid = await eventually('the command runs', async () => {
+      return Number(await readFile(file, 'utf8')) || undefined
     })
+    await tsctl('lease', 'revoke', leaseIdOf(await keys()))
+    expect(await lock.code).toBe(1)
+    const running = await listProcesses({ pid, marker: 'none' })
+    expect(running?.some((other) => other.pid === pid)).toBe(false)
+  })
 
-    test('forwards SIGTERM and exits with the exit code of the command', async () => {
-      const readyFile = path.join(dir, name)
-      const script = `trap 'exit 9' TERM; echo $$ > ${readyFile}; while :; do sleep 0.02; done`
-      const lock = liveRun(['lock', name, ...sh(script)], env)
-      await waitForPid(readyFile)
-      lock.interrupt('SIGTERM')
-      expect(await lock.code).toBe(9)
-      expect(lock.stderr()).toBe('Error: exit status 9\n')
-      expect(await keys()).toEqual([])
+  test('a command continues with a warning when the key is deleted', async () => {
+    const flag = path.join(await mkdtemp(path.join(tmpdir(), 'lock-')), 'finish')
+    const script = 'until [ -e "$0" ]; do sleep 0.05; done; rm -r "$(dirname "$0")"'
+    const lock = liveRun(['lock', name, '--ttl=600', '--', 'sh', '-c', script, flag], env)
+    await waitForKeyCount(1)
+    await tsctl('del', '--prefix', `${name}/`)
+    await eventually('the warning', async () => lock.stderr() || undefined)
+    await writeFile(flag, '')
+    expect([await lock.code, lock.stderr()]).toEqual([
+      0,
+      expect.stringMatching(/^Warning: .* gone/),
+    ])
+  })
+
+  test('does not overwrite an existing ETCD_LOCK_KEY', async () => {
+    const outputFile = path.join(dir, name)
+    const argv = ['lock', name, ...sh(`echo $ETCD_LOCK_KEY > ${outputFile}`)]
+    await run(argv, { env: { ...env, ETCD_LOCK_KEY: 'mine' }, connection: 'real' })
+    expect(await readFile(outputFile, 'utf8')).toBe('mine\n')
+  })
+
+  test.each([
+    ['exit 7', 7, 'exit status 7'],
+    ['kill -KILL $$', 255, 'signal: killed'],
+    ['kill -TERM $$', 255, 'signal: terminated'],
+  ])('reports a command that ends with %s and releases the lock', async (script, code, message) => {
+    const result = await tsctl('lock', name, ...sh(script))
+    expect(result).toMatchObject({ code, stderr: `Error: ${message}\n` })
+    expect(await keys()).toEqual([])
+  })
+
+  test('reports a missing command and releases the lock', async () => {
+    const result = await tsctl('lock', name, 'no-such-command-zz')
+    expect(result).toMatchObject({
+      code: 1,
+      stderr: 'Error: exec: "no-such-command-zz": executable file not found in $PATH\n',
     })
+    expect(await keys()).toEqual([])
+  })
 
-    test('keeps the lock while the command ignores the signal', async () => {
-      const readyFile = path.join(dir, name)
-      const script = `trap 'echo stay >> ${readyFile}' TERM; echo $$ > ${readyFile}
+  test('forwards SIGTERM and exits with the exit code of the command', async () => {
+    const readyFile = path.join(dir, name)
+    const script = `trap 'exit 9' TERM; echo $$ > ${readyFile}; while :; do sleep 0.02; done`
+    const lock = liveRun(['lock', name, ...sh(script)], env)
+    await waitForPid(readyFile)
+    lock.interrupt('SIGTERM')
+    expect(await lock.code).toBe(9)
+    expect(lock.stderr()).toBe('Error: exit status 9\n')
+    expect(await keys()).toEqual([])
+  })
+
+  test('keeps the lock while the command ignores the signal', async () => {
+    const readyFile = path.join(dir, name)
+    const script = `trap 'echo stay >> ${readyFile}' TERM; echo $$ > ${readyFile}
       until grep -q go ${readyFile}; do sleep 0.02; done`
-      const lock = liveRun(['lock', name, ...sh(script)], env)
-      await waitForPid(readyFile)
-      for (const times of [1, 2]) {
-        lock.interrupt('SIGTERM')
-        await eventually('the command knows', async () => {
-          return (await readFile(readyFile, 'utf8')).split('stay').length > times || undefined
-        })
-      }
-      expect(await keys()).toHaveLength(1)
-      await writeFile(readyFile, 'go')
-      expect(await lock.code).toBe(0)
-    })
-  }
+    const lock = liveRun(['lock', name, ...sh(script)], env)
+    await waitForPid(readyFile)
+    for (const times of [1, 2]) {
+      lock.interrupt('SIGTERM')
+      await eventually('the command knows', async () => {
+        return (await readFile(readyFile, 'utf8')).split('stay').length > times || undefined
+      })
+    }
+    expect(await keys()).toHaveLength(1)
+    await writeFile(readyFile, 'go')
+    expect(await lock.code).toBe(0)
+  })
 
   describeWithEtcd('with etcdctl', () => {
     const etcdctlEnv = () => ({ ETCDCTL_ENDPOINTS: server.endpoint })
@@ -507,9 +501,7 @@ function isAlive(pid: number): boolean {
   }
 }
 
-describe('lock on the bundled server', () => lockTests(startBundled, { includesClientCases: true }))
+describe('lock on the bundled server', () => lockTests(startBundled, { includesAllCases: true }))
 describeWithEtcd('lock on a real etcd', () =>
-  lockTests(() => startRealEtcd(), {
-    includesClientCases: repetitions({ always: false, all: true }),
-  }),
+  lockTests(() => startRealEtcd(), { includesAllCases: repetitions({ always: false, all: true }) }),
 )

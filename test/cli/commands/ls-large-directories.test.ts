@@ -6,6 +6,7 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { open } from '../../data/keyspace/sample-history.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { repetitions } from '../../support/repetitions.js'
 import { run } from '../framework/run.js'
 
 const names = Array.from({ length: 30 }, (_, index) => `shard-${index}`)
@@ -14,14 +15,14 @@ const names = Array.from({ length: 30 }, (_, index) => `shard-${index}`)
  * Writes forty keys into each directory. The neighboring keys show up if a listing reads outside
  * `/app/`.
  */
-async function fill({ kv }: Connection): Promise<void> {
+async function fill({ kv }: Connection, opsMax: number): Promise<void> {
   for (const name of names) {
     const keys = Array.from({ length: 40 }, (_, index) => `/app/${name}/${index}`)
     const success = ['/ap', '/app', '/app0', '/application/x', ...keys].map((key) => ({
       request_put: { key: Buffer.from(key), value: Buffer.from('x') },
     }))
-    for (let index = 0; index < success.length; index += 9)
-      await kv.txn({ success: success.slice(index, index + 9) })
+    for (let index = 0; index < success.length; index += opsMax)
+      await kv.txn({ success: success.slice(index, index + opsMax) })
   }
 }
 
@@ -41,13 +42,16 @@ const serverConfigs = [
   ['limited to nine operations per transaction', { maxTxnOps: 9 }, ['--max-txn-ops=9']],
 ] as const
 
+const opsMaxOf = ({ maxTxnOps = 128 }: { maxTxnOps?: number }): number => maxTxnOps
+
 describe.each(serverConfigs)('a bundled server %s', (_what, config) => {
+  const opsMax = opsMaxOf(config)
   let server: EmbeddedServer
   let connection: Connection
   beforeAll(async () => {
     server = await startEmbedded({ storage: 'memory', config })
     connection = await open(server.endpoint)
-    await fill(connection)
+    await fill(connection, opsMax)
   })
   afterAll(async () => {
     await connection.close()
@@ -65,13 +69,13 @@ describe.each(serverConfigs)('a bundled server %s', (_what, config) => {
   })
 
   test('counts the keys of each directory with few requests', async () => {
-    const put = (key: string) => connection.kv.put({ key: Buffer.from(key) })
     const keys = Array.from({ length: 300 }, (_, index) => [
       `/few/${index}`,
       `/few/${index}/a`,
       `/few/${index}/b`,
     ])
-    await Promise.all(keys.flat().map(put))
+    const puts = keys.flat().map((key) => ({ request_put: { key: Buffer.from(key) } }))
+    while (puts.length > 0) await connection.kv.txn({ success: puts.splice(0, opsMax) })
     let callCount = 0
     const withCallCount =
       <A extends unknown[], B>(call: (...args: A) => B) =>
@@ -115,10 +119,11 @@ describe.each(serverConfigs)('a bundled server %s', (_what, config) => {
 })
 
 describeWithEtcd('a real etcd', () => {
-  test.each(serverConfigs)('%s returns the same listing', async (_what, _config, flags) => {
+  const configs = repetitions({ always: serverConfigs.slice(1), all: [...serverConfigs] })
+  test.each(configs)('%s returns the same listing', async (_what, config, flags) => {
     await using etcd = await startRealEtcd({ flags })
     const connection = await open(etcd.endpoint)
-    await fill(connection)
+    await fill(connection, opsMaxOf(config))
     await connection.close()
     expect(await runLs({ ETCDCTL_ENDPOINTS: etcd.endpoint }, '/app')).toBe(expected)
   })

@@ -216,7 +216,10 @@ function mirrorTests(startSource: StartServer, startDestination: StartServer): v
       'copy/2\nchanged\ncopy/4\nnew\ncopy/m/3\nv of m/m/3\n',
     )
   })
+}
 
+/** Defines the tests of data that needs several responses or transactions. */
+function sizeTests(startSource: StartServer, startDestination: StartServer): void {
   test('copies more keys than one response holds', async () => {
     await using source = await startSource()
     await using destination = await startDestination()
@@ -350,11 +353,15 @@ const startBundled: StartServer = () => startEmbedded({ storage: 'memory' })
 
 describe('make-mirror from one bundled server to another', () => {
   mirrorTests(startBundled, startBundled)
+  sizeTests(startBundled, startBundled)
   flagTests(startBundled, startBundled)
   failureTests(startBundled, startBundled)
 })
 
-const suitesWithEtcd = repetitions({ always: [mirrorTests], all: [mirrorTests, flagTests] })
+const suitesWithEtcd = repetitions({
+  always: [mirrorTests],
+  all: [mirrorTests, sizeTests, flagTests],
+})
 
 describeWithEtcd('make-mirror from the bundled server to a real etcd', () => {
   for (const defineTests of suitesWithEtcd) defineTests(startBundled, () => startRealEtcd())

@@ -377,6 +377,7 @@ test('restore shows progress on a terminal, and Ctrl-C removes what it created',
   expect(await stopped.code).toBe(5)
   expect(stopped.stderr()).toMatch(/Error: interrupted, nothing was restored\n$/)
   expect(await readdir(dir)).toEqual(['snap.db'])
+  await cp(recordedFile, file)
   const completed = liveRun(argv, {}, { isTerminal: true })
   expect(await completed.code).toBe(0)
   expect(completed.stdout()).toBe('')

@@ -54,18 +54,13 @@ async function runAuth(endpoint: string, args: readonly string[], options: RunOp
   return `${code}\n${shown}`
 }
 
-const stride = repetitions({ always: 7, all: 1 })
+/** Returns the numbers from `first` to `last`, or only `always` outside the full suite. */
+const sweep = ({ first, last, always }: { first: number; last: number; always: number[] }) =>
+  repetitions({ always, all: Array.from({ length: last - first + 1 }, (_, at) => first + at) })
 
-/** Returns the numbers from `first` in steps of `stride`, and the last two up to `last`. */
-const sweep = ({ first, last }: { first: number; last: number }): number[] =>
-  Array.from({ length: last - first + 1 }, (_, index) => first + index).filter(
-    (number) => (number - first) % stride === 0 || number >= last - 1,
-  )
-
-/** `includesClientCases` adds the tests of plans, contexts and killed runs. */
 function declareTests(
   start: () => Promise<AsyncDisposable & { endpoint: string }>,
-  { includesClientCases }: { includesClientCases: boolean },
+  { includesAllCases }: { includesAllCases: boolean },
 ): void {
   let server: Awaited<ReturnType<typeof start>>
   let admin: Connection
@@ -123,10 +118,11 @@ function declareTests(
     expect(await auth(['export'], asShop)).toMatch(/^1.*permission denied/s)
   })
 
-  if (includesClientCases) {
-    test('a changed file is planned, confirmed and applied', async () => {
-      await importText(firstFile)
-      const changes = `+ role audit
+  if (!includesAllCases) return
+
+  test('a changed file is planned, confirmed and applied', async () => {
+    await importText(firstFile)
+    const changes = `+ role audit
 + role shop: write from a to c
 ~ user shop: + role audit
 ~ user shop: - role old
@@ -134,70 +130,70 @@ function declareTests(
 ~ role shop: read /shop/ (was readwrite)
 - role shop: read /shared/
 `
-      expect(await importText(secondFile, '--dry-run', '--exit-code')).toBe(
-        `7\n${changes}1 user is not in the file, but is kept (--prune removes it)\n` +
-          `1 role is not in the file, but is kept (--prune removes it)\n`,
-      )
-      expect(await importText(secondFile, '--prune')).toMatch(
-        /^7.*delete 1 user and delete 1 role/s,
-      )
-      expect(await importText(secondFile, '--prune', '--yes')).toBe(
-        `0\n${changes}- user old\n- role old\n`,
-      )
-      expect(await importText(secondFile, '--prune', '--dry-run', '--exit-code')).toBe('0\n')
-      expect(await importText('enabled: false')).toMatch(/^7.*would disable authentication/s)
-      expect(await importText('enabled: false', '--yes')).toMatch(/^0.*authentication: disabled/s)
-    })
-
-    test('a read-only context can plan, but not apply', async () => {
-      const home = await mkdtemp(path.join(tmpdir(), 'auth-context-'))
-      try {
-        const env = { XDG_CONFIG_HOME: home }
-        await run(['context', 'set', 'ro', '--endpoints', server.endpoint, '--read-only'], { env })
-        const inContext = async (...flags: string[]) => {
-          const args = ['--context', 'ro', 'auth', 'import', '-', ...flags]
-          return (await run(args, { env, stdin: 'roles: { a: }', connection: 'real' })).shown
-        }
-        expect(await inContext('--dry-run')).toBe('+ role a\n')
-        expect(await inContext()).toContain('is read-only: nothing was written')
-      } finally {
-        await rm(home, { recursive: true })
-      }
-    })
-
-    test.each([
-      ['the first run', undefined, firstFile, 14],
-      ['a later run', firstFile, secondFile, 11],
-    ])(
-      '%s, killed after any write, is completed by the next',
-      async (_what, before, text, count) => {
-        for (const writesMax of sweep({ first: 1, last: count + 1 })) {
-          await clear()
-          if (before !== undefined) await importText(before)
-          const { output } = await importWithCut(text, writesMax)
-          expect(output).toMatch(writesMax > count ? /^0/ : /^1.*run the command again.*killed/s)
-          // Each command logs in as root on a new connection.
-          expect(await importText(text, '--prune', '--yes')).toMatch(/^0/)
-          expect(await importText(text, '--prune', '--dry-run', '--exit-code')).toBe('0\n')
-        }
-      },
+    expect(await importText(secondFile, '--dry-run', '--exit-code')).toBe(
+      `7\n${changes}1 user is not in the file, but is kept (--prune removes it)\n` +
+        `1 role is not in the file, but is kept (--prune removes it)\n`,
     )
+    expect(await importText(secondFile, '--prune')).toMatch(/^7.*delete 1 user and delete 1 role/s)
+    expect(await importText(secondFile, '--prune', '--yes')).toBe(
+      `0\n${changes}- user old\n- role old\n`,
+    )
+    expect(await importText(secondFile, '--prune', '--dry-run', '--exit-code')).toBe('0\n')
+    expect(await importText('enabled: false')).toMatch(/^7.*would disable authentication/s)
+    expect(await importText('enabled: false', '--yes')).toMatch(/^0.*authentication: disabled/s)
+  })
 
-    test.each([
-      ['another password', { password: 'forgotten' }],
-      ['no password', { options: { no_password: true } }],
-    ])('a root that existed with %s can log in, also after a killed run', async (_what, login) => {
+  test('a read-only context can plan, but not apply', async () => {
+    const home = await mkdtemp(path.join(tmpdir(), 'auth-context-'))
+    try {
+      const env = { XDG_CONFIG_HOME: home }
+      await run(['context', 'set', 'ro', '--endpoints', server.endpoint, '--read-only'], { env })
+      const inContext = async (...flags: string[]) => {
+        const args = ['--context', 'ro', 'auth', 'import', '-', ...flags]
+        return (await run(args, { env, stdin: 'roles: { a: }', connection: 'real' })).shown
+      }
+      expect(await inContext('--dry-run')).toBe('+ role a\n')
+      expect(await inContext()).toContain('is read-only: nothing was written')
+    } finally {
+      await rm(home, { recursive: true })
+    }
+  })
+
+  test.each([
+    ['the first run', undefined, firstFile, 14, [1, 14, 15]],
+    ['a later run', firstFile, secondFile, 11, [8]],
+  ])(
+    '%s, killed after any write, is completed by the next',
+    async (_what, before, text, count, always) => {
+      for (const writesMax of sweep({ first: 1, last: count + 1, always })) {
+        await clear()
+        if (before !== undefined) await importText(before)
+        const { output } = await importWithCut(text, writesMax)
+        expect(output).toMatch(writesMax > count ? /^0/ : /^1.*run the command again.*killed/s)
+        // Each command logs in as root on a new connection.
+        expect(await importText(text, '--prune', '--yes')).toMatch(/^0/)
+        expect(await importText(text, '--prune', '--dry-run', '--exit-code')).toBe('0\n')
+      }
+    },
+  )
+
+  test.each([
+    ['another password', { password: 'forgotten' }, [2, 6]],
+    ['no password', { options: { no_password: true } }, [5]],
+  ])(
+    'a root that existed with %s can log in, also after a killed run',
+    async (_what, login, always) => {
       const text =
         'enabled: true\nroles: {}\nusers: { root: { roles: [root], passwordFrom: { env: ROOT } } }'
-      for (const writesMax of sweep({ first: 2, last: 6 })) {
+      for (const writesMax of sweep({ first: 2, last: 6, always })) {
         await clear()
         await admin.auth.userAdd({ name: 'root', ...login })
         expect((await importWithCut(text, writesMax)).output).toContain('killed')
         expect(await importText(text)).toMatch(/^0/)
         expect(await importText(text, '--dry-run', '--exit-code')).toBe('0\n')
       }
-    })
-  }
+    },
+  )
 
   test('--reset-passwords sets the passwords that differ, and reports one that cannot work', async () => {
     await importText(firstFile)
@@ -294,10 +290,10 @@ function declareTests(
 }
 
 describe('on the bundled server', () =>
-  declareTests(() => startEmbedded({ storage: 'memory' }), { includesClientCases: true }))
+  declareTests(() => startEmbedded({ storage: 'memory' }), { includesAllCases: true }))
 describeWithEtcd('on etcd', () =>
   declareTests(() => startRealEtcd(), {
-    includesClientCases: repetitions({ always: false, all: true }),
+    includesAllCases: repetitions({ always: false, all: true }),
   }),
 )
 

@@ -8,6 +8,9 @@ import { run } from '../../framework/run.js'
 
 export const url = 's3://backups/prod'
 
+/** The interval at which the agent samples the cluster. */
+const pollIntervalMs = 1000
+
 /**
  * Starts a cluster for each test of the calling file. `mayHave` is a cheap check for a value in the
  * bucket, which spares reading the backup while the value has not arrived.
@@ -39,9 +42,12 @@ export function useBucketAgent(mayHave: (value: string) => boolean = () => true)
   function startFollowing(...flags: string[]) {
     // This clock shortens the agent's intervals and backoffs, but not its timeouts for the cluster.
     let speed = 50
+    // Each poll adds an object to the bucket, which every later command has to read.
+    let pollSpeed = 3
+    const speedFor = (ms: number): number => (ms === pollIntervalMs ? pollSpeed : speed)
     const clock: Clock = {
       ...systemClock,
-      after: (ms, callback) => systemClock.after(ms < 10_000 ? ms / speed : ms, callback),
+      after: (ms, callback) => systemClock.after(ms < 10_000 ? ms / speedFor(ms) : ms, callback),
     }
     const argv = ['backup', 'follow', url, '--upload-every=100ms', ...flags]
     const agent = liveRun(argv, env, { clock })
@@ -51,10 +57,15 @@ export function useBucketAgent(mayHave: (value: string) => boolean = () => true)
     })
     return {
       ...agent,
+      /** Makes the agent upload as many objects as a merge needs within a short time. */
+      pollQuickly(): void {
+        pollSpeed = speed
+      },
       /** Stores `value`, waits until the backup has it, and stops the agent. */
       async stopAfterPut(value: string): Promise<void> {
         // At full speed, the agent could add objects faster than the test reads them.
         speed = 1
+        pollSpeed = 1
         await stdoutOf('put', 'k', value)
         await eventually(`${value} in the backup`, async () => {
           if (!mayHave(value)) return undefined

@@ -51,6 +51,7 @@ describe('on a scripted server', () => {
       return isRefused ? s3Error(403, 'AccessDenied', 'retention') : undefined
     }
     const agent = startFollowing()
+    agent.pollQuickly()
     await agent.waitForOutput(/failed to merge .*retention\)/)
     return agent
   }

@@ -11,6 +11,7 @@ import {
   type BackedUpCluster,
   startBackedUpCluster,
 } from '../../../data/keyspace/deleted/backed-up-cluster.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { type ContextCli, createContextCli } from './context-cli.js'
 
 let cluster: BackedUpCluster
@@ -104,6 +105,10 @@ test('a backup of another history is not read without a warning', async () => {
       ),
       line,
     ).toHaveLength(1)
+  }
+  // With the cluster's own backup, there is no warning for a revision, a time or a history.
+  const always = readers.filter((line) => /^(get|export|backup status) /.test(line))
+  for (const line of repetitions({ always, all: readers })) {
     expect((await cli(line)).stderr, line).not.toMatch(
       /does not match this cluster|another cluster|before this cluster was restored/,
     )
@@ -138,7 +143,8 @@ describe.each([
       'backup prune --keep-for 1d',
       ...(isCompacted ? ['rollback /app --changes 4 --yes'] : []),
     ]
-    for (const line of writers) {
+    const always = isCompacted ? writers : writers.slice(0, 1)
+    for (const line of repetitions({ always, all: writers })) {
       const stderr = expect.stringContaining("B is not the backup of the context's cluster")
       expect(await twinCli(line), line).toMatchObject({ code: 1, stderr })
     }

@@ -7,6 +7,7 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { startEmbedded } from '../../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { run } from '../../framework/run.js'
 
 async function writeAsSeveralUsers(endpoint: string): Promise<void> {
@@ -67,15 +68,17 @@ test('names the user of each change on a tsctl member', async () => {
 })
 
 describeWithEtcd('users of a member of etcd', () => {
-  test.each(['SIGTERM', 'SIGKILL'] as const)(
-    'are named after the member is stopped with %s',
-    async (signal) => {
-      await using etcd = await startRealEtcd()
-      await writeAsSeveralUsers(etcd.endpoint)
-      await etcd.stop(signal)
-      expect(await readAuthors(`${etcd.dir}/data`)).toEqual(expected)
-    },
-  )
+  // The tests below stop their member with SIGTERM.
+  const signals = repetitions<NodeJS.Signals[]>({
+    always: ['SIGKILL'],
+    all: ['SIGTERM', 'SIGKILL'],
+  })
+  test.each(signals)('are named after the member is stopped with %s', async (signal) => {
+    await using etcd = await startRealEtcd()
+    await writeAsSeveralUsers(etcd.endpoint)
+    await etcd.stop(signal)
+    expect(await readAuthors(`${etcd.dir}/data`)).toEqual(expected)
+  })
 
   test('are ambiguous once the permissions no longer show whose request succeeded', async () => {
     await using etcd = await startRealEtcd()

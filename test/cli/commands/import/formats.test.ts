@@ -237,7 +237,7 @@ test('whatever a YAML library writes is imported unchanged, also with --prune', 
       values[key.slice('/app/'.length)] = `${valueBytes}`
     expect(values).toEqual(file.values)
   })
-  await fc.assert(property, { numRuns: caseCount({ always: 10, all: 60 }), endOnFailure: true })
+  await fc.assert(property, { numRuns: caseCount({ always: 5, all: 60 }), endOnFailure: true })
 })
 
 describe('a prefix of only separators', () => {
@@ -337,7 +337,9 @@ test.each([
   ['error: red\nwarning: yellow', false],
 ])('whether --prune takes %j for an error message is %s', async (content, isError) => {
   const file = write('a', content)
-  for (const lists of ['json', 'index']) {
+  const all = ['json', 'index']
+  // The flag changes only how a list is read.
+  for (const lists of repetitions({ always: content.includes('[') ? all : ['json'], all })) {
     const output = await tsctl('import', file, '--lists', lists, ...prune('/app'))
     expect(output).toMatch(isError ? /^1 .*only an error message/ : /^0 /)
   }

@@ -106,12 +106,14 @@ function dropWritesOf(key: string, drop: Drop, times = 1): void {
       : undefined
 }
 
-test.each([
+const copies = [
   ['new', 'response', 0],
+  ['old', 'request', 7],
   ['old', 'response', 0],
   ['new', 'request', 7],
-  ['old', 'request', 7],
-] as const)(
+] as const
+
+test.each(repetitions({ always: copies.slice(0, 2), all: [...copies] }))(
   'the undo of a copy to %s keeps what another client wrote after a lost %s',
   async (prefix, what, code) => {
     const before = await dump()

@@ -13,6 +13,7 @@ import { systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import { addSnapshot, changesFrom } from '../../../data/backup/changes.js'
 import { recordedFile } from '../../../data/snapshot/snapshot-files.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { type RunOptions, run } from '../../framework/run.js'
 
 const start = Date.parse('2026-12-23T14:00:00Z')
@@ -204,7 +205,8 @@ describe('users and roles', () => {
     const loss = auths[0]?.isEnabled
       ? 'they were changed between the two snapshots, so check them'
       : 'authentication is disabled in that one, but was enabled'
-    for (const line of ['restore D/b --data-dir D/new', 'save D/new.db --from D/b']) {
+    const all = ['restore D/b --data-dir D/new', 'save D/new.db --from D/b']
+    for (const line of repetitions({ always: lose === damage ? all : all.slice(0, 1), all })) {
       const refusal = {
         code: 7,
         stderr: expect.stringMatching(
@@ -328,7 +330,8 @@ describe('two backups in one folder', () => {
       'top --from D/b',
       'backup status D/b --max-lag 1h',
     ]
-    for (const line of readers) {
+    const always = pruned === 0 ? readers : readers.slice(0, 1)
+    for (const line of repetitions({ always, all: readers })) {
       const refusal = { code: 1, stderr: expect.stringContaining('the files of different backups') }
       expect(await cli(line), line).toMatchObject(refusal)
     }

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { parseContextsDocument } from '../../../../src/cli/framework/contexts/document.js'
 import { applyContextEdit } from '../../../../src/cli/framework/contexts/edit.js'
 import { parsePlainYaml } from '../../../../src/cli/framework/contexts/plain-yaml.js'
+import { repetitions } from '../../../support/repetitions.js'
 
 /** Returns the path of every key in `content`, and of a missing key below each. */
 const keyPaths = (content: unknown, path: string[] = []): string[][] => [
@@ -56,6 +57,7 @@ test('gives the result of the library for every text that it accepts', () => {
       fc.constantFrom('\n', '\n', '\r\n', ' # c\n', '\n\n', '\n# c\n', '\n      # c\n', '  \n'),
     )
     .map((parts) => parts.join(''))
+  const numRuns = repetitions({ always: 2000, all: 10_000 })
   let acceptedCount = 0
   fc.assert(
     fc.property(
@@ -70,7 +72,7 @@ test('gives the result of the library for every text that it accepts', () => {
         if (expectSameAsLibrary(text)) acceptedCount++
       },
     ),
-    { numRuns: 10_000 },
+    { numRuns },
   )
-  expect(acceptedCount).toBeGreaterThan(300)
+  expect(acceptedCount).toBeGreaterThan(numRuns * 0.03)
 })

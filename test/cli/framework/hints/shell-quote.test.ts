@@ -8,6 +8,7 @@ import { argToBytes } from '../../../../src/cli/framework/arguments/argument.js'
 import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
 import { formatAssignment } from '../../../../src/data/keyspace/export/env-variables.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { repetitions } from '../../../support/repetitions.js'
 
 test.each([
   ['/app/a=b', '/app/a=b', '/app/a=b'],
@@ -40,7 +41,8 @@ const tokens = [
 const generatedText = fc
   .array(fc.constantFrom(...tokens), { maxLength: 6 })
   .map((all) => all.join(''))
-const texts = [...tokens, '-a.b', '-a:b', ...fc.sample(generatedText, { seed: 1, numRuns: 400 })]
+const numRuns = repetitions({ always: 60, all: 400 })
+const texts = [...tokens, '-a.b', '-a:b', ...fc.sample(generatedText, { seed: 1, numRuns })]
 
 /** Runs a script in a shell, and returns the parts of its output that end with a NUL. */
 async function runScript({ skip }: TestContext, shell: string, script: string): Promise<string[]> {

@@ -17,6 +17,7 @@ import { update } from '../../../../src/cli/ui/terminal/update.js'
 import { renderFrame } from '../../../../src/cli/ui/terminal/view.js'
 import { tsctl } from '../../../conformance/tools.js'
 import { startEmbedded } from '../../../support/embedded.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
 import { TerminalEmulator } from './terminal.js'
 
@@ -30,6 +31,11 @@ const sizes: readonly TerminalSize[] = [
   { columns: 120, rows: 40 },
   { columns: 200, rows: 60 },
 ]
+
+const coloredSizes = repetitions({
+  always: sizes.filter(({ columns }) => columns === 120),
+  all: sizes,
+})
 
 /** Each step has the name of a screen and the keys that lead to it from the previous one. */
 const steps: readonly (readonly [name: string, ...keys: string[]])[] = [
@@ -90,7 +96,7 @@ test('every screen matches its golden file, with and without color', async () =>
     for (const [name, ...keyPresses] of steps) {
       for (const key of keyPresses) state = await pressKey(page, state, key)
       const text = renderScreen(state, false)
-      expect(renderScreen(state, true)).toBe(text)
+      if (coloredSizes.includes(size)) expect(renderScreen(state, true)).toBe(text)
       screens.push(`--- ${name}\n${text.replaceAll(server.endpoint, 'localhost:2379')}\n`)
     }
     const file = new URL(`${size.columns}x${size.rows}.txt`, folder)

@@ -15,10 +15,19 @@ export interface Size {
 }
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: terminal escape sequences contain them.
-const terminalTokenPattern = /\x1b\[([?<]?[\d;]*)([A-Za-z])|\x1b\]52;c;([^\x07]*)\x07|([^\x1b])/gu
+const terminalTokenPattern = /\x1b\[([?<]?[\d;]*)([A-Za-z])|\x1b\]52;c;([^\x07]*)\x07|([^\x1b]+)/gu
 
 /** The widths of the characters seen so far. Measuring one that is not ASCII is slow. */
 const widths = new Map<string, number>()
+
+function widthOf(character: string): number {
+  let width = widths.get(character)
+  if (width === undefined) {
+    width = textWidth(character)
+    widths.set(character, width)
+  }
+  return width
+}
 
 /** A terminal emulator that supports only the escape sequences that the terminal UI uses. */
 export class TerminalEmulator {
@@ -41,10 +50,10 @@ export class TerminalEmulator {
   }
 
   write(text: string): void {
-    for (const [, values = '', command, clipboard, character] of text.matchAll(
+    for (const [, values = '', command, clipboard, characters] of text.matchAll(
       terminalTokenPattern,
     )) {
-      if (character !== undefined) this.#put(character)
+      if (characters !== undefined) for (const character of characters) this.#put(character)
       else if (clipboard !== undefined) this.clipboard = Buffer.from(clipboard, 'base64').toString()
       else this.#executeCsi(command ?? '', values)
     }
@@ -56,8 +65,7 @@ export class TerminalEmulator {
 
   #put(character: string): void {
     const row = this.#cells[this.#row]
-    const width = widths.get(character) ?? textWidth(character)
-    widths.set(character, width)
+    const width = widthOf(character)
     if (row === undefined || this.#column + width > this.#size.columns) {
       throw new Error(`${JSON.stringify(character)} does not fit into line ${this.#row}`)
     }

@@ -21,6 +21,8 @@ export function useWebPage({ isPageShared = false } = {}) {
   let browser: Browser
   let page: Page
   let env: Record<string, string>
+  /** Set in a suite whose tests begin on the page of another UI server. */
+  let hasOwnUiServer = false
   /** The uncaught errors and console errors of the browser page. */
   const browserErrors: string[] = []
 
@@ -60,8 +62,10 @@ export function useWebPage({ isPageShared = false } = {}) {
       await run('put', `/app/${service}/limits`, '{"burst":400}')
     }
     if (!isPageShared) await openPage()
-    await page.goto(uiServer.address)
-    await page.getByRole('option').first().waitFor()
+    if (!hasOwnUiServer) {
+      await page.goto(uiServer.address)
+      await page.getByRole('option').first().waitFor()
+    }
     return async () => {
       await (isPageShared ? page.goto('about:blank') : page.close())
       expect(browserErrors.splice(0)).toEqual([])
@@ -100,6 +104,12 @@ export function useWebPage({ isPageShared = false } = {}) {
    * compacted that history.
    */
   function useChangeSinceMidnight(): void {
+    beforeAll(() => {
+      hasOwnUiServer = true
+      return () => {
+        hasOwnUiServer = false
+      }
+    })
     beforeEach(async () => {
       const home = await mkdtemp(path.join(tmpdir(), 'page-'))
       const folder = path.join(home, 'backup')

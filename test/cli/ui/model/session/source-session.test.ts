@@ -54,12 +54,13 @@ async function revision(): Promise<number> {
 
 const write = (key: string, value: string) => connection.kv.txn({ success: [put(key, value)] })
 
-/** Splits a tsctl command line into arguments as a shell does. */
-const splitWithShell = (line: string): string[] =>
-  execFileSync('sh', ['-c', `tsctl() { printf '%s\\0' "$@"; }; ${line}`])
-    .toString()
-    .split('\0')
-    .slice(0, -1)
+/** Splits each tsctl command line into arguments as a shell does. */
+function splitWithShell(...lines: string[]): string[][] {
+  const script = [`tsctl() { printf '%s\\0' "$@"; printf '\\1'; }`, ...lines].join('\n')
+  const commands = `${execFileSync('sh', ['-c', script])}`.split('\x01').slice(0, -1)
+  expect(commands).toHaveLength(lines.length)
+  return commands.map((command) => command.split('\0').slice(0, -1))
+}
 
 const rowsAt = (prefix: string, at?: string) =>
   page.call('rows', { prefix, after: undefined, at }).then(({ rows }) => rows)
@@ -276,7 +277,7 @@ describe('a change', () => {
     await run('put', 'k', 'v', '--lease', lease)
     const at = await revision()
     const runEquivalentCommand = async (intent: ChangeIntent): Promise<void> => {
-      await run(...splitWithShell((await createPlan(intent)).command))
+      await run(...splitWithShell((await createPlan(intent)).command).flat())
     }
     await runEquivalentCommand({ what: 'put', key: 'k', value: '-1', revision: at })
     const [kv] = JSON.parse(await run('get', 'k', '-w', 'json')).kvs
@@ -456,10 +457,13 @@ describe('a cluster and its backup', () => {
       [mode, saved, { ...keys, in: '/line/', find: 'live' }],
     ]
     const failures: unknown[] = []
-    for (const [text, startInfo, view] of shown) {
-      const line = equivalentCommand(view, startInfo)
-      const { code, stdout, lastError } = await tsctl.run(splitWithShell(line), contexts)
-      if (code !== 0 || !stdout.includes(text)) failures.push([line, text, stdout, lastError])
+    const commands = splitWithShell(
+      ...shown.map(([, start, view]) => equivalentCommand(view, start)),
+    )
+    for (const [index, [text]] of shown.entries()) {
+      const args = commands[index] ?? []
+      const { code, stdout, lastError } = await tsctl.run(args, contexts)
+      if (code !== 0 || !stdout.includes(text)) failures.push([args, text, stdout, lastError])
     }
     expect(failures).toEqual([])
   })
