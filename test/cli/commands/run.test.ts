@@ -23,6 +23,7 @@ afterAll(() => rm(dir, { recursive: true, force: true }))
 const env = { PATH: process.env.PATH ?? '' }
 /** Returns the arguments that run a JavaScript program under `run`. */
 const nodeArgs = (program: string) => ['run', '--', process.execPath, '-e', program]
+const shellArgs = (script: string) => ['run', '--', 'sh', '-c', script]
 const quotedPath = (name: string) => JSON.stringify(path.join(dir, name))
 
 describe('arguments', () => {
@@ -106,22 +107,18 @@ describe('the child command', () => {
   })
 
   test('gets its arguments unchanged, including flags', async () => {
-    const program = `require('fs').writeFileSync(${quotedPath('argv')}, process.argv.slice(1).join('|'))`
-    const argv = [...nodeArgs(program), '--', '--port', 'a b', '-w', 'json']
+    const script = `IFS='|'; printf %s "$*" >${quotedPath('argv')}`
+    const argv = [...shellArgs(script), 'sh', '--port', 'a b', '-w', 'json']
     expect((await run(argv, { env })).code).toBe(0)
     expect(await readFile(path.join(dir, 'argv'), 'utf8')).toBe('--port|a b|-w|json')
   })
 
   test.each([
-    ['its code', 'process.exit(7)', 7],
-    ['success', '', 0],
-    [
-      '128 plus the number of the signal that killed it',
-      'process.kill(process.pid, "SIGKILL")',
-      137,
-    ],
-  ])('exits, and run exits with %s', async (_what, program, code) => {
-    const { code: ours, stderr } = await run(nodeArgs(program), { env })
+    ['its code', 'exit 7', 7],
+    ['success', 'true', 0],
+    ['128 plus the number of the signal that killed it', 'kill -KILL $$', 137],
+  ])('exits, and run exits with %s', async (_what, script, code) => {
+    const { code: ours, stderr } = await run(shellArgs(script), { env })
     expect(ours).toBe(code)
     expect(stderr).toBe('')
   })

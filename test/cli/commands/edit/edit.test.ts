@@ -5,15 +5,20 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import type { Connection } from '../../../../src/connection/connect.js'
+import { openEnd } from '../../../../src/connection/key-range.js'
+import { connected } from '../../../connection/connecting.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
-import { type Run, run } from '../../framework/run.js'
+import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
+let connection: Connection
 let folder: string
 const originalTmpdir = process.env.TMPDIR
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
+  connection = await connected(server.endpoint)
   folder = await mkdtemp(path.join(tmpdir(), "it's edited-"))
   process.env.TMPDIR = folder
 })
@@ -21,11 +26,14 @@ afterAll(async () => {
   if (originalTmpdir === undefined) delete process.env.TMPDIR
   else process.env.TMPDIR = originalTmpdir
   await rm(folder, { recursive: true })
+  await connection.close()
   await server[Symbol.asyncDispose]()
 })
 
 const tsctl = liveTsctl(() => server)
-const put = (value: string | Buffer, ...flags: string[]): Promise<Run> => {
+const put = (value: string | Buffer, ...flags: string[]): Promise<unknown> => {
+  if (flags.length === 0)
+    return connection.kv.put({ key: Buffer.from('app/a'), value: Buffer.from(value) })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   return run(['put', 'app/a', ...flags], { stdin: value, env, connection: 'real' })
 }
@@ -55,7 +63,7 @@ async function edit(editor: string, env: Record<string, string> = {}, flags: str
  */
 const editorWriting = (text: string): string => `f() { printf '${text}' > "$1"; }; f`
 
-beforeEach(() => tsctl('del', '', '--prefix'))
+beforeEach(() => connection.kv.deleteRange({ key: openEnd, range_end: openEnd }))
 
 test.each([
   [

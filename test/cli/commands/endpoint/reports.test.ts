@@ -8,6 +8,7 @@ import { etcdctl } from '../../../conformance/tools.js'
 import { installedVersion } from '../../../support/etcd-version.js'
 import { withAsciiBorders } from '../../../support/etcdctl-differences.js'
 import { describeWithEtcd } from '../../../support/real-etcd.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { ignoreStalls } from '../../../support/stalls.js'
 import { failing, type RunOptions, run } from '../../framework/run.js'
 
@@ -40,23 +41,31 @@ const cellsOf = (table: Buffer): string[][] =>
     )
 
 describe.each([80, 120, 200])('in %i columns', (columns) => {
-  test.each([
+  const all: [string, string[]][] = [
     ['endpoint status', ['ENDPOINT', 'ID', 'VERSION', 'DB SIZE', 'IS LEADER']],
     ['endpoint health', ['ENDPOINT', 'HEALTH', 'TOOK']],
     ['member list', ['ID', 'NAME', 'CLIENT ADDRS']],
     ['get /app/ --prefix', ['KEY', 'VALUE']],
-  ])('%s has one line for each row', async (command, mainTitles) => {
-    const args = [...command.split(' '), '-w=table']
-    const { stdout, stderr } = await tsctl(args, { terminal: { columns } })
-    const [titles = [], ...rows] = cellsOf(stdout)
-    expect(titles).toEqual(expect.arrayContaining(mainTitles))
-    expect(rows).toHaveLength(3)
-    expect(`${stdout}${stderr}`.split('\n').filter((line) => textWidth(line) > columns)).toEqual([])
-    const [allTitles = []] = cellsOf((await tsctl(args)).stdout)
-    expect(allTitles.filter((title) => !titles.includes(title) && !stderr.includes(title))).toEqual(
-      [],
-    )
-  })
+  ]
+  // `endpoint status` has the widest table.
+  const always = columns === 80 ? all : all.slice(0, 1)
+  test.each(repetitions({ always, all }))(
+    '%s has one line for each row',
+    async (command, mainTitles) => {
+      const args = [...command.split(' '), '-w=table']
+      const { stdout, stderr } = await tsctl(args, { terminal: { columns } })
+      const [titles = [], ...rows] = cellsOf(stdout)
+      expect(titles).toEqual(expect.arrayContaining(mainTitles))
+      expect(rows).toHaveLength(3)
+      expect(`${stdout}${stderr}`.split('\n').filter((line) => textWidth(line) > columns)).toEqual(
+        [],
+      )
+      const [allTitles = []] = cellsOf((await tsctl(args)).stdout)
+      expect(
+        allTitles.filter((title) => !titles.includes(title) && !stderr.includes(title)),
+      ).toEqual([])
+    },
+  )
 })
 
 test('under the name etcdctl, a table keeps all its columns on a terminal', async () => {

@@ -7,6 +7,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { repetitions } from '../../../support/repetitions.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 
 let server: EmbeddedServer
@@ -74,6 +75,8 @@ describe.each(['jsonl', 'yaml', 'folder', 'wide'])('an export as %s', (kind) => 
       '0 | + app/b/c\n    +two\n    +lines',
     )
   })
+
+  if (!repetitions({ always: kind === 'jsonl' || kind === 'folder', all: true })) return
 
   test('can be rolled back to, and --prune deletes only within its prefix', async () => {
     const args = ['rollback', '', ...from()]

@@ -28,8 +28,7 @@ export function useKubernetesStore() {
     return { code, stderr, documents, names }
   }
 
-  const currentRevision = async (): Promise<number> =>
-    JSON.parse(`${(await tsctl('get', 'x', '-w', 'json')).stdout}`).header.revision
+  const currentRevision = async (): Promise<number> => Number(server.server.service.store.revision)
 
   /** Stores an object under `RESOURCE/NAMESPACE/NAME` or `RESOURCE/NAME`. */
   async function put(location: string, type: string, fields: ObjectFields = {}): Promise<void> {
@@ -39,7 +38,7 @@ export function useKubernetesStore() {
   }
 
   const remove = (...locations: string[]) =>
-    Promise.all(locations.map((location) => tsctl('del', `/registry/${location}`)))
+    Promise.all(locations.map((location) => etcd.delete(`/registry/${location}`)))
 
   const putValue = (key: string, value: string | Buffer) => etcd.put(key, value)
   const endpoint = (): string => server.endpoint
