@@ -75,7 +75,7 @@ function pick<T>(items: readonly T[], position: number): T {
   return item
 }
 
-/** `always` has every way without a separator, every separator, and a quarter of the other pairs. */
+/** `always` has every plain way, every separator, and a quarter of the other pairs. */
 const sampledWays = repetitions({
   always: ways.filter(
     ({ separator }, index) =>

@@ -163,13 +163,16 @@ describe.each([
 ])('with --prune, "$skipped" and --leases drop gives $dropped', (expected) => {
   test.each(expected.lines)('%s', async (template) => {
     const line = `${template.replace('SELF', `http://${cluster.endpoint}`)} --prune --yes`
-    const preview = await cli(`${line} --dry-run`)
-    expect(preview.stdout).not.toMatch(/held|live|lock/)
+    // The preview and --leases drop hardly depend on the source, so every third source has them.
+    const isSampled = expected.lines.indexOf(template) % repetitions({ always: 3, all: 1 }) === 0
+    const preview = isSampled ? await cli(`${line} --dry-run`) : undefined
     expect(await dump()).toBe(untouched)
     const { code, stderr } = await cli(line)
     expect([code, await dump()], stderr).toEqual([0, expected.kept])
     expect(stderr).toContain(expected.skipped)
     expect(stderr).toContain('1 key has a lease and is not deleted')
+    if (preview === undefined) return
+    expect(preview.stdout).not.toMatch(/held|live|lock/)
     expect(preview.stderr).toBe(stderr)
     const dropping = await cli(`${line} --leases drop`)
     expect([dropping.code, await dump()]).toEqual([0, expected.dropped])
