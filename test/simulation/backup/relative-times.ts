@@ -35,7 +35,7 @@ const startupMs = 12_000
 const recordingMs = 3000
 /** The agent's present, as a reader with another clock observes it, may be this much too early. */
 const observationErrorMs = 2000
-/** An age is counted from when the backup has been listed, up to twice, which takes this long. */
+/** An age is counted from when the backup has been listed, which takes at most this long. */
 const openingMs = 10 * tickMs
 const hourMs = 3_600_000
 

@@ -61,7 +61,7 @@ export interface Present {
   readonly chain: Chain
   /** The time on the agent's clock, in milliseconds since the Unix epoch. */
   readonly now: number
-  /** The time that was spent waiting for the agent. */
+  /** The time that was spent reading the chain again and waiting for the agent. */
   readonly waitedMs: number
 }
 
@@ -73,12 +73,10 @@ export interface Present {
 export async function observePresent(deps: ActivityDeps): Promise<Present> {
   const { store, clock } = deps
   const isCurrent = (chain: Chain): boolean => endsAt(chain, clock.wall())
-  let chain = isCurrent(deps.chain) ? deps.chain : await readChain(store)
-  if (isCurrent(chain) || (await store.hasLockFile?.()) === false) {
-    return { chain, now: clock.wall(), waitedMs: 0 }
-  }
   const startedAt = clock.now()
+  let chain = isCurrent(deps.chain) ? deps.chain : await readChain(store)
   const presentAt = (now: number): Present => ({ chain, now, waitedMs: clock.now() - startedAt })
+  if (isCurrent(chain) || (await store.hasLockFile?.()) === false) return presentAt(clock.wall())
   // The first sample may be the result of a slow poll, but the second was requested after it.
   for (let count = 0; count < 2; count++) {
     const latest = await awaitNextSample({ store, chain, clock })
