@@ -1,12 +1,10 @@
 // Tests that a secret appears in no output, log, metric, stored key or file, whichever command is
 // given it, in whichever way, and whether the server accepts it, rejects it or is absent.
 //
-// The suite runs a seeded sample in which every command, way and server occurs. Only the full suite
-// has every way with each of its separators.
+// The suite runs a seeded sample in which every command, way and server occurs.
 // `SECRETS=all` runs all combinations, and `SECRETS=PATTERN` all those of the matching ways.
 import dns from 'node:dns'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { repetitions } from '../../support/repetitions.js'
 import { allowSlowTests } from '../../support/timeouts.js'
 import { listCommandCases } from './commands.js'
 import { findMarkedLines, mark } from './mark.js'
@@ -75,17 +73,6 @@ function pick<T>(items: readonly T[], position: number): T {
   return item
 }
 
-/** `always` has every plain way, every separator, and a quarter of the other pairs. */
-const sampledWays = repetitions({
-  always: ways.filter(
-    ({ separator }, index) =>
-      separator === undefined ||
-      index % 4 === 0 ||
-      index === ways.findIndex((way) => way.separator === separator),
-  ),
-  all: ways,
-})
-
 /**
  * Each command runs once with a login, which lets it do its work, and each way once with one of its
  * commands. A third of the ways go to each server, and so do a few of the commands.
@@ -100,7 +87,7 @@ function sample(kind: ServerKind): Trial[] {
   const mode = 'debug in a terminal' as const
   const byWay = ways
     .map((way, index) => ({ command: pick(commandsOf(way), index), way, mode }))
-    .filter(({ way }, index) => pick(serverKinds, index) === kind && sampledWays.includes(way))
+    .filter((_, index) => pick(serverKinds, index) === kind)
   return [...byCommand, ...byWay]
 }
 

@@ -7,7 +7,7 @@ import { RandomNetwork } from './random-network.js'
 const selectedSeed = process.env.RAFT_SEED
 const seeds = selectedSeed
   ? [Number(selectedSeed)]
-  : firstSeeds(repetitions({ always: 10, all: 300 }))
+  : firstSeeds(repetitions({ always: 30, all: 300 }))
 const actionCount = 2_000
 
 test(`${seeds.length} random histories of five members satisfy the Raft invariants`, () => {

@@ -65,7 +65,7 @@ async function write(
 }
 
 describe('a power failure', () => {
-  test.each(firstSeeds(repetitions({ always: 1, all: 20 })))(
+  test.each(firstSeeds(repetitions({ always: 3, all: 20 })))(
     'loses no acknowledged write (seed %i)',
     async (seed) => {
       const random = seededRandom(seed)

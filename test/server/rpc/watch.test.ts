@@ -268,7 +268,7 @@ describe('a watch from an old revision over connections that break', () => {
     written.push(name)
   }
 
-  test.each(firstSeeds(repetitions({ always: 1, all: 5 })))(
+  test.each(firstSeeds(repetitions({ always: 2, all: 5 })))(
     'delivers every event exactly once and in order (seed %i)',
     async (seed) => {
       const random = seededRandom(seed)

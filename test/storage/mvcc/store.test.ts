@@ -340,7 +340,7 @@ test('reads, hashes and restarts match the model for any history', () => {
       expect(store.sizeBytes).toBe(sizes.reduce((sum, size) => sum + size, 0))
       expectMatchesModel(restartStore(store), model)
     }),
-    { numRuns: repetitions({ always: 10, all: 200 }) },
+    { numRuns: repetitions({ always: 20, all: 200 }) },
   )
 })
 

@@ -170,7 +170,7 @@ async function simulate(seed: number): Promise<void> {
 
 test('no power failure loses an acknowledged save or produces one that was never submitted', async () => {
   await fc.assert(fc.asyncProperty(fc.nat(1_000_000_000), simulate), {
-    numRuns: repetitions({ always: 4, all: 60 }),
+    numRuns: repetitions({ always: 10, all: 60 }),
   })
 })
 

@@ -74,7 +74,7 @@ test('no change is lost or duplicated, whichever step the power fails at', async
   const first = startTestAgent(store, connection, fastOptions)
   await first.waitForLog('took a snapshot')
   await first.stop()
-  for (let round = 0; round < repetitions({ always: 2, all: 25 }); round++) {
+  for (let round = 0; round < repetitions({ always: 4, all: 25 }); round++) {
     files.powerFailsAfter(1 + random(40))
     const agent = startTestAgent(store, connection, fastOptions)
     const failed = agent.waitForLog('power')

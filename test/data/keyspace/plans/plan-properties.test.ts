@@ -93,7 +93,7 @@ const value = fc.constantFrom('', '1', '2', '\xff\n')
 const write = fc.record({ key, value: fc.option(value, { nil: undefined, freq: 3 }) })
 const writes = fc.array(write, { minLength: 1, maxLength: 12 })
 const prefix = fc.constantFrom('', 'app', 'app/b')
-const settings = { seed: 14, numRuns: repetitions({ always: 3, all: 25 }) }
+const settings = { seed: 14, numRuns: repetitions({ always: 5, all: 25 }) }
 
 test('rollback --prune restores a prefix, and a second run has nothing to change', async () => {
   await fc.assert(
