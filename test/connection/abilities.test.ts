@@ -6,11 +6,9 @@ import { RangeResponse, StatusResponse } from '../../src/protocol/etcd/gen/rpc.j
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, freePorts, startGrpcProxy, startRealEtcd } from '../support/real-etcd.js'
-import { ignoreStalls } from '../support/stalls.js'
 import { connected } from './connecting.js'
 import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
-
-ignoreStalls()
+import { frozenClock } from './timeout-clocks.js'
 
 /** Returns the methods that a connection with `deps` has called. */
 function recordMethods(): { methods: string[]; deps: Partial<ConnectDeps> } {
@@ -27,7 +25,7 @@ function recordMethods(): { methods: string[]; deps: Partial<ConnectDeps> } {
     switchAddress: () => {},
     close: () => channel.close(),
   })
-  return { methods, deps: { wrapChannel } }
+  return { methods, deps: { wrapChannel, clock: frozenClock } }
 }
 
 const key = Buffer.from('a')

@@ -18,17 +18,18 @@ import {
 import { MemberUrlError } from '../../src/protocol/etcd/member-url.js'
 import { toClientError } from '../../src/sdk/client/errors.js'
 import { createManualClock } from '../support/manual-clock.js'
-import { ignoreStalls } from '../support/stalls.js'
 import { connected, defaults, failure, onManualClock, untilUnreachable } from './connecting.js'
 import { respondInOrder, startFakeServer, status } from './fake-server.js'
-
-ignoreStalls()
+import { frozenClock } from './timeout-clocks.js'
 
 const key = Buffer.from('k')
 const empty = RangeResponse.encode(RangeResponse.fromPartial({ count: '7' })).finish()
 const put = PutResponse.encode(PutResponse.fromPartial({})).finish()
 const unavailable = status('unavailable', 'etcdserver: request timed out')
 const noLeader = status('unavailable', 'etcdserver: no leader')
+
+/** A login or a call that is slow would otherwise be sent again, and counted twice. */
+const withoutTimeouts = { clock: frozenClock }
 
 const tokenResponse = (token: string) =>
   AuthenticateResponse.encode(AuthenticateResponse.fromPartial({ token })).finish()
@@ -215,7 +216,7 @@ test('a user name and password are exchanged for a token that later calls send',
     },
   })
   const user = { name: 'root', password: 'secret' }
-  await using connection = await connected(server.endpoint, { user })
+  await using connection = await connected(server.endpoint, { user }, withoutTimeouts)
   await connection.kv.range({ key })
   expect(server.calls.map((call) => [call.path, call.metadata.token])).toEqual([
     ['/etcdserverpb.Auth/Authenticate', undefined],
@@ -235,7 +236,7 @@ test.each([
     },
   })
   const user = { name: 'root', password: 'secret' }
-  await using connection = await connected(server.endpoint, { user })
+  await using connection = await connected(server.endpoint, { user }, withoutTimeouts)
   await connection.kv.put({ key })
   expect(server.calls.map((call) => call.metadata.token)).toEqual([
     undefined,
@@ -258,7 +259,7 @@ test('concurrent calls with an expired token share one renewal', async () => {
     },
   })
   const user = { name: 'root', password: 'secret' }
-  await using connection = await connected(server.endpoint, { user })
+  await using connection = await connected(server.endpoint, { user }, withoutTimeouts)
   valid = 'new'
   await Promise.all(Array.from({ length: 20 }, () => connection.kv.range({ key })))
   const logins = server.calls.filter(({ path }) => path.endsWith('Authenticate'))
@@ -280,9 +281,9 @@ test('connections of one user share a login, and log in again only where the tok
   await using second = await member('a')
   await using other = await member('b')
   const user = { name: 'root', password: new Secret('secret') }
-  const sharedLogin = {}
+  const deps = { ...withoutTimeouts, sharedLogin: {} }
   const putAt = async ({ endpoint }: typeof first): Promise<void> => {
-    await using connection = await connected(endpoint, { user }, { sharedLogin })
+    await using connection = await connected(endpoint, { user }, deps)
     await connection.kv.put({ key })
   }
   await Promise.all([first, second].map(putAt))
@@ -305,9 +306,9 @@ test('an expired token is renewed once for all connections of its user', async (
     },
   })
   const user = { name: 'root', password: new Secret('secret') }
-  const sharedLogin = {}
-  await using first = await connected(server.endpoint, { user }, { sharedLogin })
-  await using second = await connected(server.endpoint, { user }, { sharedLogin })
+  const deps = { ...withoutTimeouts, sharedLogin: {} }
+  await using first = await connected(server.endpoint, { user }, deps)
+  await using second = await connected(server.endpoint, { user }, deps)
   token = 'new'
   await Promise.all([first, second].map(({ kv }) => kv.range({ key })))
   const logins = server.calls.filter(({ path }) => path.endsWith('Authenticate'))
@@ -341,10 +342,10 @@ test('a shared login that one member rejects is retried on another member', asyn
     },
   })
   const user = { name: 'root', password: new Secret('secret') }
-  const sharedLogin = {}
+  const deps = { ...withoutTimeouts, sharedLogin: {} }
   const [failed, connection] = await Promise.all([
-    failure(connected(learner.endpoint, { user }, { sharedLogin })),
-    connected(voter.endpoint, { user }, { sharedLogin }),
+    failure(connected(learner.endpoint, { user }, deps)),
+    connected(voter.endpoint, { user }, deps),
   ])
   await using _ = connection
   expect(failed.message).toBe('etcdserver: rpc not supported for learner')
@@ -387,7 +388,7 @@ test('credentials are ignored if authentication is not enabled', async () => {
     unary: { 'Auth/Authenticate': respondInOrder(off), 'KV/Range': respondInOrder(empty) },
   })
   const user = { name: 'root', password: 'secret' }
-  await using connection = await connected(server.endpoint, { user })
+  await using connection = await connected(server.endpoint, { user }, withoutTimeouts)
   await connection.kv.range({ key })
   expect(server.calls.at(-1)?.metadata.token).toBeUndefined()
 })
@@ -409,7 +410,7 @@ test('a wrong password is a ConnectionError', async () => {
     unary: { 'Auth/Authenticate': respondInOrder(refused) },
   })
   const user = { name: 'root', password: 'wrong' }
-  const error = await failure(connected(server.endpoint, { user }))
+  const error = await failure(connected(server.endpoint, { user }, withoutTimeouts))
   expect(error).toMatchObject({ name: 'ConnectionError', exitCode: 2, message: text })
 })
 
@@ -474,7 +475,7 @@ test.each([
   await using second = await startFakeServer({
     unary: { 'KV/Range': respondInOrder(empty), 'KV/Put': respondInOrder(put) },
   })
-  await using connection = await connected([first.endpoint, second.endpoint])
+  await using connection = await connected([first.endpoint, second.endpoint], {}, withoutTimeouts)
   await connection.kv[method]({ key })
   await connection.kv[method]({ key })
   expect(first.calls.length).toBeLessThanOrEqual(1)

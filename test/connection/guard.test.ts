@@ -8,10 +8,7 @@ import type { Connection } from '../../src/connection/connect.js'
 import { prefixRange, rangesOverlap } from '../../src/connection/key-range.js'
 import { type Run, run } from '../cli/framework/run.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
-import { ignoreStalls } from '../support/stalls.js'
 import { connected } from './connecting.js'
-
-ignoreStalls()
 
 let server: EmbeddedServer
 let other: EmbeddedServer

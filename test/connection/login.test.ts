@@ -7,11 +7,9 @@ import { AuthenticateResponse, WatchResponse } from '../../src/protocol/etcd/gen
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { startCuttingProxy } from '../support/cutting-proxy.js'
 import { createManualClock, type ManualClock } from '../support/manual-clock.js'
-import { ignoreStalls } from '../support/stalls.js'
 import { connected, failure } from './connecting.js'
 import { type FakeServer, startFakeServer, status, untilAborted } from './fake-server.js'
-
-ignoreStalls()
+import { frozenClock } from './timeout-clocks.js'
 
 const key = Buffer.from('k')
 const user = { name: 'root', password: 'secret' }
@@ -53,7 +51,11 @@ function startServer(...logins: readonly (string | Error | Promise<string>)[]) {
 }
 
 const connectLazily = ({ endpoint }: FakeServer, deps: Partial<ConnectDeps> = {}) =>
-  connected(endpoint, { user, keepaliveTimeMs: 0 }, { logsInLazily: true, ...deps })
+  connected(
+    endpoint,
+    { user, keepaliveTimeMs: 0 },
+    { logsInLazily: true, clock: frozenClock, ...deps },
+  )
 
 /** Returns the method and the token of each call that the server has received. */
 const callsOf = ({ calls }: FakeServer): string[] =>
@@ -157,7 +159,7 @@ async function readAfterReconnect(server: FakeServer): Promise<string[]> {
   const port = Number(server.endpoint.split(':')[1])
   await using proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port } })
   let channel: Channel | undefined
-  const deps = { wrapChannel: (opened: Channel) => (channel = opened) }
+  const deps = { clock: frozenClock, wrapChannel: (opened: Channel) => (channel = opened) }
   await using connection = await connected(`127.0.0.1:${proxy.port}`, { user }, deps)
   proxy.cut()
   // The client is idle when it notices the loss, so no call fails because of it.

@@ -2,11 +2,8 @@
 // `compaction --keep`.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { ignoreStalls } from '../../support/stalls.js'
 import { liveTsctl } from '../framework/live-tsctl.js'
 import { lastLine, run } from '../framework/run.js'
-
-ignoreStalls()
 
 let server: EmbeddedServer
 beforeAll(async () => {
@@ -27,9 +24,9 @@ test('txn with flags does not read stdin, and exits with 7 if a comparison fails
 
 test('wait exits when the key meets the condition, or with 7 on timeout', async () => {
   const waiting = [
-    tsctl('wait', 'w'),
-    tsctl('wait', 'w', '--value', 'ready'),
-    tsctl('wait', 'a', '--deleted'),
+    tsctl('wait', 'w', '--timeout', '60s'),
+    tsctl('wait', 'w', '--value', 'ready', '--timeout', '60s'),
+    tsctl('wait', 'a', '--deleted', '--timeout', '60s'),
   ]
   expect(await tsctl('wait', 'never', '--timeout', '1s')).toBe(
     '7 | Error: "never" does not exist after 1s',

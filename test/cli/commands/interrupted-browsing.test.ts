@@ -2,12 +2,12 @@
 // server that stops in the middle of a listing.
 import { Writable } from 'node:stream'
 import { expect, test } from 'vitest'
+import type { Clock } from '../../../src/platform/clock.js'
+import { frozenClock } from '../../connection/timeout-clocks.js'
 import { open } from '../../data/keyspace/sample-history.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { ignoreStalls } from '../../support/stalls.js'
+import { skippingClock } from '../../support/skipping-clock.js'
 import { lastLine, run } from '../framework/run.js'
-
-ignoreStalls()
 
 async function fillAndCompact(server: EmbeddedServer, count: number): Promise<void> {
   const connection = await open(server.endpoint)
@@ -36,15 +36,26 @@ test('a listing fails if the server stops, and keeps the output printed so far',
   await using server = await startEmbedded()
   await fillAndCompact(server, 3000)
   const chunks: Buffer[] = []
+  // Once the server has stopped, the command's timeout expires without a delay.
+  let current = frozenClock
+  const clock: Clock = {
+    ...frozenClock,
+    now: () => current.now(),
+    after: (delayMs, callback) => current.after(delayMs, callback),
+  }
+  const stopServer = async (): Promise<void> => {
+    await server.stop()
+    current = skippingClock()
+  }
   const stdout = new Writable({
     write(chunk: Buffer, _encoding, done) {
       const isFirst = chunks.push(Buffer.from(chunk)) === 1
-      if (isFirst) server.stop().then(() => done(), done)
+      if (isFirst) stopServer().then(() => done(), done)
       else done()
     },
   })
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_COMMAND_TIMEOUT: '500ms' }
-  const result = await run(['find'], { connection: 'real', env, stdout })
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+  const result = await run(['find'], { connection: 'real', env, stdout, clock })
   expect(result.code).toBe(1)
   expect(result.stderr).toContain('context deadline exceeded')
   expect(Buffer.concat(chunks).toString().split('\n')).toHaveLength(1001)

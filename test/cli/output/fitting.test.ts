@@ -11,23 +11,26 @@ import {
 import { createStreamingTable } from '../../../src/cli/output/streaming-table.js'
 import { loadTerminal } from '../../../src/cli/output/terminal.js'
 import { textWidth, truncateText, wrapText } from '../../../src/cli/output/text-width.js'
+import { frozenClock, longTimeoutClock } from '../../connection/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { ignoreStalls } from '../../support/stalls.js'
 import { run } from '../framework/run.js'
-
-ignoreStalls()
 
 let server: EmbeddedServer
 const longValue = 'a long value with 漢字 in it '.repeat(9).trim()
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
+  server = await startEmbedded({ storage: 'memory', clock: longTimeoutClock })
   await tsctl(['put', '/app/name', longValue])
   await tsctl(['put', '/app/port', '8080'])
 })
 afterAll(() => server[Symbol.asyncDispose]())
 
 const tsctl = (args: string[], options: Partial<Parameters<typeof run>[1]> = {}) =>
-  run(args, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real', ...options })
+  run(args, {
+    env: { ETCDCTL_ENDPOINTS: server.endpoint },
+    connection: 'real',
+    clock: frozenClock,
+    ...options,
+  })
 
 const commands = [
   ['endpoint', 'status'],

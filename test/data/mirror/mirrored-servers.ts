@@ -5,11 +5,12 @@ import type { ServerConfig } from '../../../src/server/config.js'
 import { liveRun } from '../../cli/framework/live-run.js'
 import { type RunOptions, run } from '../../cli/framework/run.js'
 import { connected } from '../../connection/connecting.js'
+import { frozenClock, longTimeoutClock } from '../../connection/timeout-clocks.js'
 import { eventually } from '../../support/cluster.js'
 import { startEmbedded } from '../../support/embedded.js'
 
 async function startSide(config: Partial<ServerConfig> = {}) {
-  const server = await startEmbedded({ storage: 'memory', config })
+  const server = await startEmbedded({ storage: 'memory', config, clock: longTimeoutClock })
   const connection = await connected(server.endpoint)
   onTestFinished(async () => {
     await connection.close()
@@ -43,12 +44,17 @@ export async function startMirroredServers(destinationConfig: Partial<ServerConf
     async mirror(line: string, options: RunOptions = {}): Promise<string> {
       const [subcommand = '', ...args] = line.split(' ')
       const argv = ['mirror', subcommand, ...flags, ...args]
-      const { code, shown } = await run(argv, { connection: 'real', ...options })
+      const clock = subcommand === 'follow' ? longTimeoutClock : frozenClock
+      const { code, shown } = await run(argv, { connection: 'real', clock, ...options })
       return `${code} ${shown}`
     },
     /** Resolves once the agent is following or is a standby. */
     async follow(...args: string[]) {
-      const agent = liveRun(['mirror', 'follow', ...args, ...flags])
+      const agent = liveRun(
+        ['mirror', 'follow', ...args, ...flags],
+        {},
+        { clock: longTimeoutClock },
+      )
       const stop = (): Promise<number> => {
         agent.interrupt()
         return agent.code

@@ -4,12 +4,10 @@ import { createFolderStore } from '../../../src/data/backup/store/store.js'
 import { systemFiles as files } from '../../../src/platform/files.js'
 import { withContexts } from '../../cli/framework/contexts/with-contexts.js'
 import { connected } from '../../connection/connecting.js'
+import { frozenClock, longTimeoutClock } from '../../connection/timeout-clocks.js'
 import { startEmbedded } from '../../support/embedded.js'
-import { ignoreStalls } from '../../support/stalls.js'
 import { startTestAgent } from '../backup/test-agent.js'
 import { createMember, type put, puts } from '../salvage/member.js'
-
-ignoreStalls()
 
 type Request = ReturnType<typeof put>
 
@@ -22,12 +20,13 @@ interface BackupOptions {
 /** Backs up a new cluster after `requests`, and returns its ID, which every such cluster has. */
 async function backUp(folder: string, requests: Request[], options: BackupOptions = {}) {
   const { earlier = 0, compacts = false } = options
-  await using server = await startEmbedded({ storage: 'memory' })
-  await using connection = await connected(server.endpoint)
+  await using server = await startEmbedded({ storage: 'memory', clock: longTimeoutClock })
+  await using connection = await connected(server.endpoint, {}, { clock: frozenClock })
   for (const { put } of requests.slice(0, earlier)) await connection.kv.put(put)
   if (compacts) await connection.kv.compact({ revision: `${earlier + 1}`, physical: true })
   await files.makeDir(folder)
-  const agent = startTestAgent(createFolderStore(folder, files), connection)
+  const store = createFolderStore(folder, files)
+  const agent = startTestAgent(store, connection, { clock: longTimeoutClock })
   await agent.waitForLog('took a snapshot')
   for (const { put } of requests.slice(earlier)) await connection.kv.put(put)
   await agent.waitForRevision(requests.length + 1)
@@ -49,7 +48,7 @@ async function planFor(requests: Request[], histories: BackedUp[]): Promise<stri
   const { dir } = await createMember(requests, { voters: 3, clusterId })
   await contexts.run(['context', 'set', 'prod', '--endpoints=127.0.0.1:2', `--backup=${folder}`])
   const args = ['doctor', '--from', dir, '--context=prod', '--lost=m2', '--lost=m3']
-  const { stdout } = await contexts.run(args, { connection: 'real' })
+  const { stdout } = await contexts.run([...args, '--timeout=60s'], { connection: 'real' })
   return `${stdout}`.replaceAll(folder, 'BACKUP').replace(/\s+/g, ' ')
 }
 

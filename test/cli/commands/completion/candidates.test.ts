@@ -3,11 +3,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { completeKey } from '../../../../src/cli/commands/completion/candidates.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { run } from '../../framework/run.js'
-
-ignoreStalls()
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -7,10 +7,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connected } from '../../../connection/connecting.js'
 import { startEmbedded } from '../../../support/embedded.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { run } from '../../framework/run.js'
-
-ignoreStalls()
 
 interface Row {
   step: string

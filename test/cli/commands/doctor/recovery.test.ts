@@ -5,11 +5,8 @@ import { expect, test } from 'vitest'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { createMember, del, grant, type Member, put, puts } from '../../../data/salvage/member.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { lastLine, run } from '../../framework/run.js'
-
-ignoreStalls()
 
 const voter = (position: number, revision: number, options = {}) =>
   createMember(puts(revision), { voters: 3, position, ...options })
@@ -21,7 +18,7 @@ async function damaged(revision: number, options = {}): Promise<Member> {
 }
 
 async function runDoctor({ dir }: Member, ...flags: string[]) {
-  const result = await run(['doctor', '--from', dir, '-w', 'json', ...flags], {
+  const result = await run(['doctor', '--from', dir, '-w', 'json', '--timeout=60s', ...flags], {
     connection: 'real',
   })
   const rows: { remedy?: string }[] = JSON.parse(`${result.stdout}` || '[]')
@@ -93,7 +90,7 @@ test('a context gives its backup even if the endpoints are given too', async () 
   await contexts.run(['context', 'set', 'prod', endpoints, `--backup=${contexts.folder}/none`])
   const args = ['doctor', '--from', (await damaged(9)).dir, '--context=prod', endpoints]
   const plan = async (...flags: string[]) =>
-    `${(await contexts.run([...args, ...flags], { connection: 'real' })).stdout}`
+    `${(await contexts.run([...args, '--timeout=60s', ...flags], { connection: 'real' })).stdout}`
   expect(await plan()).toMatch(/--context prod .*doctor --from/)
   expect(await plan('--lost=m2', '--lost=m3')).toMatch(/the backup .*none: it /)
 })

@@ -8,16 +8,14 @@ import {
 } from '../../../../src/cli/commands/member/quorum-impact.js'
 import { main } from '../../../../src/cli/main.js'
 import { assessCluster } from '../../../../src/connection/diagnosis/cluster-health.js'
-import { systemClock } from '../../../../src/platform/clock.js'
+import type { Clock } from '../../../../src/platform/clock.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { type MemberReport, memberViews } from '../../../connection/diagnosis/member-reports.js'
+import { frozenClock, longTimeoutClock } from '../../../connection/timeout-clocks.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { freePorts } from '../../../support/free-ports.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { run } from '../../framework/run.js'
-
-ignoreStalls()
 
 /** The members are healthy, dead, a healthy learner, and the leader of another cluster. */
 const reportsByLetter: Record<string, MemberReport> = {
@@ -67,8 +65,23 @@ test.each<[string, MembershipChange]>([
   expect(assessQuorumRisk(change, cluster(letters))).toBeUndefined()
 })
 
+/** Time passes only in the pauses between polls, so that a status request cannot time out. */
+function createPollingClock(): Clock {
+  let nowMs = 0
+  return {
+    ...frozenClock,
+    now: () => nowMs,
+    after: (delayMs, callback) =>
+      frozenClock.after(delayMs, () => {
+        nowMs += delayMs
+        callback()
+      }),
+  }
+}
+
 test('prompts on a terminal and changes nothing if declined, but does not prompt with --yes or as etcdctl', async () => {
-  await using server = await startEmbedded({ config: { listenPeerUrls: ['http://127.0.0.1:0'] } })
+  const config = { listenPeerUrls: ['http://127.0.0.1:0'] }
+  await using server = await startEmbedded({ config, clock: longTimeoutClock })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_COMMAND_TIMEOUT: '60s' }
   const runOnTerminal = async (
     args: string[],
@@ -86,7 +99,7 @@ test('prompts on a terminal and changes nothing if declined, but does not prompt
       env,
       files: systemFiles,
       random: systemRandom,
-      clock: systemClock,
+      clock: createPollingClock(),
       onInterrupt: () => () => undefined,
       stayAwake: () => () => undefined,
     })

@@ -5,10 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { run } from '../../framework/run.js'
-
-ignoreStalls()
 
 /** Starts a mirror from the context prod to the context dr. */
 async function startMirror(resetFlags = '') {

@@ -3,10 +3,7 @@ import { expect, test } from 'vitest'
 import { type Connection, connect } from '../../../../src/connection/connect.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import type { RunOptions } from '../../framework/run.js'
-
-ignoreStalls()
 
 const positionKey = '/.tsctl/mirror//app'
 

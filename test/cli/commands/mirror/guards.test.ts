@@ -3,11 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { longTimeoutClock } from '../../../connection/timeout-clocks.js'
 import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { run } from '../../framework/run.js'
-
-ignoreStalls()
 
 async function startMirror(...args: Parameters<typeof startMirroredServers>) {
   const servers = await startMirroredServers(...args)
@@ -15,7 +13,7 @@ async function startMirror(...args: Parameters<typeof startMirroredServers>) {
   await source.put('/app/orders/1')
   const reverse = async (line: string): Promise<string> => {
     const argv = `mirror ${line} --endpoints ${destination.url} --to ${source.url}`.split(' ')
-    const { code, shown } = await run(argv, { connection: 'real' })
+    const { code, shown } = await run(argv, { connection: 'real', clock: longTimeoutClock })
     return `${code} ${shown}`
   }
   return { ...servers, reverse }

@@ -3,10 +3,7 @@ import { expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
 import { freePorts } from '../../../support/free-ports.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { run } from '../../framework/run.js'
-
-ignoreStalls()
 
 test.each([
   ['follow /app', '--to is required'],

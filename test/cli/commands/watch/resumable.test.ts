@@ -4,20 +4,19 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { type Connection, connect } from '../../../../src/connection/connect.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { ignoreStalls } from '../../../support/stalls.js'
+import { createManualClock } from '../../../support/manual-clock.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
-import { run } from '../../framework/run.js'
-
-ignoreStalls()
+import { longTimeoutEnv, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd
 let dir = ''
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
+  etcd = new Etcd({ endpoints: server.endpoint, timeout: '60s' })
   dir = await mkdtemp(path.join(tmpdir(), 'watch-'))
 })
 afterAll(async () => {
@@ -42,6 +41,26 @@ async function whileRunning<T>(
   })
   for (let i = 0; isRunning; i++) await write(String(i))
   return await ended
+}
+
+/** Runs a watch whose --timeout expires as soon as it has handled the server's first response. */
+async function watchUntilTimeout(...args: string[]) {
+  const clock = createManualClock()
+  const { code, shown } = await run(['watch', ...args, '--timeout', '1s'], {
+    env: { ...longTimeoutEnv, ETCDCTL_ENDPOINTS: server.endpoint },
+    clock,
+    async connection(options, deps) {
+      const real = await connect(options, deps)
+      async function* watch(...params: Parameters<Connection['watch']>) {
+        for await (const response of real.watch(...params)) {
+          yield response
+          clock.advance(1000)
+        }
+      }
+      return { ...real, watch }
+    },
+  })
+  return { code, shown }
 }
 
 interface Row {
@@ -94,10 +113,11 @@ test('--only filters events, and --timeout fails only if --count is not reached'
     await etcd.delete('o')
   })
   expect(await seen).toMatch(/^0 \| DELETE\no/)
-  const counted = tsctl('watch', 'never', '--count', '2', '--timeout', '1s')
-  const uncounted = tsctl('watch', 'never', '--timeout', '1s')
-  expect(await counted).toBe('7 | Error: only 0 of 2 changes arrived')
-  expect(await uncounted).toBe('0')
+  expect(await watchUntilTimeout('never', '--count', '2')).toEqual({
+    code: 7,
+    shown: 'Error: only 0 of 2 changes arrived\n',
+  })
+  expect(await watchUntilTimeout('never')).toEqual({ code: 0, shown: '' })
 })
 
 test.each([['--count', '1'], ['--timeout', '60s'], []])(
@@ -197,7 +217,7 @@ describe('--initial with --count and --state', () => {
 test('--count can end a run between the keys of one transaction without losing any', async () => {
   const state = path.join(dir, 'between')
   const all = ['t/a', 't/b', 't/c', 't/d', 't/e']
-  await tsctl('watch', 't/', '--prefix', '--state', state, '--timeout', '1s')
+  await watchUntilTimeout('t/', '--prefix', '--state', state)
   await tsctl('txn', ...all.flatMap((key) => ['--then', `put ${key} 1`]))
   await etcd.put('t/f', '1')
   const args = ['watch', 't/', '--prefix', '--state', state, '--count', '2', '-w', 'jsonl']

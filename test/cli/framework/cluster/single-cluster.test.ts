@@ -5,12 +5,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
 import type { Channel } from '../../../../src/protocol/grpc/client/channel.js'
+import { frozenClock } from '../../../connection/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { openPlainChannel } from '../../../support/open-plain-channel.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { longTimeoutEnv, type RunOptions, run } from '../run.js'
 
-ignoreStalls()
+/** The probes that compare the clusters have a built-in timeout of one second. */
+const probing = { connection: 'real', clock: frozenClock } as const
 
 let one: EmbeddedServer
 let other: EmbeddedServer
@@ -26,7 +27,7 @@ afterAll(async () => {
 
 const runOnBothClusters = (args: string[]) => {
   const env = { ETCDCTL_ENDPOINTS: `${one.endpoint},${other.endpoint}` }
-  return run(args, { env, connection: 'real' })
+  return run(args, { env, ...probing })
 }
 
 const revisions = async () => {
@@ -65,7 +66,7 @@ test.each([
 test('copy rejects a destination with endpoints of two clusters', async () => {
   const env = { ETCDCTL_ENDPOINTS: one.endpoint }
   const to = `http://${one.endpoint},http://${other.endpoint}`
-  const { stderr } = await run(['copy', 'app', '--to', to], { env, connection: 'real' })
+  const { stderr } = await run(['copy', 'app', '--to', to], { env, ...probing })
   expect(stderr).toMatch(/^Error: nothing was changed: the endpoints belong to 2 clusters: /m)
 })
 
@@ -74,7 +75,7 @@ test('endpoints with the same ID and different data stop a plan, but not a repai
   await using first = await startEmbedded({ storage: 'memory', config })
   await using twin = await startEmbedded({ storage: 'memory', config })
   const runOn = (endpoints: string, line: string) =>
-    run(line.split(' '), { env: { ETCDCTL_ENDPOINTS: endpoints }, connection: 'real' })
+    run(line.split(' '), { env: { ETCDCTL_ENDPOINTS: endpoints }, ...probing })
   for (const { endpoint } of [first, twin]) await runOn(endpoint, `put app/a ${endpoint}`)
   const both = `${first.endpoint},${twin.endpoint}`
   expect((await runOn(both, 'copy app new')).stderr).toMatch(
@@ -84,13 +85,13 @@ test('endpoints with the same ID and different data stop a plan, but not a repai
 })
 
 test('status reports the cluster of each endpoint', async () => {
-  const { code, stdout, stderr } = await runOnBothClusters(['status'])
+  const { code, stdout, stderr } = await runOnBothClusters(['status', '--timeout=60s'])
   expect({ code, stdout: `${stdout}` }).toEqual({ code: 1, stdout: '' })
   expect(stderr).toMatch(/^Error: the endpoints belong to 2 clusters: .*; /m)
 })
 
 test('doctor reports the cluster of each endpoint', async () => {
-  const { code, stdout } = await runOnBothClusters(['doctor'])
+  const { code, stdout } = await runOnBothClusters(['doctor', '--timeout=60s'])
   expect(`${stdout}`).toMatch(/FAILURE +quorum +the endpoints belong to 2 clusters: .*; /)
   expect(code).toBe(1)
 })
@@ -102,7 +103,7 @@ test('a single put is allowed, because its one request reaches only one cluster'
 test.each(['status', 'hashkv'])('endpoint %s warns only on a terminal', async (subcommand) => {
   const env = { ETCDCTL_ENDPOINTS: `${one.endpoint},${other.endpoint}` }
   const terminal = { columns: 200 }
-  const shown = await run(['endpoint', subcommand], { env, connection: 'real', terminal })
+  const shown = await run(['endpoint', subcommand], { env, ...probing, terminal })
   expect(shown).toMatchObject({ code: 0, stderr: expect.stringContaining('belong to 2 clusters') })
   expect(await runOnBothClusters(['endpoint', subcommand])).toMatchObject({ code: 0, stderr: '' })
 })

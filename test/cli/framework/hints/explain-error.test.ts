@@ -3,10 +3,7 @@ import { expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { run } from '../run.js'
-
-ignoreStalls()
 
 test('a leader that misses the first probe is not reported as lost', async () => {
   const members = ['1', '2', '3'].map((ID) => ({

@@ -2,10 +2,7 @@
 import { expect, test } from 'vitest'
 import { liveRun } from '../../../cli/framework/live-run.js'
 import { startDelayingProxy } from '../../../support/delaying-proxy.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { startMirroredServers } from '../mirrored-servers.js'
-
-ignoreStalls()
 
 test.each([false, true])('a restart copies deletions (compacted: %s)', async (isCompacted) => {
   const { source, destination, follow } = await startMirroredServers()

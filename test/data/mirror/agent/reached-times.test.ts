@@ -5,10 +5,7 @@ import { systemClock } from '../../../../src/platform/clock.js'
 import { liveRun } from '../../../cli/framework/live-run.js'
 import { eventually } from '../../../support/cluster.js'
 import { startCuttingProxy } from '../../../support/cutting-proxy.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { startMirroredServers } from '../mirrored-servers.js'
-
-ignoreStalls()
 
 const hourMs = 3_600_000
 const startMs = 100 * hourMs

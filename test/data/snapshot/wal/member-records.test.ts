@@ -16,10 +16,7 @@ import { TokenClient } from '../../../server/token-client.js'
 import { bytes } from '../../../support/bytes.js'
 import { copyLiveDataDir, type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { repetitions } from '../../../support/repetitions.js'
-import { ignoreStalls } from '../../../support/stalls.js'
 import { open } from '../../keyspace/sample-history.js'
-
-ignoreStalls()
 
 /** The last lease is never granted. */
 const leases = ['1', '2', '9']
@@ -160,7 +157,8 @@ test('rejects a directory that is in use, and one that is not a data directory',
 })
 
 test('the directory of a member that was never restarted includes its last write', async () => {
-  await using server = await startEmbedded()
+  // The lease cannot expire while the time of the server stands still.
+  await using server = await startEmbedded({ clock: { ...clock, now: () => 0 } })
   const connection = await open(server.endpoint)
   await connection.kv.put({ key: Buffer.from('last'), value: Buffer.from('x') })
   await connection.lease.leaseGrant({ ID: '1', TTL: '1' })
