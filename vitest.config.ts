@@ -7,50 +7,35 @@ import { SummaryReporter } from './test/support/summary-reporter.js'
 import { listTier } from './test/support/tiers.js'
 
 /**
- * Test files that take ten seconds or more, although some are short; vitest orders the other files
- * by size. These start first, longest first, so that no worker is still running one after the
- * others have finished.
+ * The test files that take longest, although some are short; vitest orders the other files by size.
+ * These start first, so that no worker is still running one after the others have finished.
  */
 const slowestFiles = [
-  'diagnosis/diagnosis.test.ts',
+  '.scheduled.test.ts',
   'conformance/golden.test.ts',
-  'web/page.test.ts',
   'conformance/golden-etcdctl.test.ts',
+  'diagnosis/endpoint-failures.test.ts',
+  'diagnosis/cluster-failures.test.ts',
   'conformance/mixed-cluster.test.ts',
-  'packaging/package.test.ts',
+  'web/page.test.ts',
   'released/backup.test.ts',
-  'server/resource-limits.test.ts',
-  'docs/commands.test.ts',
-  'imitations/members.test.ts',
-  'auth/import.test.ts',
   'released/data.test.ts',
-  'stopped-member/simulation.test.ts',
-  'recovery/simulation.test.ts',
-  'conformance/health.test.ts',
-  'server/recovery/crash.test.ts',
-  'conformance/data-directory.test.ts',
   'conformance/cluster.test.ts',
+  'conformance/cluster-auth.test.ts',
+  'conformance/cluster-full-disk.test.ts',
+  'conformance/data-directory.test.ts',
+  'mixed-state/same-state.test.ts',
+  'mixed-state/late-reader.test.ts',
+  'secrets/commands.test.ts',
   'simulation/simulation.test.ts',
-  'test-server/cluster.test.ts',
-  'conformance/snapshot-matrix.test.ts',
-  'conformance/tutorial.test.ts',
-  'docs/samples.test.ts',
-  'docs/pages.test.ts',
-  'commands/lock.test.ts',
-  'server/full-memory.test.ts',
-  'commands/check.test.ts',
-  'conformance/cluster-chaos.test.ts',
-  'web/members.test.ts',
-  'server/recovery/etcd-directory.test.ts',
-  'client/frozen.test.ts',
-  'conformance/cluster-partition.test.ts',
-  'docs/programs.test.ts',
-  'backup/chaos.test.ts',
-  'backup/agent/restored.test.ts',
-  'conformance/cluster-leaderless.test.ts',
-  'client/chaos/chaos.test.ts',
   'simulation/backup/simulation.test.ts',
-  'raft/random-network.test.ts',
+  'simulation/backup/relative-times.test.ts',
+  'simulation/mirror/simulation.test.ts',
+  'simulation/salvage/simulation.test.ts',
+  'commands/situations.test.ts',
+  'docs/commands.test.ts',
+  'docs/pages.test.ts',
+  'docs/samples.test.ts',
 ]
 
 class LongestFirst extends BaseSequencer {
