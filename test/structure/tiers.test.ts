@@ -1,6 +1,6 @@
 // These tests check which files `npm run test:unit` and the scheduled run select.
 import { expect, test } from 'vitest'
-import { exhaustiveFiles, listTier } from '../support/tiers.js'
+import { costlyFiles, exhaustiveFiles, listTier } from '../support/tiers.js'
 import { listFiles } from './source-files.js'
 
 test('the unit tier has the tests that stay in their process, and no others', () => {
@@ -13,12 +13,13 @@ test('the unit tier has the tests that stay in their process, and no others', ()
   expect(files).not.toContain('cli/output/golden.test.ts')
 })
 
-test('the files that it leaves out by name exist', () => {
-  const names = exhaustiveFiles.map((name) => `test/${name}`)
+test('the files that a tier selects by name exist', () => {
+  const names = [...exhaustiveFiles, ...costlyFiles].map((name) => `test/${name}`)
   expect(listFiles('test')).toEqual(expect.arrayContaining(names))
 })
 
 test.each([
+  ['costly', 'cli/ui/web/page.test.ts'],
   ['etcd', 'conformance/golden.test.ts'],
   ['kine', 'conformance/kine-commands.test.ts'],
 ])('the tier %s has %s', (tier, file) => {

@@ -15,6 +15,8 @@ const slowImports = [
 
 /** These files need nothing outside their process, but try so many cases that they take seconds. */
 export const exhaustiveFiles = [
+  'cli/commands/doctor/recovery.test.ts',
+  'cli/commands/snapshot/restore-backup.test.ts',
   'cli/output/raw-range.test.ts',
   'cli/output/row-list.test.ts',
   'data/backup/chain/chain.test.ts',
@@ -27,6 +29,8 @@ export const exhaustiveFiles = [
   'sdk/client/packed-map.test.ts',
   'server/raft/random-network.test.ts',
   'server/recovery/checkpointer.test.ts',
+  'simulation/leases/simulation.test.ts',
+  'simulation/mirror/simulation.test.ts',
   'storage/bbolt/append.test.ts',
   'storage/bbolt/damage.test.ts',
   'storage/bbolt/writer.test.ts',
@@ -36,7 +40,48 @@ export const exhaustiveFiles = [
   'storage/wal/damage.test.ts',
 ]
 
+/** `npm test` leaves these files to CI, because each takes seconds. */
+export const costlyFiles = [
+  // These start a browser, kine, an S3 server, a shell, a compiler or a test runner.
+  'cli/commands/buckets.test.ts',
+  'cli/framework/hints/shell-quote.test.ts',
+  'cli/ui/terminal/tmux.test.ts',
+  'cli/ui/web/page.test.ts',
+  'conformance/kine-commands.test.ts',
+  'connection/kine.test.ts',
+  'data/mirror/agent/kine-source.test.ts',
+  'data/s3/bucket.test.ts',
+  'data/s3/credential-sources.test.ts',
+  'packaging/binary.test.ts',
+  'packaging/start-up.test.ts',
+  'sdk/test-server/hooks.test.ts',
+  'support/summary-reporter.test.ts',
+  // These run the examples of the manual.
+  'docs/commands.test.ts',
+  'docs/mirror-procedures.test.ts',
+  'docs/pages.test.ts',
+  'docs/pipelines.test.ts',
+  'docs/samples.test.ts',
+  // These wait for real elections or timeouts.
+  'cli/commands/backup/bucket-restrictions.test.ts',
+  'cli/commands/situations.test.ts',
+  'cli/commands/top/report.test.ts',
+  'conformance/cluster-auth.test.ts',
+  'conformance/cluster.test.ts',
+  'conformance/mixed-state/same-state.test.ts',
+  'connection/diagnosis/cluster-failures.test.ts',
+  'connection/diagnosis/endpoint-failures.test.ts',
+  // These run a matrix of commands, tools or releases.
+  'cli/secrets/commands.test.ts',
+  'conformance/golden-etcdctl.test.ts',
+  'conformance/snapshot-matrix.test.ts',
+  'released/backup.test.ts',
+]
+
 const tiers: Readonly<Record<string, (name: string) => boolean>> = {
+  /** `npm test` runs these. */
+  core: (name) => !costlyFiles.includes(name),
+  costly: (name) => costlyFiles.includes(name),
   /** These start no process or server, open no socket, need no build and are not slow. */
   unit: (name) => !exhaustiveFiles.includes(name) && !someModule(name, isSlow),
   etcd: (name) => someModule(name, (text) => imports(text, /\/(real-etcd|etcd-version)\.js$/)),

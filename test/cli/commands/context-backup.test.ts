@@ -18,7 +18,7 @@ let cli: ContextCli
 let [between, end] = [0, 0]
 
 const clockAt = (time: number, delayMs = 0) => ({
-  clock: { ...systemClock, wall: () => time + delayMs },
+  clock: { ...systemClock, now: () => 0, wall: () => time + delayMs },
 })
 
 beforeAll(async () => {

@@ -58,7 +58,7 @@ async function writeBackup(stepMs: number, { isRecorded } = { isRecorded: true }
 /** Runs a command line in which `B` stands for the backup. The wall clock stands still. */
 async function cli(line: string) {
   const args = line.split(' ').map((arg) => arg.replace(/(?<=^|=)B\b/, folder))
-  const clock = { ...systemClock, wall: () => now }
+  const clock = { ...systemClock, now: () => 0, wall: () => now }
   const { code, stdout, stderr } = await run(args, { clock })
   return { code, stdout: String(stdout), stderr: String(stderr).replaceAll(folder, 'B') }
 }

@@ -104,7 +104,7 @@ async function writeBackup(name: string, options: BackupOptions = {}): Promise<s
 /** Runs a command line at 14:10. `D` stands for the temporary directory. */
 async function cli(line: string, options: RunOptions = {}) {
   const args = line.split(' ').map((arg) => arg.replace(/^D\b/, dir))
-  const clock = { ...systemClock, wall: () => start + 10 * minuteMs }
+  const clock = { ...systemClock, now: () => 0, wall: () => start + 10 * minuteMs }
   const { code, stdout, stderr } = await run(args, { clock, ...options })
   return { code, stdout: String(stdout), stderr: stderr.replaceAll(dir, 'D') }
 }
