@@ -56,10 +56,11 @@ async function writeBackup(restored: string[], { pauseMs = 0, stepMs = 0 } = {})
   await writer.close()
 }
 
-/** Runs a command line on the backup, for which `B` stands. The wall clock stands still. */
+/** Runs a command line on the backup, for which `B` stands. The clock stands still. */
 async function cli(line: string) {
   const args = line.split(' ').map((arg) => arg.replace(/^B\b/, folder))
-  const { code, stdout, stderr } = await run(args, { clock: { ...systemClock, wall: () => now } })
+  const clock = { ...systemClock, now: () => 0, wall: () => now }
+  const { code, stdout, stderr } = await run(args, { clock })
   return { code, stdout: String(stdout), stderr: String(stderr).replaceAll(folder, 'B') }
 }
 
