@@ -73,10 +73,12 @@ export const transientFaults: Faults = {
   fullDestination({ destination, wall, random }) {
     destination.fullUntilMs = wall() + random(5000)
   },
-  restoreDestination({ destination, random, checks, expectedStops }) {
+  restoreDestination({ destination, random, checks, expectedStops, agents, agentsBeforeReset }) {
     destination.restore(Math.max(1, destination.revision - random(20)), { bump: random(2) * 30 })
     // Keys without a position look like a promoted copy whose position was deleted.
     if (!checks.positionIn(destination.state)) expectedStops.add(/was removed/)
+    // An agent may have seen the writes of a reset, whose position the restore has now undone.
+    if (agents.some((agent) => agentsBeforeReset.has(agent))) expectedStops.add(/another client/)
   },
   largeRevision: (world) => writeToSource(world, 120),
   neighborWrite({ destination, settings: { destinationPrefix: prefix } }) {

@@ -42,6 +42,8 @@ export class World {
   readonly statistics: Record<string, number> = {}
   /** The reasons for a stop that the faults so far can explain. */
   readonly expectedStops = new Set<RegExp>()
+  /** The agents that were running when a reset started. */
+  readonly agentsBeforeReset = new Set<Command>()
   hasFaults = true
   needsReset = false
   failure: string | undefined
@@ -112,6 +114,7 @@ export class World {
 
   startReset(): Command {
     this.expectedStops.add(/`mirror reset` has started/)
+    for (const agent of this.agents) this.agentsBeforeReset.add(agent)
     return this.#start('reset', async (mirror) => {
       const reset = await planReset(mirror, await readPosition(mirror))
       if (reset.obstacle !== undefined) throw new MirrorError(reset.obstacle)
