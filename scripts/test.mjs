@@ -6,12 +6,13 @@ import { ensureBuilt, ensureInstalled, runNode, runNpm } from '../packaging/prep
 
 const vitestArgs = process.argv.slice(2)
 const hasArgs = vitestArgs.length > 0
+const tierArgs = hasArgs || process.env.SUITE === 'full' ? [] : ['--mode=core']
 
 ensureInstalled()
 ensureBuilt()
 try {
   if (!hasArgs) runNpm('run --silent check')
-  runNode('node_modules/vitest/vitest.mjs', ['run', ...(hasArgs ? vitestArgs : ['--mode=core'])])
+  runNode('node_modules/vitest/vitest.mjs', ['run', ...tierArgs, ...vitestArgs])
 } catch {
   // The failed command has already printed its error.
   process.exitCode = 1

@@ -19,7 +19,7 @@ import {
   packFolder,
   s3Env,
 } from '../../test/released/backup-support.js'
-import { programArgv } from '../../test/support/program.js'
+import { programArgv, programCommand } from '../../test/support/program.js'
 import { startS3Server } from '../../test/support/s3-server.js'
 import { runTsctl, startServerProcess } from '../../test/support/server-process.js'
 
@@ -139,7 +139,7 @@ async function run({ env }: Recorder, ...lines: string[]): Promise<string> {
 
 /** Undo data is only saved on a terminal. */
 async function runOnTerminal({ env, target }: Recorder, line: string): Promise<void> {
-  const command = `${programArgv().join(' ')} ${line}`
+  const command = `${programCommand()} ${line}`
   await promisify(execFile)('script', ['-qec', command, '/dev/null'], {
     env: { ...env, PATH: process.env.PATH, XDG_STATE_HOME: path.join(target, 'state') },
     timeout: waitTimeoutMs,

@@ -20,3 +20,9 @@ export function programArgv(): readonly string[] {
   }
   return [process.execPath, path.join(checkout, 'bin/tsctl.js')]
 }
+
+/** Returns `programArgv()` as the start of a command line for a POSIX shell. */
+export const programCommand = (): string =>
+  programArgv()
+    .map((arg) => `'${arg.replaceAll("'", "'\\''")}'`)
+    .join(' ')

@@ -35,7 +35,8 @@ describeWithEtcd('a real etcd', () => {
     const flags = ['--data-dir', dir, '--listen-client-urls', url, '--advertise-client-urls', url]
     const peers = ['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer]
     const cluster = ['--initial-cluster', `default=${peer}`]
-    etcd = spawn('etcd', [...flags, ...peers, ...cluster], { stdio: 'ignore' })
+    const env = { PATH: process.env.PATH }
+    etcd = spawn('etcd', [...flags, ...peers, ...cluster], { env, stdio: 'ignore' })
   })
 
   afterAll(async () => {

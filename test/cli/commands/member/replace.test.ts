@@ -20,7 +20,7 @@ import {
   waitForLeader,
 } from '../../../support/cluster.js'
 import { freePorts } from '../../../support/free-ports.js'
-import { programArgv } from '../../../support/program.js'
+import { programCommand } from '../../../support/program.js'
 import { etcdSkipReason, skipsEtcd } from '../../../support/real-etcd.js'
 import { repetitions } from '../../../support/repetitions.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
@@ -86,7 +86,7 @@ test.for(programs)('replaces a dead member of a %s cluster', async (program, { s
   expect(repeated.stderr).toContain(`--name m3 --initial-cluster-state existing`)
   expect(lastLine(repeated)).toContain(promote.slice(promote.indexOf('member promote')))
   dir = await mkdtemp(path.join(tmpdir(), 'replaced-'))
-  const server = program === 'etcd' ? 'etcd' : `${programArgv().join(' ')} server`
+  const server = program === 'etcd' ? 'etcd' : `${programCommand()} server`
   const env = { PATH: process.env.PATH }
   newMemberProcess = spawn('sh', ['-c', `exec ${server} ${start}`], {
     cwd: dir,

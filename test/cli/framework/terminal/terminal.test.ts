@@ -9,7 +9,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { eventually } from '../../../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { programArgv } from '../../../support/program.js'
+import { programCommand } from '../../../support/program.js'
 import { needsLinux } from '../../../support/skipping.js'
 import { run } from '../run.js'
 
@@ -30,12 +30,12 @@ afterAll(async () => {
 function runInTerminal(line: string) {
   const env = {
     PATH: process.env.PATH,
-    T: programArgv().join(' '),
     DIR: dir,
     SHELL: '/bin/sh',
     ETCDCTL_ENDPOINTS: server.endpoint,
   }
-  const child = spawn('script', ['-qec', line, '/dev/null'], { env })
+  const command = line.replaceAll('$T', programCommand)
+  const child = spawn('script', ['-qec', command, '/dev/null'], { env })
   let shown = ''
   child.stdout.on('data', (chunk) => {
     shown += chunk

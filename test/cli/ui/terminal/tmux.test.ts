@@ -1,14 +1,14 @@
 // These tests drive `tsctl browse` with keystrokes in a real terminal, provided by tmux. They need
 // the build, which `npm test` creates first.
 import { execFileSync } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { tsctl } from '../../../conformance/tools.js'
 import { eventually } from '../../../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { programArgv } from '../../../support/program.js'
+import { programCommand } from '../../../support/program.js'
 import { needsInstalled } from '../../../support/skipping.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
 import { contentsAfterRestore, startClusterWithLostKeys } from '../lost-keys.js'
@@ -58,7 +58,9 @@ describe('in a real terminal', needsInstalled(hasTmux, 'tmux'), () => {
   beforeAll(async () => {
     server = await startEmbedded({ storage: 'memory' })
     folder = await mkdtemp(path.join(tmpdir(), 'tmux-'))
-    env = { ETCDCTL_ENDPOINTS: server.endpoint, TSCTL: programArgv().join(' ') }
+    const launcher = path.join(folder, 'launcher')
+    await writeFile(launcher, `#!/bin/sh\nexec ${programCommand()} "$@"\n`, { mode: 0o755 })
+    env = { ETCDCTL_ENDPOINTS: server.endpoint, TSCTL: launcher }
     for (const mode of ['live', 'broken']) await tsctl.run(['put', '/app/mode', mode], env)
     tmux('new-session', '-d', '-x', '100', '-y', '24', "PS1='ready> ' exec /bin/sh")
     await waitForPrompt()
