@@ -126,13 +126,6 @@ function check(result: Result | undefined, isDeviation: boolean): void {
   else expect(actual).toEqual(wanted)
 }
 
-/**
- * These cases only read, and each waits two seconds for a stopped member, so they run together.
- * The member is stopped before `health-simple`, which therefore runs alone.
- */
-const isConcurrent = ({ expecting: { name } }: CaseWithSetup): boolean =>
-  name.startsWith('endpoint/one-down/') && name !== 'endpoint/one-down/health-simple'
-
 async function runGroup(
   { name, scenes, settle }: Group,
   { client, server, cwd }: Pick<ReplayContext, 'client' | 'server' | 'cwd'>,
@@ -150,14 +143,9 @@ async function runGroup(
     }
     const hooks = groupHooks(name, stage, servers)
     await hooks.open()
-    const running: Promise<void>[] = []
     for (const [at, scene] of scenes.entries()) {
-      if (!isConcurrent(scene)) await Promise.all(running.splice(0))
-      const result = runScene(scene, stage, hooks).catch((failure) => ({ failure }))
-      running.push(result.then(settle[at]))
-      if (!isConcurrent(scene)) await result
+      settle[at]?.(await runScene(scene, stage, hooks).catch((failure) => ({ failure })))
     }
-    await Promise.all(running)
   } catch (failure) {
     // Results that are already settled are unaffected.
     for (const resolve of settle) resolve({ failure })
