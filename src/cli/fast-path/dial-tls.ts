@@ -3,7 +3,8 @@
 
 import type { Clock } from '../../platform/clock.js'
 import type { Address } from '../../protocol/grpc/address.js'
-import { SecureDialer, type SecureSocket } from '../../protocol/grpc/tls/secure-dial.js'
+import type { SecureSocket } from '../../protocol/grpc/client/client-socket.js'
+import { SecureDialer } from '../../protocol/grpc/tls/secure-dial.js'
 import { readPemFile } from './pem-file.js'
 import type { TlsFiles } from './target.js'
 

@@ -11,7 +11,8 @@ import type { Clock, Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { apiVersion } from '../../protocol/etcd/version.js'
 import { formatAddress } from '../../protocol/grpc/address.js'
-import { type ClientSocket, dial } from '../../protocol/grpc/client/dial.js'
+import type { ClientSocket, SecureSocket } from '../../protocol/grpc/client/client-socket.js'
+import { dial } from '../../protocol/grpc/client/dial.js'
 import {
   connectionPreface,
   type FrameHeader,
@@ -33,7 +34,6 @@ import {
   defaultUserAgent,
   encodeTimeout,
 } from '../../protocol/grpc/header-fields.js'
-import type { SecureSocket } from '../../protocol/grpc/tls/secure-dial.js'
 import type { FastPathResult } from '../framework/fast-path-result.js'
 import type { CallFailure, CompletedStream } from './call-status.js'
 import type { Target } from './target.js'

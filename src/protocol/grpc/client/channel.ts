@@ -90,6 +90,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     diagnose: options.diagnose,
     getTlsProblem: options.getTlsProblem,
     lookup: options.lookup,
+    tunnel: options.tunnel,
     ...keepalive,
   })
   const deps = { sendMaxBytes, receiveMaxBytes, dialer, clock }
@@ -119,15 +120,15 @@ export function openChannel(options: ChannelOptions): DialingChannel {
 /** Returns a TLS dialer that is recreated whenever the TLS options change. */
 function createSecureDialer(
   initialOptions: TlsOptions,
-  { getCurrentTls, lookup }: ChannelOptions,
+  { getCurrentTls, lookup, tunnel }: ChannelOptions,
 ): Pick<SecureDialer, 'connect'> {
-  let [lastOptions, dialer] = [initialOptions, new SecureDialer(initialOptions, lookup)]
+  let [lastOptions, dialer] = [initialOptions, new SecureDialer(initialOptions, { lookup, tunnel })]
   if (getCurrentTls === undefined) return dialer
   return {
     connect(address, now) {
       const options = getCurrentTls()
       if (options !== lastOptions)
-        [lastOptions, dialer] = [options, new SecureDialer(options, lookup)]
+        [lastOptions, dialer] = [options, new SecureDialer(options, { lookup, tunnel })]
       return dialer.connect(address, now)
     },
   }

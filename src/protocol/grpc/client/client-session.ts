@@ -6,7 +6,6 @@
 // In `open`, the TCP connection and any TLS handshake are complete. In `ready`, the peer's SETTINGS
 // frame has arrived, which confirms that it supports HTTP/2. In `draining`, entered for example
 // after a GOAWAY, calls in progress may finish but new calls use another connection.
-import type { LookupFunction } from 'node:net'
 import type { Clock } from '../../../platform/clock.js'
 import { type Address, formatAddress } from '../address.js'
 import { ClientConnection } from '../h2/client-connection.js'
@@ -16,7 +15,8 @@ import type { Stream } from '../h2/stream.js'
 import { callFields, connectionFields, type RequestHeaders } from '../header-fields.js'
 import { KeepAlive } from '../keepalive.js'
 import type { SecureDialer } from '../tls/secure-dial.js'
-import { type ClientSocket, dial } from './dial.js'
+import type { ClientSocket } from './client-socket.js'
+import { dial, type Route } from './dial.js'
 import { type PendingCall, StallDetector } from './stall-detector.js'
 
 /**
@@ -29,7 +29,7 @@ const streamWindowBytes = 4 * 1024 * 1024
 /** The receive window that all calls of a connection share. */
 const connectionWindowBytes = 16 * 1024 * 1024
 
-export interface ClientSessionOptions {
+export interface ClientSessionOptions extends Route {
   readonly address: Address
   /** The TLS dialer, or undefined for a plaintext connection. */
   readonly tls: Pick<SecureDialer, 'connect'> | undefined
@@ -42,8 +42,6 @@ export interface ClientSessionOptions {
   readonly keepaliveTimeMs: number
   /** How long to wait for data after a ping before closing the connection. */
   readonly keepaliveTimeoutMs: number
-  /** Resolves host names. The default is the system resolver. */
-  readonly lookup?: LookupFunction | undefined
   /** Whether the channel has other addresses that calls can use if this connection stalls. */
   readonly hasOtherAddresses: boolean
 }
@@ -93,7 +91,7 @@ export class ClientSession {
       options.tls === undefined ? 'http' : 'https',
     )
     const secureSocket = options.tls?.connect(options.address, options.clock.wall())
-    const socket: ClientSocket = secureSocket?.socket ?? dial(options.address, options.lookup)
+    const socket: ClientSocket = secureSocket?.socket ?? dial(options.address, options)
     this.#socket = socket
     this.#keepAlive = new KeepAlive({
       clock: options.clock,

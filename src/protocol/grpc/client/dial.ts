@@ -1,34 +1,46 @@
-// This module opens the socket of a plaintext client connection. tsctl's standalone executable,
-// which runs on Bun, is built with a replacement for this module that uses Bun's native sockets.
+// This module opens the socket of a plaintext client connection.
 import net, { type LookupFunction } from 'node:net'
+import type { Duplex } from 'node:stream'
 import type { Address } from '../address.js'
-import { openWithReadBuffer, type ZeroCopyReads } from './read-buffer.js'
+import type { ClientSocket } from './client-socket.js'
+import { dialNatively } from './native-dial.js'
+import { openWithReadBuffer } from './read-buffer.js'
 
-/** The subset of Node's socket API that a client connection needs. */
-export interface ClientSocket extends Partial<ZeroCopyReads> {
-  readonly destroyed: boolean
-  readonly bytesRead: number
-  readonly writableLength: number
-  readonly writableHighWaterMark: number
-  on(event: 'data', listener: (chunk: Buffer) => void): unknown
-  on(event: 'error', listener: (error: Error) => void): unknown
-  on(event: 'drain' | 'close', listener: () => void): unknown
-  once(event: 'connect' | 'secureConnect' | 'end' | 'close', listener: () => void): unknown
-  setNoDelay(noDelay: boolean): unknown
-  write(chunk: Buffer): unknown
-  cork(): void
-  uncork(): void
-  pause(): unknown
-  resume(): unknown
-  end(): unknown
-  destroy(): unknown
+/** How an address is reached. By default, the system resolves it and a socket connects to it. */
+export interface Route {
+  /** Replaces the system resolver. */
+  readonly lookup?: LookupFunction | undefined
+  /**
+   * Returns the stream to use instead of a socket. It emits `connect` once it has reached
+   * `address`, and is destroyed with an error if it cannot.
+   */
+  readonly tunnel?: ((address: Address) => Duplex) | undefined
 }
 
-/** Opens a plaintext client socket to `address`. `lookup` replaces the system resolver. */
-export function dial(address: Address, lookup?: LookupFunction): ClientSocket {
-  return openWithReadBuffer((onread) => {
-    if ('path' in address) return net.connect({ path: address.path, onread })
-    const { host, port } = address
-    return net.connect({ host, port, onread, ...(lookup !== undefined && { lookup }) })
-  })
+/** Returns whether a route needs nothing that only the `node:` modules support. */
+export const isDefaultRoute = ({ lookup, tunnel }: Route): boolean =>
+  lookup === undefined && tunnel === undefined
+
+export function dial(address: Address, route: Route = {}): ClientSocket {
+  if (dialNatively !== undefined && isDefaultRoute(route)) return dialNatively(address)
+  if (route.tunnel !== undefined) return asClientSocket(route.tunnel(address))
+  return openWithReadBuffer((onread) => net.connect({ ...socketOptions(address, route), onread }))
+}
+
+/** Returns the options with which `node:net` and `node:tls` connect to `address`. */
+export function socketOptions(address: Address, { lookup }: Route) {
+  if ('path' in address) return { path: address.path }
+  const { host, port } = address
+  return { host, port, ...(lookup !== undefined && { lookup }) }
+}
+
+function asClientSocket(stream: Duplex): ClientSocket {
+  const socket = Object.assign(stream, { bytesRead: 0, setNoDelay: () => undefined })
+  // A `data` listener would start the flow before the connection has attached its own.
+  const push = stream.push.bind(stream)
+  socket.push = (chunk: Buffer | null) => {
+    socket.bytesRead += chunk?.length ?? 0
+    return push(chunk)
+  }
+  return socket
 }

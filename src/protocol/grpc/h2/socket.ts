@@ -1,6 +1,6 @@
 // This module attaches an HTTP/2 endpoint (`ClientConnection` or `ServerConnection`) to a socket,
 // which the endpoint then uses exclusively.
-import type { ClientSocket } from '../client/dial.js'
+import type { ClientSocket } from '../client/client-socket.js'
 import type { Transport } from './frame-dispatcher.js'
 
 // Captured at load time, so that fake timers installed later by a test affect only the test's own

@@ -1,5 +1,5 @@
-// `SecureDialer` opens TLS client sockets. tsctl's standalone executable, which runs on Bun, is
-// built with a replacement for this module that uses Bun's native sockets.
+// `SecureDialer` opens TLS client sockets, with the runtime's native sockets where it has some, and
+// otherwise with `node:tls`.
 //
 // OpenSSL verifies the signatures, dates and purposes of a certificate chain up to a trusted
 // certificate. Go lets a chain end at any trusted certificate, but OpenSSL only at a self-signed
@@ -15,28 +15,40 @@
 // name itself.
 
 import { X509Certificate } from 'node:crypto'
-import { isIP, type LookupFunction } from 'node:net'
+import { isIP } from 'node:net'
 import tls, { type PeerCertificate, type SecureContext, type TLSSocket } from 'node:tls'
 import type { Address, TlsOptions } from '../address.js'
-import type { ClientSocket } from '../client/dial.js'
+import type { SecureSocket } from '../client/client-socket.js'
+import { isDefaultRoute, type Route, socketOptions } from '../client/dial.js'
 import { openWithReadBuffer } from '../client/read-buffer.js'
+import { dialSecureNatively } from './native-secure-dial.js'
 import { findPemBlocks, formatPemBlock } from './pem.js'
 import { isSelfIssued, verifyHostname } from './server-certificate.js'
 
-/** A TLS client socket whose server has yet to be verified. */
-export interface SecureSocket {
-  readonly socket: ClientSocket
-  /**
-   * Returns an error if the server is not the expected one, and otherwise undefined. It must be
-   * called after the handshake and before anything is sent. `now` is the wall-clock time in
-   * milliseconds.
-   */
-  verifyServer(now: number): Error | undefined
-}
-
 export class SecureDialer {
   readonly #options: TlsOptions
-  readonly #lookup: LookupFunction | undefined
+  readonly #route: Route
+  #nodeDialer: NodeSecureDialer | undefined
+
+  constructor(options: TlsOptions, route: Route = {}) {
+    this.#options = options
+    this.#route = route
+  }
+
+  /** Opens a TLS socket to `address`. Throws if a certificate or key is malformed. */
+  connect(address: Address, now: number): SecureSocket {
+    // The name that the server's certificate must be valid for.
+    const hostname = this.#options.serverName ?? ('path' in address ? 'localhost' : address.host)
+    if (dialSecureNatively !== undefined && isDefaultRoute(this.#route))
+      return dialSecureNatively(address, hostname, this.#options)
+    this.#nodeDialer ??= new NodeSecureDialer(this.#options, this.#route)
+    return this.#nodeDialer.connect(address, hostname, now)
+  }
+}
+
+class NodeSecureDialer {
+  readonly #options: TlsOptions
+  readonly #route: Route
   /** The trusted self-signed certificates, or undefined to use Node's default CAs. */
   readonly #roots: readonly string[] | undefined
   readonly #intermediates: readonly X509Certificate[]
@@ -46,37 +58,34 @@ export class SecureDialer {
     | { readonly secureContext: SecureContext; readonly intermediateCount: number }
     | undefined
 
-  /** `lookup` replaces the system resolver. */
-  constructor(options: TlsOptions, lookup?: LookupFunction) {
+  constructor(options: TlsOptions, route: Route) {
     const { ca } = options
     const { roots, others } = partitionCertificates(ca?.toString() ?? '')
     this.#options = options
-    this.#lookup = lookup
+    this.#route = route
     this.#roots = ca === undefined ? undefined : roots
     this.#intermediates = others.filter((certificate) => certificate.ca)
     this.#trustedLeaves = others.filter((certificate) => !certificate.ca)
   }
 
-  connect(address: Address, now: number): SecureSocket {
-    // The name that the server's certificate must be valid for.
-    const hostname = this.#options.serverName ?? ('path' in address ? 'localhost' : address.host)
-    const socket = openWithReadBuffer((onread) => {
-      const options = {
-        ...('path' in address
-          ? { path: address.path }
-          : { host: address.host, port: address.port }),
-        ...(this.#lookup !== undefined && { lookup: this.#lookup }),
-        onread,
-        secureContext: this.#secureContextAt(now),
-        ALPNProtocols: ['h2'],
-        rejectUnauthorized: !this.#options.insecureSkipVerify && this.#trustedLeaves.length === 0,
-        checkServerIdentity: (_host: string, { raw }: PeerCertificate) =>
-          verifyHostname(hostname, raw),
-        // SNI does not allow IP addresses.
-        ...(isIP(hostname) === 0 ? { servername: hostname } : {}),
-      }
-      return tls.connect(options)
-    })
+  connect(address: Address, hostname: string, now: number): SecureSocket {
+    const options = {
+      secureContext: this.#secureContextAt(now),
+      ALPNProtocols: ['h2'],
+      rejectUnauthorized: !this.#options.insecureSkipVerify && this.#trustedLeaves.length === 0,
+      checkServerIdentity: (_host: string, { raw }: PeerCertificate) =>
+        verifyHostname(hostname, raw),
+      // SNI does not allow IP addresses.
+      ...(isIP(hostname) === 0 ? { servername: hostname } : {}),
+    }
+    const { tunnel } = this.#route
+    const socket =
+      tunnel !== undefined
+        ? tls.connect({ ...options, socket: tunnel(address) })
+        : openWithReadBuffer((onread) => {
+            const target = { ...socketOptions(address, this.#route), onread }
+            return tls.connect({ ...options, ...target })
+          })
     return { socket, verifyServer: (now) => this.#verifyServer(socket, hostname, now) }
   }
 

@@ -1,9 +1,8 @@
-// This module provides `dial()`, which opens a client socket, for tsctl's standalone executable.
-// That executable runs on Bun, so this version uses Bun's native sockets. Loading and using
-// `node:net` in Bun takes half as long as a whole short command such as `get`, whereas native
-// sockets need no loading.
+// This module replaces native-dial.ts in the single executable. Loading and using `node:net` in Bun
+// takes half as long as a whole short command such as `get`, whereas native sockets need no
+// loading.
 import type { Address } from '../address.js'
-import type { ClientSocket } from './dial.js'
+import type { ClientSocket } from './client-socket.js'
 
 /** The subset of Bun's socket API that this module uses. */
 interface NativeSocket {
@@ -206,5 +205,4 @@ function toNodeTlsError(error: ErrorWithCode): ErrorWithCode {
   return Object.assign(error, { code: `ERR_SSL_${reason}`, reason: reasonText })
 }
 
-/** Opens a plaintext client socket to `address`. */
-export const dial = (address: Address): ClientSocket => new BunSocket(address)
+export const dialNatively = (address: Address): ClientSocket => new BunSocket(address)

@@ -1,0 +1,67 @@
+// This module replaces native-secure-dial.ts in the single executable, because loading `node:tls`
+// in Bun takes as long as a whole gRPC call. Like Go, Bun can end a certificate chain at any
+// trusted certificate, so this needs none of the workarounds in secure-dial.ts.
+import type { Address, TlsOptions } from '../address.js'
+import type { SecureSocket } from '../client/client-socket.js'
+import { BunSocket } from '../client/native-dial-bun.js'
+import { matchesAnyDnsName, parseAltNames, verifyHostname } from './server-certificate.js'
+
+interface NativeSocket {
+  getTLSVersion(): string
+  getPeerCertificate(): { readonly subjectaltname?: string; readonly raw: Buffer }
+}
+
+/** The ALPN protocol list in wire format: "h2" preceded by its length. */
+const alpnHttp2 = Buffer.from('\x02h2')
+
+/** Bun's error code for a chain that does not lead to a trusted certificate. */
+const unknownIssuerCode = 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY'
+
+export function dialSecureNatively(
+  address: Address,
+  hostname: string,
+  options: TlsOptions,
+): SecureSocket {
+  const { ca, cert, key, trustsOnlyRoots } = options
+  const socket = new BunSocket(address, {
+    ALPNProtocols: alpnHttp2,
+    // Bun would close the connection if its own check of the name fails, whose rules differ from
+    // Go's. It still verifies the chain, and `verifyServer` acts on the result.
+    rejectUnauthorized: false,
+    ...(trustsOnlyRoots !== true && { allowPartialTrustChain: true }),
+    ...(ca && { ca }),
+    ...(cert !== undefined && { cert }),
+    ...(key !== undefined && { key }),
+    ...(!isIp(hostname) && { serverName: hostname }), // SNI does not allow IP addresses.
+  })
+  return { socket, verifyServer: () => verifyServer(socket, hostname, options) }
+}
+
+function verifyServer(
+  { handshake }: BunSocket,
+  hostname: string,
+  { ca, insecureSkipVerify }: TlsOptions,
+): Error | undefined {
+  if (insecureSkipVerify) return undefined
+  if (handshake === undefined) return new Error('the TLS handshake has not finished')
+  // An empty CA list must trust nothing, but Bun falls back to its built-in CAs.
+  if (ca === '')
+    return Object.assign(new Error('the list of trusted CA certificates is empty'), {
+      code: unknownIssuerCode,
+    })
+  const { verifyError } = handshake
+  // Bun reports a wrong name only for a valid chain. The name is checked below.
+  if (verifyError !== undefined && verifyError.code !== 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return verifyError
+  const native = handshake.native as NativeSocket
+  if (!/^TLSv1\.[23]$/.test(native.getTLSVersion()))
+    return new Error('the server uses a TLS version below 1.2')
+  const { subjectaltname, raw } = native.getPeerCertificate()
+  const { dns, ip } = parseAltNames(subjectaltname)
+  // This string comparison handles the normal case quickly. Only if it fails does
+  // `verifyHostname()` parse the certificate.
+  const isNameValid = isIp(hostname) ? ip.includes(hostname) : matchesAnyDnsName(dns, hostname)
+  return isNameValid ? undefined : verifyHostname(hostname, raw)
+}
+
+const isIp = (hostname: string): boolean => /^[0-9.]+$|:/.test(hostname)
