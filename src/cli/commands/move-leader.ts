@@ -17,7 +17,7 @@ export const moveLeaderCommand = defineCommand({
   async run(ctx, options) {
     const toId = await resolveMemberId(ctx, options, invalidIdError)
     const budget = ctx.startCommandTimeout()
-    const { endpoints } = ctx.globals
+    const endpoints = await ctx.endpoints()
     for (const endpoint of endpoints) {
       const isDone = await withEndpoint(ctx, endpoint, async ({ maintenance }) => {
         const status = await maintenance.status(budget())

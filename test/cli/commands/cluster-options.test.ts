@@ -204,6 +204,16 @@ describe('endpoint', () => {
     })
   })
 
+  test.each(['endpoint health', 'endpoint status', 'endpoint hashkv', 'defrag', 'move-leader 1'])(
+    '%s uses the discovered endpoints',
+    async (command) => {
+      const resolveSrv = async (name: string) =>
+        name === '_etcd-client._tcp.d' ? [{ name: 'found.test', port: 1, priority: 0 }] : []
+      const { dialled } = await run([...command.split(' '), '--discovery-srv=d'], { resolveSrv })
+      expect(dialled[0]?.endpoints).toEqual(['http://found.test:1'])
+    },
+  )
+
   test('move-leader fails without endpoints', async () => {
     const result = await run(['move-leader', '1', '--endpoints='], { connection: 'real' })
     expect(result).toMatchObject({ code: 2, stderr: 'Error: etcdclient: no available endpoints\n' })

@@ -79,7 +79,7 @@ async function writeKeys(
 
 /** Returns the resident memory of the first endpoint, in bytes. */
 async function measureMemory(ctx: CommandContext, when: 'before' | 'after'): Promise<number> {
-  const { endpoints } = ctx.globals
+  const endpoints = await ctx.endpoints()
   const reading = await fetchResidentMemory(endpoints[0] ?? '', ctx)
   if ('bytes' in reading && reading.bytes > 0) return reading.bytes
   if ('problem' in reading) await ctx.write(`${reading.problem}\n`)

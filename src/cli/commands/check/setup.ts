@@ -75,7 +75,7 @@ export async function cleanUpCheck(
     await ctx.write(`Compacted with revision ${revision}\n`)
   }
   if (!autoDefrag) return
-  for (const endpoint of ctx.globals.endpoints) {
+  for (const endpoint of await ctx.endpoints()) {
     await ctx.write(`Defragmenting ${goQuote(endpoint)}\n`)
     await withEndpoint(ctx, endpoint, ({ maintenance }) => maintenance.defragment())
     await ctx.write(`Defragmented ${goQuote(endpoint)}\n`)

@@ -15,7 +15,7 @@ const livenessPaths = ['/livez', '/health?serializable=true']
 
 export async function runLocalHealth(ctx: CommandContext): Promise<void> {
   const rows = await Promise.all(
-    ctx.globals.endpoints.map((endpoint) => checkLiveness(ctx, endpoint)),
+    (await ctx.endpoints()).map((endpoint) => checkLiveness(ctx, endpoint)),
   )
   if (ctx.globals.writeOut === 'simple') {
     for (const row of rows) {

@@ -16,9 +16,9 @@ import { type CommandContext, CommandError } from '../../framework/command.js'
  * @throws CommandError if there is none, or if the endpoints belong to different clusters
  */
 export async function chooseHealthyEndpoint(ctx: CommandContext): Promise<string> {
-  const { endpoints, commandTimeoutMs } = ctx.globals
+  const endpoints = await ctx.endpoints()
   // A long --command-timeout is meant for the download, not for a member that hangs.
-  const timeoutMs = Math.min(commandTimeoutMs, statusTimeoutMs)
+  const timeoutMs = Math.min(ctx.globals.commandTimeoutMs, statusTimeoutMs)
   const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
   const views = await Promise.all(endpoints.map((endpoint) => queryEndpoint(endpoint, deps)))
   const mismatch = detectMixedClusters(views)

@@ -6,12 +6,12 @@ import { errorMessage } from '../../../platform/error-message.js'
 import { type CommandContext, CommandError } from '../command.js'
 import { ownExitCodeOf } from '../errors.js'
 
-/** Returns the endpoints from --endpoints or, with --cluster, every client URL of every member. */
+/** Returns the command's endpoints or, with --cluster, every client URL of every member. */
 export async function listEndpoints(
   ctx: CommandContext,
   { cluster }: { cluster: boolean },
 ): Promise<readonly string[]> {
-  if (!cluster) return ctx.globals.endpoints
+  if (!cluster) return ctx.endpoints()
   const connection = await ctx.connect().catch((error) => {
     if (!(error instanceof ConnectionError)) throw error
     // etcdctl exits with 1 here, although it exits with 2 for other connection failures.

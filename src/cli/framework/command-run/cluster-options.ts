@@ -21,7 +21,7 @@ export interface ClusterOptions
 }
 
 export function createClusterOptions(
-  { env, resolveSrv = resolveSrvInDns }: Io,
+  { env, files, resolveSrv = (name) => resolveSrvInDns(name, files) }: Io,
   { parsed, settings, promptPassword, warning }: ClusterOptionsDeps,
 ): ClusterOptions {
   const connectDeps = { password: promptPassword, resolveSrv, warning }
@@ -74,5 +74,5 @@ export function createClusterOptions(
   }
 }
 
-const resolveSrvInDns = async (name: string): Promise<readonly SrvRecord[]> =>
-  (await import('node:dns/promises')).resolveSrv(name)
+const resolveSrvInDns = async (name: string, files: Io['files']): Promise<readonly SrvRecord[]> =>
+  (await import('../cluster/search-domains.js')).searchSrv(name, files)
