@@ -8,6 +8,7 @@ import {
 } from '../protocol/grpc/client/channel.js'
 import { adaptChannel } from './abilities.js'
 import type { ConnectDeps, ConnectOptions, TlsSettings } from './connection.js'
+import type { DiagnoseDeps } from './diagnosis/diagnose-failure.js'
 import { isTlsSet, parseEndpoints } from './endpoints.js'
 import { ConnectionError } from './errors.js'
 import type { KnownServer } from './known-server.js'
@@ -54,6 +55,9 @@ export async function createChannel(
     return { channel: undefined, ...endpointInfo, getStreamLimit: () => undefined }
 
   const tlsOptions = secure ? await addSystemAuthorities(files, deps) : undefined
+  const route = options.proxy
+    ? (await import('./proxy/tunnel.js')).routeThrough(options.proxy, { lookup })
+    : { lookup }
   const channel = openChannel({
     addresses,
     isSpread: options.isSpread === true,
@@ -64,9 +68,9 @@ export async function createChannel(
     keepaliveTimeoutMs,
     clock,
     random,
-    lookup,
+    ...route,
     keepaliveTimeMs: keepaliveTimeMs > 0 ? Math.max(keepaliveTimeMs, minKeepaliveTimeMs) : 0,
-    ...(options.givesUp && { diagnose: createDialDiagnoser(tlsOptions, deps) }),
+    ...(options.givesUp && { diagnose: createDialDiagnoser({ tls: tlsOptions, clock, ...route }) }),
   })
   const getStreamLimit = () => channel.streamLimit
   const server = { channel: deps.wrapChannel?.(channel) ?? channel, endpoints: options.endpoints }
@@ -77,13 +81,9 @@ const readTlsFiles = async (tls: TlsSettings): Promise<TlsOptions> =>
   isTlsSet(tls) ? (await import('./tls.js')).readTlsOptions(tls) : {}
 
 const createDialDiagnoser =
-  (tls: TlsOptions | undefined, { clock, lookup }: ConnectDeps): DialDiagnoser =>
+  (deps: DiagnoseDeps): DialDiagnoser =>
   async (failures) =>
-    (await import('./diagnosis/diagnose-failure.js')).classifyDialFailures(failures, {
-      tls,
-      clock,
-      lookup,
-    })
+    (await import('./diagnosis/diagnose-failure.js')).classifyDialFailures(failures, deps)
 
 const addSystemAuthorities = async (
   files: TlsOptions,

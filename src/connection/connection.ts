@@ -27,6 +27,7 @@ import type {
 import type { Guard, GuardRules } from './guard.js'
 import type { LeaseExpiry } from './lease-expiry.js'
 import type { SharedLogin } from './login.js'
+import type { ForwardProxy } from './proxy/proxy-url.js'
 import type { SeenRevision } from './seen-revision.js'
 import type { StreamedOptions } from './server-stream.js'
 import type { Environment } from './system-authorities.js'
@@ -67,6 +68,8 @@ export interface ConnectOptions {
   /** The maximum size of a response. 0 selects the default of 2,147,483,647 bytes. */
   maxReceiveBytes: number
   tls: TlsSettings
+  /** The proxy that carries all connections, except those to Unix sockets. */
+  proxy?: ForwardProxy | undefined
   user?: { name: string; password: Secret } | undefined
   /** An existing auth token. If it is set, `user` is ignored. */
   token?: Secret | undefined
@@ -252,6 +255,8 @@ export interface Connection {
    * @internal
    */
   readonly tls: TlsSettings
+  /** @internal The proxy, for HTTP requests to the same members. */
+  readonly proxy?: ForwardProxy | undefined
   /** @internal The user who logs in with a password, if any. */
   readonly userName?: string | undefined
   /**

@@ -138,6 +138,7 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   ora: ['cli/framework'],
   preact: ['cli/ui/web'],
   'properties-file': ['data/documents'],
+  socks: ['connection'],
   'string-width': ['cli/output'],
   vitest: ['sdk/test-server'],
   ws: ['server/http'],

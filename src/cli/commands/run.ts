@@ -146,14 +146,15 @@ function startTemporaryServer(
 }
 
 /**
- * The environment variables that would direct a client to another cluster, or make it expect TLS or
- * authentication.
+ * The environment variables that would direct a client to another cluster or a proxy, or make it
+ * expect TLS or authentication.
  */
 const conflictingVariables = [
   'ETCDCTL_CACERT',
   'ETCDCTL_CERT',
   'ETCDCTL_KEY',
   'ETCDCTL_TLS_SERVER_NAME',
+  'ETCDCTL_PROXY_URL',
   'ETCDCTL_USER',
   'ETCDCTL_PASSWORD',
   'ETCDCTL_AUTH_JWT_TOKEN',

@@ -19,6 +19,7 @@ import {
   type DialFault,
   type TlsOptions,
 } from '../../protocol/grpc/client/channel.js'
+import { ProxyError } from '../../protocol/grpc/client/dial-error.js'
 import { RpcError } from '../../protocol/grpc/status.js'
 import { normalizePem, parseCertificates } from '../../protocol/grpc/tls/pem.js'
 import { queueRangeOf } from '../concurrency/lease-queue.js'
@@ -86,6 +87,10 @@ const symptomsByFault: Readonly<Partial<Record<DialFault, Symptom>>> = {
   noAnswer: 'noAnswer',
   noRoute: 'noRoute',
   forbidden: 'forbidden',
+  proxyDown: 'proxyDown',
+  notProxy: 'notProxy',
+  proxyLoginFailed: 'proxyLoginFailed',
+  proxyTargetFailed: 'proxyTargetFailed',
   silent: 'silent',
   noHttp2OverTls: 'noHttp2OverTls',
   certificateMissing: 'certificateMissing',
@@ -201,7 +206,7 @@ const certificateFaults: ReadonlySet<DialFault> = new Set([
   ...(['wrongPurpose', 'wrongName', 'certificateRefused'] as const),
 ])
 
-function dialErrorFacts({ address, reason }: DialError): Record<string, string> {
+function dialErrorFacts({ address, reason, cause }: DialError): Record<string, string> {
   if ('path' in address) {
     const { path } = address
     return { where: `unix:${path}`, path, host: path, port: '2379', detail: reason }
@@ -209,7 +214,10 @@ function dialErrorFacts({ address, reason }: DialError): Record<string, string> 
   const { host, port } = address
   const displayHost = host.includes(':') ? `[${host}]` : host
   const where = `${displayHost}:${port}`
-  return { where, host: displayHost, address: host, port: String(port), detail: reason }
+  const facts = { where, host: displayHost, address: host, port: String(port), detail: reason }
+  return cause instanceof ProxyError
+    ? { ...facts, proxy: cause.proxy, detail: cause.detail }
+    : facts
 }
 
 const versionRequest = 'GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n'

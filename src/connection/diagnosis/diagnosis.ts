@@ -60,6 +60,7 @@ export const connectionFlags: Readonly<Record<string, string>> = {
   certFlag: '--cert=',
   keyFlag: '--key=',
   serverNameFlag: '--tls-server-name=',
+  proxyFlag: '--proxy-url=',
 }
 
 export const suggestsConnectionFlag = ({ symptom }: Observation): boolean =>

@@ -33,6 +33,23 @@ export const endpointDiagnoses = {
       'there is no route from here to {where}',
       'check the VPN and the routes of this machine',
     ),
+    proxyDown: transient(
+      'the proxy {proxy} cannot be reached ({detail})',
+      'start the proxy or the ssh tunnel, or correct its address: {proxyFlag}URL',
+    ),
+    notProxy: transient(
+      '{proxy} does not respond as a proxy of that kind ({detail})',
+      'check the scheme and the port: {proxyFlag}socks5://HOST:PORT or {proxyFlag}http://HOST:PORT',
+    ),
+    proxyLoginFailed: permanent(
+      'the proxy {proxy} refuses the login ({detail})',
+      "give the proxy's user and password: {proxyFlag}SCHEME://USER:PASSWORD@HOST:PORT",
+    ),
+    proxyTargetFailed: transient(
+      'the proxy {proxy} does not connect to {where} ({detail})',
+      'check that the server runs, and that the proxy can resolve {host} and may connect to ' +
+        'port {port}',
+    ),
   }),
   ...atStep('tcp', {
     refused: transient(
@@ -42,6 +59,13 @@ export const endpointDiagnoses = {
     noAnswer: transient(
       '{where} does not respond: the machine is down, or a firewall blocks the port',
       'allow connections from this machine, and test the port: nc -vz {address} {port}',
+    ),
+    noAnswerThroughProxy: variant(
+      'noAnswer',
+      transient(
+        '{where} does not respond through the proxy {proxy}',
+        'check that the proxy responds, and that its machine can reach {where}',
+      ),
     ),
     other: transient(
       '{where} cannot be reached: {detail}',

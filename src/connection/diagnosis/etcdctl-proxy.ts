@@ -1,6 +1,6 @@
 // This module recognizes a failed connection that etcdctl would have made through a proxy. etcdctl
 // follows the rules of Go's `http.ProxyFromEnvironment`, and uses HTTPS_PROXY even for endpoints
-// without TLS. tsctl always connects directly.
+// without TLS. tsctl ignores that variable, and uses only the proxy of --proxy-url.
 import { BlockList, isIP } from 'node:net'
 import type { Observation, Symptom } from './diagnosis.js'
 
@@ -13,8 +13,8 @@ const blockedSymptoms: ReadonlySet<Symptom> = new Set([
 ])
 
 /**
- * Adds a note about the proxy if it may explain the observation. The note never contains the value
- * of the variable, which may include a password.
+ * Adds a note about the proxy if it may explain the observation. The note refers to the variable
+ * instead of showing its value, which may include a password.
  */
 export function withProxyNote(observation: Observation, env: Env): Observation {
   // A Unix socket has no `address`, and is never proxied.
@@ -24,8 +24,16 @@ export function withProxyNote(observation: Observation, env: Env): Observation {
   }
   const variable = findProxyVariable({ host, port }, env)
   if (variable === undefined) return observation
-  const note = `${variable} is set, but unlike etcdctl, tsctl does not use it and connects directly`
+  const note =
+    `${variable} is set, but unlike etcdctl, tsctl does not use it and connects directly; ` +
+    `to use it, add --proxy-url=${formatProxyVariable(variable, env)}`
   return { ...observation, facts: { ...observation.facts, note } }
+}
+
+/** Returns the variable in the syntax of this machine's shell. Go allows it to have no scheme. */
+function formatProxyVariable(name: string, env: Env): string {
+  const scheme = env[name]?.includes('://') ? '' : 'http://'
+  return `"${scheme}$${process.platform === 'win32' ? 'env:' : ''}${name}"`
 }
 
 interface Target {

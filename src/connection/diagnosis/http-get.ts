@@ -1,19 +1,21 @@
 // This module fetches a member's non-gRPC HTTP resources, such as /metrics and /health, which need
 // no login.
 
-import http from 'node:http'
-import https from 'node:https'
+import type { IncomingHttpHeaders } from 'node:http'
 import { isIP } from 'node:net'
 import { checkServerIdentity } from 'node:tls'
-import type { Clock } from '../../platform/clock.js'
+import type { Clock, Timer } from '../../platform/clock.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { TlsOptions } from '../../protocol/grpc/client/channel.js'
 import { DialError, toDialError } from '../../protocol/grpc/client/dial-error.js'
 import type { TlsSettings } from '../connection.js'
 import { parseEndpoints } from '../endpoints.js'
+import type { ForwardProxy } from '../proxy/proxy-url.js'
+import { routeThrough } from '../proxy/tunnel.js'
 import type { Environment } from '../system-authorities.js'
 import { readTlsOptions, withAuthorities } from '../tls.js'
 import type { Symptom } from './diagnosis.js'
+import { type RequestTlsOptions, startHttpRequest } from './http-request.js'
 
 /** A request that got no response, with the diagnosed cause as its message. */
 export class HttpGetError extends OperatingError {
@@ -28,6 +30,7 @@ export class HttpGetError extends OperatingError {
 
 export interface HttpGetOptions {
   tls: TlsSettings
+  proxy: ForwardProxy | undefined
   env: Environment
   clock: Clock
   /** How long the server may be idle before the request fails. */
@@ -44,13 +47,13 @@ export interface HttpGetOptions {
 export async function httpGet(
   endpoint: string,
   path: string,
-  { tls, env, clock, idleTimeoutMs, bytesMax = Number.POSITIVE_INFINITY, signal }: HttpGetOptions,
-): Promise<{ status: number; text: string; headers: http.IncomingHttpHeaders }> {
+  options: HttpGetOptions,
+): Promise<{ status: number; text: string; headers: IncomingHttpHeaders }> {
+  const { tls, env, clock, idleTimeoutMs, bytesMax = Number.POSITIVE_INFINITY, signal } = options
   const { addresses, secure, problems } = parseEndpoints([endpoint], tls)
   const [address] = addresses
   if (address === undefined) throw new Error(problems.join('; '))
-  const target = 'path' in address ? { socketPath: address.path } : address
-  const options = { ...target, path, timeout: idleTimeoutMs, agent: false, signal }
+  const route = routeThrough(options.proxy)
   const tlsOptions = secure ? await withAuthorities(await readTlsOptions(tls), env) : undefined
   const explainFailure = async (error: NodeJS.ErrnoException): Promise<Error> => {
     // In tsctl's standalone executable, which runs on Bun, this error code means that the server
@@ -62,17 +65,33 @@ export async function httpGet(
       import('./diagnosis.js'),
     ])
     const observation = await diagnoseHttpError(toDialError(address, fault, { usesTls: secure }), {
+      ...route,
       clock,
       tls: tlsOptions,
     })
     return new HttpGetError(diagnose(observation), error)
   }
   return new Promise((resolve, reject) => {
-    const get = secure ? https.get : http.get
-    const request = get({ ...options, ...tlsRequestOptions(tlsOptions) }, (response) => {
+    const request = startHttpRequest(address, {
+      path,
+      route,
+      signal,
+      tlsOptions: tlsOptions && tlsRequestOptions(tlsOptions),
+    })
+    const timeoutFault = { fault: 'silent', reason: 'no response', usesTls: secure } as const
+    const onIdle = () => request.destroy(new DialError(address, timeoutFault))
+    let idleTimer: Timer | undefined
+    const restartIdleTimer = (): void => {
+      idleTimer?.cancel()
+      if (idleTimeoutMs > 0) idleTimer = clock.after(idleTimeoutMs, onIdle)
+    }
+    restartIdleTimer()
+    request.on('close', () => idleTimer?.cancel())
+    request.on('response', (response) => {
       const chunks: Buffer[] = []
       let sizeBytes = 0
       response.on('data', (chunk: Buffer) => {
+        if (!request.destroyed) restartIdleTimer()
         chunks.push(chunk)
         sizeBytes += chunk.length
         if (sizeBytes <= bytesMax) return
@@ -85,8 +104,6 @@ export async function httpGet(
       })
       response.on('error', reject)
     })
-    const timeoutFault = { fault: 'silent', reason: 'no response', usesTls: secure } as const
-    request.on('timeout', () => request.destroy(new DialError(address, timeoutFault)))
     request.on('error', (error) => {
       if (signal?.aborted) reject(error)
       else explainFailure(error).then(reject, reject)
@@ -94,12 +111,11 @@ export async function httpGet(
   })
 }
 
-function tlsRequestOptions(tls: TlsOptions | undefined): https.RequestOptions {
-  if (tls === undefined) return {}
+function tlsRequestOptions(tls: TlsOptions): RequestTlsOptions {
   const { cert, key, ca, insecureSkipVerify, serverName } = tls
   const files = { ...(cert && { cert }), ...(key && { key }), ...(ca && { ca }) }
   const rejectUnauthorized = insecureSkipVerify !== true
-  const identity: https.RequestOptions =
+  const identity: RequestTlsOptions =
     serverName === undefined
       ? {}
       : {

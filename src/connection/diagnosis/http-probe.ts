@@ -2,10 +2,9 @@
 // connect latency, the certificates and the server's clock, and whether the port belongs to a proxy
 // or is etcd's peer port.
 import type { X509Certificate } from 'node:crypto'
-import type { ClientRequest, RequestOptions } from 'node:http'
-import { isIP, type LookupFunction } from 'node:net'
+import type { ClientRequest } from 'node:http'
+import { isIP } from 'node:net'
 import { TLSSocket } from 'node:tls'
-import type { Clock } from '../../platform/clock.js'
 import type { Address, TlsOptions } from '../../protocol/grpc/client/channel.js'
 import type { TlsSettings } from '../connection.js'
 import { parseEndpoints } from '../endpoints.js'
@@ -14,8 +13,8 @@ import type { ProbeDeps } from './probe.js'
 
 export interface PortInfo {
   /**
-   * The IP address that the host name resolved to. Undefined if no connection was made, or for a
-   * Unix socket.
+   * The IP address that the host name resolved to. Undefined if no connection was made, for a
+   * Unix socket, and through a proxy.
    */
   readonly ip: string | undefined
   /** The time taken to establish the connection, or undefined if that failed. */
@@ -29,9 +28,7 @@ export interface PortInfo {
   readonly clock: { readonly serverMs: number; readonly localMs: number } | undefined
 }
 
-interface PortProbeDeps {
-  readonly clock: Clock
-  readonly lookup?: LookupFunction | undefined
+interface PortProbeDeps extends ProbeDeps {
   readonly tls: TlsOptions | undefined
   readonly timeoutMs: number
 }
@@ -43,21 +40,19 @@ interface PortProbeDeps {
  */
 async function sendProbeRequest(
   address: Address,
-  { path, clock, lookup, tls, timeoutMs }: PortProbeDeps & { path: string },
+  { path, clock, tls, timeoutMs, ...route }: PortProbeDeps & { path: string },
   observe: (clientRequest: ClientRequest, finish: () => void) => void,
 ): Promise<void> {
-  const { request } = await (tls === undefined ? import('node:http') : import('node:https'))
-  const options: RequestOptions & Record<string, unknown> = {
-    ...('path' in address ? { socketPath: address.path } : address),
-    path,
-    agent: false,
-    ...(lookup !== undefined && { lookup }),
-    ...(tls !== undefined && { rejectUnauthorized: false, cert: tls.cert, key: tls.key }),
+  const { startHttpRequest } = await import('./http-request.js')
+  const tlsOptions = tls && {
+    rejectUnauthorized: false,
+    cert: tls.cert,
+    key: tls.key,
     // SNI does not allow IP addresses.
-    ...(tls?.serverName && isIP(tls.serverName) === 0 && { servername: tls.serverName }),
+    ...(tls.serverName && isIP(tls.serverName) === 0 && { servername: tls.serverName }),
   }
   return new Promise((resolve) => {
-    const clientRequest = request(options)
+    const clientRequest = startHttpRequest(address, { path, route, tlsOptions })
     const finish = (): void => {
       timer.cancel()
       clientRequest.destroy()
@@ -67,7 +62,6 @@ async function sendProbeRequest(
     timer.hold?.()
     clientRequest.on('error', finish)
     observe(clientRequest, finish)
-    clientRequest.end()
   })
 }
 
@@ -80,14 +74,22 @@ async function inspectPort(address: Address, deps: PortProbeDeps): Promise<PortI
     chain: [],
     clock: undefined,
   }
-  await sendProbeRequest(address, { ...deps, path: '/version' }, (clientRequest, finish) => {
+  let start = clock.now()
+  const onConnect = (): void => {
+    info.connectMs ??= clock.now() - start
+  }
+  // A TLS socket does not repeat the `connect` event of its tunnel.
+  const { tunnel: open } = deps
+  const tunnel = open && ((target: Address) => open(target).once('connect', onConnect))
+  const options = { ...deps, tunnel, path: '/version' }
+  await sendProbeRequest(address, options, (clientRequest, finish) => {
     clientRequest.once('socket', (socket) => {
-      let start = clock.now()
+      start = clock.now()
       socket.once('lookup', () => {
         start = clock.now()
       })
       socket.once('connect', () => {
-        info.connectMs = clock.now() - start
+        onConnect()
         info.ip = socket.remoteAddress
       })
       socket.once('secureConnect', () => {

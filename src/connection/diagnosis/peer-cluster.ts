@@ -6,7 +6,9 @@ import { waitAtMost } from '../retry.js'
 import type { UrlOwner } from './cluster-view.js'
 import { type HttpGetOptions, httpGet } from './http-get.js'
 
-export type PeerQueryDeps = Pick<HttpGetOptions, 'tls' | 'env' | 'clock'> & { timeoutMs: number }
+export type PeerQueryDeps = Pick<HttpGetOptions, 'tls' | 'proxy' | 'env' | 'clock'> & {
+  timeoutMs: number
+}
 
 /** The response lists the members, with a few hundred bytes for each. */
 const bytesMax = 1_000_000

@@ -1,10 +1,11 @@
 // This module identifies the service on a port that failed as an endpoint, by sending a few bytes
 // that many servers respond to and by attempting a TLS handshake. Ports that work are never probed.
 import type { X509Certificate } from 'node:crypto'
-import net, { type LookupFunction } from 'node:net'
+import net from 'node:net'
 import tls from 'node:tls'
 import type { Clock } from '../../platform/clock.js'
 import type { Address, TlsOptions } from '../../protocol/grpc/client/channel.js'
+import { type Route, socketOptions } from '../../protocol/grpc/client/dial.js'
 
 /**
  * The timeout of a probe. Servers that respond at all do so immediately, so it only has to cover
@@ -18,9 +19,8 @@ const probeTimeoutMs = 1000
  */
 const maxReplyBytes = 4096
 
-export interface ProbeDeps {
+export interface ProbeDeps extends Route {
   readonly clock: Clock
-  readonly lookup?: LookupFunction | undefined
 }
 
 /** The HTTP/2 connection preface and an empty SETTINGS frame (RFC 9113 §3.4). */
@@ -39,11 +39,11 @@ export const isHttp2Reply = (reply: Buffer | undefined): boolean => reply?.[3] =
 export function probeReply(
   address: Address,
   hello: string | Buffer,
-  { clock, lookup }: ProbeDeps,
+  { clock, ...route }: ProbeDeps,
 ): Promise<Buffer> {
   return new Promise((resolve) => {
     const chunks: Buffer[] = []
-    const socket = net.connect(socketOptions(address, lookup))
+    const socket = route.tunnel?.(address) ?? net.connect(socketOptions(address, route))
     const finish = (): void => {
       timer.cancel()
       socket.destroy()
@@ -92,13 +92,14 @@ interface TlsProbeOptions extends ProbeDeps {
  */
 export function probeTls(
   address: Address,
-  { clock, lookup, serverName, client }: TlsProbeOptions,
+  { clock, serverName, client, ...route }: TlsProbeOptions,
 ): Promise<TlsProbeResult> {
   return new Promise((resolve) => {
     let certificate: X509Certificate | undefined
     const name = serverName ?? ('path' in address ? 'localhost' : address.host)
     const socket = tls.connect({
-      ...socketOptions(address, lookup),
+      ...socketOptions(address, route),
+      ...(route.tunnel && { socket: route.tunnel(address) }),
       ...(client && { ca: client.ca, cert: client.cert, key: client.key }),
       rejectUnauthorized: client !== undefined && client.insecureSkipVerify !== true,
       ALPNProtocols: ['h2'],
@@ -126,10 +127,4 @@ export function probeTls(
     })
     socket.on('close', finishWithoutAlert)
   })
-}
-
-function socketOptions(address: Address, lookup: LookupFunction | undefined) {
-  if ('path' in address) return { path: address.path }
-  const { host, port } = address
-  return { host, port, ...(lookup !== undefined && { lookup }) }
 }

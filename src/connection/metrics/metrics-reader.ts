@@ -8,6 +8,7 @@ import type { TlsSettings } from '../connection.js'
 import { hasNoId } from '../diagnosis/cluster-view.js'
 import { HttpGetError, httpGet } from '../diagnosis/http-get.js'
 import { parseEndpoints } from '../endpoints.js'
+import type { ForwardProxy } from '../proxy/proxy-url.js'
 import { waitAtMost } from '../retry.js'
 import type { Environment } from '../system-authorities.js'
 import { type MemberMetrics, parseMemberMetrics } from './member-metrics.js'
@@ -18,6 +19,7 @@ export interface MetricsReaderOptions {
   /** If there are any, only these are queried, as for etcd's --listen-metrics-urls. */
   readonly metricsEndpoints: readonly string[]
   readonly tls: TlsSettings
+  readonly proxy: ForwardProxy | undefined
   readonly env: Environment
   readonly clock: Clock
   /** The time limit of each request. */
@@ -150,13 +152,14 @@ export class MetricsReader {
   }
 
   async #request(endpoint: string, signal: AbortSignal | undefined): Promise<Scrape> {
-    const { env, clock, timeoutMs } = this.#options
+    const { tls, proxy, env, clock, timeoutMs } = this.#options
     const url = endpoint.replace(/\/(metrics\/?)?$/, '')
     const controller = new AbortController()
     const atMs = clock.now()
     try {
       const pending = httpGet(url, '/metrics', {
-        tls: this.#options.tls,
+        tls,
+        proxy,
         env,
         clock,
         // The time limit below covers the whole request.

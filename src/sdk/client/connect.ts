@@ -13,6 +13,7 @@ import {
   type Channel,
   createObservedChannel,
 } from '../../connection/observed-channel.js'
+import { ProxyUrl, parseProxyUrl, proxyUrlRule } from '../../connection/proxy/proxy-url.js'
 import { systemClock } from '../../platform/clock.js'
 import { systemEnvironment } from '../../platform/environment.js'
 import { systemRandom } from '../../platform/random.js'
@@ -21,7 +22,9 @@ import { CallReport } from './call-report.js'
 import { warnOnError } from './callbacks.js'
 
 /** All settings of a connection. */
-export interface ConnectOptions extends Omit<InternalOptions, 'user' | 'token'> {
+export interface ConnectOptions extends Omit<InternalOptions, 'user' | 'token' | 'proxy'> {
+  /** A proxy for all connections: `socks5://HOST:PORT` or `http://HOST:PORT`. */
+  proxyUrl?: string | undefined
   user?: { name: string; password: string } | undefined
   /** An existing auth token. If it is set, `user` is ignored. */
   token?: string | undefined
@@ -64,12 +67,25 @@ export async function openConnection(
   return connectWith(withSecrets({ ...defaults, ...options }), deps)
 }
 
-/** @internal Converts the password and the token to a form that cannot be printed. */
-export const withSecrets = ({ user, token, ...options }: ConnectOptions): InternalOptions => ({
+/** @internal Converts the passwords and the token to a form that cannot be printed. */
+export const withSecrets = ({
+  user,
+  token,
+  proxyUrl,
+  ...options
+}: ConnectOptions): InternalOptions => ({
   ...options,
+  proxy: toProxy(proxyUrl),
   user: user && { name: user.name, password: new Secret(user.password ?? '') },
   token: token ? new Secret(token) : undefined,
 })
+
+/** @internal Throws a TypeError, which does not quote the URL, if the URL is invalid. */
+export function toProxy(url: string | undefined): InternalOptions['proxy'] {
+  const proxy = parseProxyUrl(new ProxyUrl(url ?? ''))
+  if (url && proxy === undefined) throw new TypeError(`proxyUrl ${proxyUrlRule}`)
+  return proxy
+}
 
 const withCallReports = (channel: Channel, onCall: (call: CallReport) => void): Channel =>
   createObservedChannel(channel, {

@@ -18,6 +18,7 @@ import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Cache, type CacheSettings, openCache } from './cache.js'
 import type { CallReport } from './call-report.js'
 import { type Changes, type WatchSettings, watchChanges } from './changes.js'
+import { toProxy } from './connect.js'
 import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
 import { parseAndValidateJson, parseJson, type StandardSchema } from './json-values.js'
@@ -69,6 +70,11 @@ export interface EtcdOptions {
    * are verified against the system's certificate authorities.
    */
   tls?: { ca?: string; cert?: string; key?: string; serverName?: string }
+  /**
+   * A proxy for all connections: `socks5://HOST:PORT` or `http://HOST:PORT`, with an optional
+   * `USER:PASSWORD@` before the host. The proxy resolves the names of the endpoints.
+   */
+  proxyUrl?: string | undefined
   /** The timeout of each call that does not set its own. Default: 5 s. */
   timeout?: Duration
   /** The size limit of a request. etcd has its own, --max-request-bytes. Default: 2 MiB. */
@@ -440,13 +446,15 @@ function createLink(options: EtcdOptions): ClientLink {
     insecureTransport: true,
   }
   checkEndpoints(list, settings)
-  const { maxRequestBytes } = options
+  const { maxRequestBytes, proxyUrl } = options
+  toProxy(proxyUrl) // An invalid URL is rejected now, and not by the first call.
   if (maxRequestBytes !== undefined && !(Number.isInteger(maxRequestBytes) && maxRequestBytes > 0))
     throw new TypeError(`maxRequestBytes must be a positive integer, not ${maxRequestBytes}`)
   return new ClientLink(
     {
       endpoints: list,
       tls: settings,
+      proxyUrl,
       user: user === undefined ? undefined : { name: user, password: password ?? '' },
       onCall,
       ...(maxRequestBytes !== undefined && { maxSendBytes: maxRequestBytes }),

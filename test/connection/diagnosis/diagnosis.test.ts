@@ -77,6 +77,7 @@ describe('the diagnosis table', () => {
     // scripts/check/health.ts creates the faults of single members on real etcd clusters.
     // Those that follow a restore are tested in incomplete-restore*.test.ts.
     // Those that depend on how credentials are given are tested in hints/login-causes.test.ts.
+    // A proxy that does not respond is tested in cluster/proxy-url.test.ts.
     // Those that come from metrics are tested in doctor/metrics.test.ts.
     const otherSteps: readonly string[] = ['backup', 'consistency', ...metricSteps]
     const clusterSigns = signs.filter((sign) => {
@@ -86,6 +87,7 @@ describe('the diagnosis table', () => {
     expect(clusterSigns.filter((sign) => !coveredProblems.has(sign))).toEqual([
       'noRoute',
       'noAnswer',
+      'noAnswerThroughProxy',
       'other',
       'grpcOnly',
       'rootAuthFailed',

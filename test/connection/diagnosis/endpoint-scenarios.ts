@@ -9,6 +9,7 @@ import { systemClock } from '../../../src/platform/clock.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { createSelfSignedCertificate } from '../../../src/server/tls/self-signed.js'
 import type { RunOptions } from '../../cli/framework/run.js'
+import { startConnectProxy, startSocksProxy } from '../../support/forward-proxies.js'
 import { freePorts } from '../../support/free-ports.js'
 import { tlsFixture } from '../../support/tls-fixture.js'
 import { startFakeServer } from '../fake-server.js'
@@ -142,6 +143,18 @@ async function encryptedKey(dir: string): Promise<string> {
   await writeFile(file, text)
   return file
 }
+
+/** Sets up a healthy server and a working proxy, and gives the command the proxy `wrongUrl`. */
+const withWrongProxy =
+  (wrongUrl: (resources: ScenarioResources, proxyName: string) => Promise<string>) =>
+  async (resources: ScenarioResources): Promise<ScenarioSetup> => {
+    const proxy = resources.own(await startSocksProxy({ login: { user: 'me', password: 'pw' } }))
+    const endpoint = await resources.startHealthyServer()
+    return {
+      flags: [...endpointFlags(endpoint), `--proxy-url=${await wrongUrl(resources, proxy.name)}`],
+      fill: { '--proxy-url': proxy.url },
+    }
+  }
 
 export const endpointScenarios: readonly Scenario[] = [
   {
@@ -438,6 +451,42 @@ export const endpointScenarios: readonly Scenario[] = [
     setUp: async (resources) => {
       const { flags } = await withCertificate('server-other-name')(resources)
       return { flags: [...flags, '--tls-server-name=wrong.example'] }
+    },
+  },
+  {
+    name: 'a forward proxy that is down',
+    get: 'proxyDown',
+    waits: true,
+    doctor: 'proxyDown',
+    setUp: withWrongProxy(async () => `socks5://${await deadEndpoint()}`),
+  },
+  {
+    name: 'an HTTP proxy that is given as a SOCKS proxy',
+    get: 'notProxy',
+    waits: true,
+    doctor: 'notProxy',
+    setUp: withWrongProxy(
+      async (resources) => `socks5://127.0.0.1:${resources.own(await startConnectProxy()).port}`,
+    ),
+  },
+  {
+    name: 'a forward proxy that needs a login',
+    get: 'proxyLoginFailed',
+    doctor: 'proxyLoginFailed',
+    setUp: withWrongProxy(async (_resources, proxyName) => proxyName),
+  },
+  {
+    name: 'a forward proxy whose target is down',
+    get: 'proxyTargetFailed',
+    waits: true,
+    doctor: 'proxyTargetFailed',
+    async setUp(resources) {
+      const proxy = resources.own(await startSocksProxy())
+      const [port = 0] = await freePorts(1)
+      return {
+        flags: [...endpointFlags(`127.0.0.1:${port}`), `--proxy-url=${proxy.url}`],
+        fixManually: async () => void resources.own(await startServer({ port })),
+      }
     },
   },
   {

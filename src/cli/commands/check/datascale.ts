@@ -5,7 +5,7 @@ import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { ConnectionError } from '../../../connection/errors.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
-import { tlsSettingsFromFlags } from '../../framework/cluster/connect-options.js'
+import { transportFromFlags } from '../../framework/cluster/connect-options.js'
 import { type CommandContext, CommandExit } from '../../framework/command.js'
 import { catchInterrupts } from '../../framework/process/interrupts.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'
@@ -95,7 +95,7 @@ const memoryMetric = 'process_resident_memory_bytes'
 type MemoryReading = { bytes: number } | { problem: string }
 
 async function fetchResidentMemory(endpoint: string, { globals, env, clock }: CommandContext) {
-  const options = { tls: tlsSettingsFromFlags(globals), env, clock, idleTimeoutMs }
+  const options = { ...transportFromFlags(globals), env, clock, idleTimeoutMs }
   try {
     return parseResidentMemory((await httpGet(endpoint, '/metrics', options)).text)
   } catch (error) {

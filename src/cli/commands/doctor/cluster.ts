@@ -18,7 +18,7 @@ import {
   spacesOf,
 } from '../../../connection/diagnosis/database-space.js'
 import type { DiagnosisStep, Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { tlsSettingsFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
+import { transportFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 import { DatabaseRemedies } from '../../framework/hints/database-remedies.js'
 import type { EndpointReport } from './endpoint.js'
@@ -54,8 +54,8 @@ export async function checkCluster(
   const [rejection] = reports.flatMap(({ rejections }) => rejections)
   if (rejection !== undefined) return [problemFinding(rejection), ...(await checkMembersAlone())]
   const views = reports.map(({ view }) => view)
-  const tls = tlsSettingsFromFlags(ctx.globals)
-  const healthDeps = { ...probeDeps, signal: ctx.signal, tls, env: ctx.env }
+  const transport = transportFromFlags(ctx.globals)
+  const healthDeps = { ...probeDeps, signal: ctx.signal, ...transport, env: ctx.env }
   let health = await checkHealth(views, healthDeps)
   const user = userNameOf(ctx.globals)
   const facts = { where: reports.map(({ endpoint }) => endpoint).join(', '), user }

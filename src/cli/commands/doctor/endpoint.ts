@@ -16,7 +16,9 @@ import {
   type Observation,
 } from '../../../connection/diagnosis/diagnosis.js'
 import { inspectEndpoint, type PortInfo } from '../../../connection/diagnosis/http-probe.js'
-import { tlsSettingsFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
+import type { ForwardProxy } from '../../../connection/proxy/proxy-url.js'
+import { routeThrough } from '../../../connection/proxy/tunnel.js'
+import { transportFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 import { PasswordCommandError } from '../../framework/errors.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
@@ -50,8 +52,8 @@ export async function checkEndpoint(
     return { endpoint, view, port: undefined, findings, isReached: false, rejections: [] }
   }
   const user = userNameOf(ctx.globals)
-  const settings = tlsSettingsFromFlags(ctx.globals)
-  const diagnosisDeps = { clock: ctx.clock, lookup: ctx.lookup, settings }
+  const { tls: settings, proxy } = transportFromFlags(ctx.globals)
+  const diagnosisDeps = { clock: ctx.clock, ...routeThrough(proxy, ctx), settings }
   const symptoms = await Promise.all(
     diagnoseError(view.error, { where: endpoint, user }).map((symptom) =>
       refineObservation(symptom, endpoint, diagnosisDeps),
@@ -66,7 +68,9 @@ export async function checkEndpoint(
   const failedStepIndex =
     connectFailure === undefined ? lastStepIndex + 1 : stepIndex(connectFailure)
   const transportSteps =
-    portProbe === undefined ? [] : transportFindings(endpoint, portProbe, ctx.clock.wall())
+    portProbe === undefined
+      ? []
+      : transportFindings(endpoint, portProbe, { now: ctx.clock.wall(), proxy })
   const findings = transportSteps.filter(
     ({ step }) => diagnosisSteps.indexOf(step) < failedStepIndex,
   )
@@ -114,22 +118,26 @@ async function probeEndpointPort(
   endpoint: string,
   { clock, timeoutMs }: StatusQueryDeps,
 ): Promise<PortProbe | undefined> {
-  const deps = { clock, lookup, timeoutMs }
+  const { tls, proxy } = transportFromFlags(globals)
+  const deps = { clock, timeoutMs, ...routeThrough(proxy, { lookup }) }
   // Unreadable TLS files have already been reported as a finding.
-  return inspectEndpoint(endpoint, tlsSettingsFromFlags(globals), deps).catch(() => undefined)
+  return inspectEndpoint(endpoint, tls, deps).catch(() => undefined)
 }
 
 function transportFindings(
   endpoint: string,
   { address, isSecure, portInfo }: PortProbe,
-  now: number,
+  { now, proxy }: { now: number; proxy: ForwardProxy | undefined },
 ): Finding[] {
   const ok = (step: DiagnosisStep, description: string): Finding =>
     okFinding(step, description, endpoint)
   const { ip = 'an address', connectMs } = portInfo
   const findings: Finding[] = []
   if ('path' in address) findings.push(ok('name', 'a socket file'), ok('address', address.path))
-  else {
+  else if (proxy !== undefined) {
+    const name = isIP(address.host) ? 'an IP address' : `the proxy resolves ${address.host}`
+    findings.push(ok('name', name), ok('address', `${address.host} through ${proxy.name}`))
+  } else {
     const isIpAddress = isIP(address.host) !== 0
     findings.push(
       ok('name', isIpAddress ? 'an IP address' : `${address.host} resolves to ${ip}`),

@@ -8,7 +8,6 @@ import {
   diagnose,
   type Observation,
 } from '../../../connection/diagnosis/diagnosis.js'
-import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
 import { serverMessageOf } from '../../../connection/errors.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -18,6 +17,7 @@ import {
   withCommandFacts,
   withLoginCause,
 } from '../../framework/hints/explain-error.js'
+import { withRouteNotes } from '../../framework/hints/route-notes.js'
 import { quoteForLocalShell } from '../../framework/hints/suggested-command.js'
 
 export interface Finding {
@@ -89,11 +89,13 @@ export async function runCheck(
 /** Adds the remedy for a finding's problem, with commands that name the cluster of `ctx`. */
 export function withRemedy({ observation, ...finding }: Finding, ctx: CommandContext): Finding {
   if (observation === undefined) return finding
-  const refined = withLoginCause(observation, ctx)
-  const detailed = withCommandFacts(withProxyNote(refined, ctx.env), ctx)
+  const refined = withRouteNotes(withLoginCause(observation, ctx), ctx)
+  const detailed = withCommandFacts(refined, ctx)
   const { remedy } = diagnose(detailed, quoteForLocalShell)
   const { symptom, variantOf: problem = symptom, cause: seen } = diagnose(refined)
-  return refined === observation ? { ...finding, remedy } : { ...finding, problem, seen, remedy }
+  return symptom === observation.symptom
+    ? { ...finding, remedy }
+    : { ...finding, problem, seen, remedy }
 }
 
 /** The result of one `doctor --from` check on a data directory, snapshot or backup. */

@@ -78,7 +78,8 @@ export async function startMetricsCheck(
 ): Promise<MetricsCheck> {
   const { env, clock } = ctx
   const endpoints = await ctx.endpoints()
-  const reader = new MetricsReader({ ...options, endpoints, tls: connection.tls, env, clock })
+  const { tls, proxy } = connection
+  const reader = new MetricsReader({ ...options, endpoints, tls, proxy, env, clock })
   const isReadOnly = connection.guard?.refusal() !== undefined
   const tracker = new PeriodTracker()
   const first = tracker.advance(await reader.read(members))

@@ -5,7 +5,7 @@
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
-import { tlsSettingsFromFlags } from '../../framework/cluster/connect-options.js'
+import { transportFromFlags } from '../../framework/cluster/connect-options.js'
 import { elapsedNs } from '../../framework/cluster/endpoints.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import type { EndpointHealth } from '../../output/result.js'
@@ -31,7 +31,7 @@ export async function runLocalHealth(ctx: CommandContext): Promise<void> {
 async function checkLiveness(ctx: CommandContext, endpoint: string): Promise<EndpointHealth> {
   const { env, clock, globals } = ctx
   const options = {
-    tls: tlsSettingsFromFlags(globals),
+    ...transportFromFlags(globals),
     env,
     clock,
     idleTimeoutMs: globals.commandTimeoutMs,

@@ -3,7 +3,7 @@
 
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import type { MemberQuotas } from '../../../connection/diagnosis/database-space.js'
-import { tlsSettingsFromFlags } from '../../framework/cluster/connect-options.js'
+import { transportFromFlags } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 
 export async function readQuotas(
@@ -18,7 +18,7 @@ export async function readQuotas(
   const reader = new MetricsReader({
     endpoints: lacking.flatMap(({ result }) => result?.endpoint ?? []),
     metricsEndpoints: [],
-    tls: tlsSettingsFromFlags(globals),
+    ...transportFromFlags(globals),
     env,
     clock,
     timeoutMs,

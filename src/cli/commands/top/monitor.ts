@@ -117,6 +117,7 @@ export class ClusterMonitor {
       endpoints: await ctx.endpoints(),
       metricsEndpoints: options.metricsEndpoints,
       tls: connection.tls,
+      proxy: connection.proxy,
       env,
       clock,
       timeoutMs,

@@ -17,6 +17,8 @@ import { goQuote } from './argument.js'
  */
 export class ValueError extends OperatingError {
   readonly code = 'invalidFlagValue'
+  /** Replaces the value in that prefix, if the value may contain a secret. */
+  shownValue?: string
 }
 
 const booleanLiterals: Readonly<Record<string, boolean>> = {

@@ -85,7 +85,8 @@ export function parseCommandLine(
       if (!(error instanceof ValueError)) throw error
       const flagLabel =
         flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`
-      const message = `invalid argument ${goQuote(text)} for "${flagLabel}" flag`
+      const shownValue = goQuote(error.shownValue ?? text)
+      const message = `invalid argument ${shownValue} for "${flagLabel}" flag`
       throw new ParseError(`${message}: ${error.message}`, { cause: error })
     }
     explicitFlags.add(flag.name)

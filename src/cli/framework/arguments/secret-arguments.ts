@@ -14,6 +14,7 @@ const secretFlags = [
   '--dest-user',
   '--dest-password',
   '--password-command',
+  '--proxy-url',
 ]
 
 const flagOf = (arg: string): string => arg.split('=', 1)[0] ?? ''

@@ -1,6 +1,7 @@
 // This module converts the global flags to `ConnectOptions`. It may have to prompt for a password
 // or look up the endpoints in DNS; all other options are copied from the flags.
 import type { ConnectOptions, TlsSettings } from '../../../connection/connect.js'
+import { parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
 import { Secret } from '../../../platform/secret.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
 import type { DiscoveryDeps } from './discovery.js'
@@ -27,11 +28,17 @@ export async function resolveConnectOptions(
     keepaliveTimeoutMs: globals.keepaliveTimeoutMs,
     maxSendBytes: globals.maxRequestBytes,
     maxReceiveBytes: globals.maxRecvBytes,
-    tls: tlsSettingsFromFlags(globals),
+    ...transportFromFlags(globals),
     user,
     token: globals.authJwtToken.isEmpty ? undefined : globals.authJwtToken,
   }
 }
+
+/** Returns the TLS settings and the proxy, which every gRPC or HTTP request to a member needs. */
+export const transportFromFlags = (globals: GlobalOptions) => ({
+  tls: tlsSettingsFromFlags(globals),
+  proxy: parseProxyUrl(globals.proxyUrl),
+})
 
 /** Returns the TLS settings that the global flags describe. */
 export const tlsSettingsFromFlags = (globals: GlobalOptions): TlsSettings => ({

@@ -3,7 +3,7 @@
 
 import type { ConnectOptions } from '../../../connection/connect.js'
 import type { ParsedArgs } from '../arguments/parse.js'
-import { resolveConnectOptions, tlsSettingsFromFlags } from '../cluster/connect-options.js'
+import { resolveConnectOptions, transportFromFlags } from '../cluster/connect-options.js'
 import type { SrvRecord } from '../cluster/discovery.js'
 import type { CommandContext, SecondCluster } from '../command.js'
 import type { Io } from './io.js'
@@ -41,16 +41,16 @@ export function createClusterOptions(
     (await loadContextSupport()).secondClusterSettings(cluster, { parsed, env })
 
   async function resolveOther(cluster: SecondCluster): Promise<ConnectOptions> {
+    const other = await settingsOf(cluster)
+    const { tls, proxy } = transportFromFlags(other.options)
     if ('access' in cluster) {
-      const overrides = { endpoints: cluster.endpoints, ...cluster.access, token: undefined }
+      const overrides = { endpoints: cluster.endpoints, ...cluster.access, proxy, token: undefined }
       return { ...(await resolveCurrent()), ...overrides, guard: undefined }
     }
-    const other = await settingsOf(cluster)
     // If no context is in use, both clusters have the same user, whose password is read only once.
     const { context, options: globals } = settings()
     if ('endpoints' in cluster && context === undefined && globals.authJwtToken.isEmpty) {
-      const tls = tlsSettingsFromFlags(other.options)
-      return { ...(await resolveCurrent()), ...cluster, tls, guard: undefined }
+      return { ...(await resolveCurrent()), ...cluster, tls, proxy, guard: undefined }
     }
     const password = (prompt: string): Promise<string> =>
       promptPassword('context' in cluster ? `Password for ${cluster.context}: ` : prompt)

@@ -8,6 +8,7 @@ import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
 import type { Secret } from '../../../platform/secret.js'
 import { loginNameOf } from '../cluster/connect-options.js'
 import type { Environment } from '../command.js'
@@ -26,6 +27,9 @@ const recordAgeMaxMs = 7 * 24 * 60 * 60 * 1000
 function recordPath({ token, options }: IssuedToken, env: Environment): string | undefined {
   const { endpoints, discoverySrv, discoverySrvName, tlsServerName } = options
   const cluster = [endpoints, discoverySrv, discoverySrvName, tlsServerName]
+  // The same endpoints may be another cluster behind another proxy.
+  const proxy = parseProxyUrl(options.proxyUrl)
+  if (proxy !== undefined) cluster.push(proxy.name)
   const record = JSON.stringify([cluster, loginNameOf(options), token.reveal()])
   const hash = createHash('sha256').update(record)
   const folder = stateDirectory(env)

@@ -7,6 +7,12 @@
 // --table-style onward do not exist in etcdctl.
 
 import type { GuardRules } from '../../../connection/guard.js'
+import {
+  noProxy,
+  ProxyUrl,
+  parseProxyUrl,
+  proxyUrlRule,
+} from '../../../connection/proxy/proxy-url.js'
 import { noSecret, Secret } from '../../../platform/secret.js'
 import { listWithoutUserInfo, maskUserInfo } from '../../../platform/user-info.js'
 import { formatNames } from '../../output/result.js'
@@ -17,6 +23,7 @@ import {
   parseGoDurationMs,
   parseLocalPath,
   parseSafeInt,
+  ValueError,
 } from '../arguments/flag-values.js'
 import type { Flag } from '../arguments/parse.js'
 import { UserArg } from './user-arg.js'
@@ -64,6 +71,8 @@ export interface GlobalOptions {
   readonly cacert: string | undefined
   /** The name for SNI and for verifying the certificate. If it is empty, the host is used. */
   readonly tlsServerName: string
+  /** The proxy for connections to members. If it is empty, they are direct. */
+  readonly proxyUrl: ProxyUrl
   readonly user: UserArg
   readonly password: Secret
   readonly authJwtToken: Secret
@@ -131,6 +140,16 @@ const userKind = {
   ...stringKind(),
   parse: (arg: string) => new UserArg(arg),
   default: new UserArg(''),
+}
+
+const proxyKind = {
+  ...stringKind(),
+  parse(arg: string): ProxyUrl {
+    const url = new ProxyUrl(arg)
+    if (url.isEmpty || parseProxyUrl(url) !== undefined) return url
+    throw Object.assign(new ValueError(proxyUrlRule), { shownValue: `${url}` })
+  },
+  default: noProxy,
 }
 
 const durationKind = (defaultSeconds: number) => ({
@@ -282,6 +301,12 @@ export const globalFlags: readonly GlobalFlag[] = [
     'tlsServerName',
     stringKind(),
     "name to expect in the server's certificate, instead of the endpoint's host",
+  ),
+  valueFlag(
+    'proxy-url',
+    'proxyUrl',
+    proxyKind,
+    'proxy for all connections to members: socks5://HOST:PORT or http://HOST:PORT',
   ),
   valueFlag(
     's3-endpoint',

@@ -47,7 +47,7 @@ interface SettingsLayer {
 const clusterKeys: ReadonlySet<GlobalFlagKey> = new Set([
   ...(['endpoints', 'discoverySrv', 'discoverySrvName', 'insecureDiscovery'] as const),
   ...(['insecureTransport', 'insecureSkipTlsVerify', 'cacert', 'cert', 'key'] as const),
-  ...(['tlsServerName', 'user', 'password', 'authJwtToken'] as const),
+  ...(['tlsServerName', 'proxyUrl', 'user', 'password', 'authJwtToken'] as const),
 ])
 
 /** The parsed command line and the environment, from which settings are resolved. */
@@ -186,7 +186,8 @@ export function parseEnvVariable(flag: Pick<Flag, 'name' | 'parse'>, env: Enviro
     return flag.parse(text, undefined)
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
-    const message = `invalid value ${goQuote(text)} of environment variable ${variable}`
+    const shownValue = goQuote(error.shownValue ?? text)
+    const message = `invalid value ${shownValue} of environment variable ${variable}`
     throw new UsageError(`${message}: ${error.message}`, 'failure')
   }
 }

@@ -20,17 +20,18 @@ import {
 import { diagnoseNoSpaceAlarm, spacesOf } from '../../../connection/diagnosis/database-space.js'
 import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
 import { formatExplanation, type Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
 import { isVoter } from '../../../connection/diagnosis/member-status.js'
+import { routeThrough } from '../../../connection/proxy/tunnel.js'
 import { clusterOf } from '../../../platform/operating-error.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { findCaller, readCertificateUser } from '../cluster/caller.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
-import { hasTwoPasswords, tlsSettingsFromFlags, userNameOf } from '../cluster/connect-options.js'
+import { hasTwoPasswords, transportFromFlags, userNameOf } from '../cluster/connect-options.js'
 import type { CommandContext } from '../command.js'
 import { CommandExit } from '../command.js'
 import { describeOrigin } from '../flags/settings.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
+import { withRouteNotes } from './route-notes.js'
 import { explainForSecondCluster } from './second-cluster.js'
 import {
   type ClusterSettings,
@@ -103,7 +104,7 @@ async function findSymptoms(error: unknown, ctx: CommandContext): Promise<Observ
   const detailedSymptoms = await Promise.all(
     symptoms.map((symptom) => addDetails(symptom, endpoints, ctx)),
   )
-  return detailedSymptoms.map((symptom) => withProxyNote(symptom, ctx.env))
+  return detailedSymptoms.map((symptom) => withRouteNotes(symptom, ctx))
 }
 
 const hasToken = ({ globals, env }: CommandContext): boolean =>
@@ -123,12 +124,14 @@ async function diagnoseToken(ctx: CommandContext, facts: Observation['facts']) {
 
 /**
  * Returns the line that explains the failure of one of several endpoints, if the error's own text
- * would mislead: the user lacks the role root, or etcdctl would have used a proxy.
+ * would mislead: the user lacks the role root, a proxy has failed, or a setting was not used.
  */
 export function explainEndpointError(error: unknown, ctx: CommandContext): string {
   const symptoms = diagnoseError(error, { user: userNameOf(ctx.globals) })
-    .map((symptom) => withProxyNote(symptom, ctx.env))
-    .filter(({ symptom, facts }) => symptom === 'rootNeeded' || facts.note !== undefined)
+    .map((symptom) => withRouteNotes(symptom, ctx))
+    .filter(
+      ({ symptom, facts }) => symptom === 'rootNeeded' || (facts.note ?? facts.proxy) !== undefined,
+    )
   return formatLines(symptoms, ctx)
 }
 
@@ -182,11 +185,9 @@ async function addDetails(
   const [endpoint = ''] = endpoints
   const { clock, lookup, globals } = ctx
   if (symptom.symptom === 'notEtcd' || symptom.unprobedError !== undefined) {
-    return refineObservation(symptom, endpoint, {
-      clock,
-      lookup,
-      settings: tlsSettingsFromFlags(globals),
-    })
+    const { tls: settings, proxy } = transportFromFlags(globals)
+    const route = routeThrough(proxy, { lookup })
+    return refineObservation(symptom, endpoint, { clock, settings, ...route })
   }
   if (symptom.symptom === 'noSpace')
     return diagnoseFullDatabase(endpoints, ctx).catch(() => symptom)
@@ -228,7 +229,7 @@ async function readMetrics(
 ) {
   const responding = members.filter(({ result }) => result !== undefined)
   const { MetricsReader } = await import('../../../connection/metrics/metrics-reader.js')
-  const options = { env, clock, tls: tlsSettingsFromFlags(globals), timeoutMs: keysTimeoutMs }
+  const options = { env, clock, ...transportFromFlags(globals), timeoutMs: keysTimeoutMs }
   const reader = new MetricsReader({ ...options, endpoints, metricsEndpoints: [] })
   return reader.read(responding.map(({ member }) => member))
 }

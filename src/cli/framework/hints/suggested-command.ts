@@ -9,6 +9,7 @@
 // write restrictions still apply. A suggested command never contains a password.
 
 import path from 'node:path'
+import { ProxyUrl, parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { noSecret } from '../../../platform/secret.js'
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
@@ -136,6 +137,7 @@ const fileKeys: readonly GlobalFlagKey[] = ['cacert', 'cert', 'key']
 const identityKeys: readonly GlobalFlagKey[] = [
   ...(['insecureTransport', 'insecureSkipTlsVerify', 'tlsServerName', 'user'] as const),
   ...fileKeys,
+  'proxyUrl',
 ]
 const discoveryKeys: readonly GlobalFlagKey[] = [
   'discoverySrv',
@@ -188,7 +190,9 @@ function bucketArgs({ settings }: Pick<CommandContext, 'settings'>): readonly st
 function flagArgs({ name, key, isBoolean }: GlobalFlag, value: unknown): readonly string[] {
   if (isBoolean) return [value === true ? `--${name}` : `--${name}=${value}`]
   if (value instanceof UserArg) return value.isEmpty ? [] : [`--${name}`, value.name]
-  const text = String(value)
+  const text = String(
+    value instanceof ProxyUrl ? (parseProxyUrl(value)?.urlWithoutPassword ?? '') : value,
+  )
   if (text === '') return [`--${name}=`]
   // The text of a key is a secret, and that of a certificate is too long to repeat.
   if (isPemText(text)) return []

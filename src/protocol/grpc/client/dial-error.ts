@@ -16,6 +16,7 @@ export type DialFault =
   | 'noAnswer'
   | 'noRoute'
   | 'forbidden'
+  | ProxyFault
   // The connection was established, but the peer sent nothing, closed it, or did not use the
   // expected protocol (HTTP/2 or TLS).
   | 'silent'
@@ -35,6 +36,31 @@ export type DialFault =
   | 'certificateRefused'
   | 'tlsFailed'
   | 'other'
+
+const proxyProblems = {
+  proxyDown: 'cannot be reached',
+  notProxy: 'does not respond as a proxy',
+  proxyLoginFailed: 'refuses the login',
+  proxyTargetFailed: 'does not connect to it',
+}
+
+export type ProxyFault = keyof typeof proxyProblems
+
+/** The error of a tunnel that a forward proxy did not open. */
+export class ProxyError extends OperatingError {
+  readonly code = 'proxyFailed'
+  readonly fault: ProxyFault
+  /** The proxy's URL, without a login. */
+  readonly proxy: string
+  readonly detail: string
+
+  constructor(fault: ProxyFault, proxy: string, detail: string) {
+    super(`the proxy ${proxy} ${proxyProblems[fault]} (${detail})`)
+    this.fault = fault
+    this.proxy = proxy
+    this.detail = detail
+  }
+}
 
 export class DialError extends OperatingError {
   override readonly name = 'DialError'
@@ -81,6 +107,7 @@ type FaultAndReason = readonly [DialFault, reason: string]
 
 function classifyError(error: unknown, hint: string): FaultAndReason {
   if (!(error instanceof Error)) return ['hungUp', `closed the connection immediately${hint}`]
+  if (error instanceof ProxyError) return [error.fault, error.message]
   const code = 'code' in error ? String(error.code) : ''
   const alert = parseTlsAlert({ code })
   const knownFault = alert === undefined ? faultsByErrorCode[code] : faultsByAlert[alert]

@@ -24,6 +24,7 @@ test('flags without a default are empty, or undefined if they name a file', () =
     s3Endpoint: '',
     s3Sse: '',
     tlsServerName: '',
+    proxyUrl: '',
     s3KmsKey: '',
     context: '',
   })

@@ -219,6 +219,7 @@ test('uses etcdctl’s defaults if no flags or variables are set', () => {
     s3VirtualHosted: false,
     s3Sse: '',
     tlsServerName: '',
+    proxyUrl: '',
     s3KmsKey: '',
     context: '',
   })
@@ -239,6 +240,7 @@ test.each(globalFlags.map((flag) => [flag.name, flag] as const))(
       'table-style': 'unicode',
       color: 'never',
       's3-sse': 'AES256',
+      'proxy-url': 'socks5://bastion:1080',
     }
     const choice = choices[name]
     const [text, value] = flag.isBoolean
