@@ -1,5 +1,6 @@
 // This module creates the gRPC channel of a connection from its options: endpoints, TLS files and
 // limits.
+import { probePath } from '../protocol/etcd/probe-path.js'
 import {
   type Channel,
   type DialDiagnoser,
@@ -61,6 +62,7 @@ export async function createChannel(
   const channel = openChannel({
     addresses,
     isSpread: options.isSpread === true,
+    probePath,
     ...(tlsOptions && { tls: tlsOptions }),
     ...(tlsOptions && (await import('./tls.js')).createTlsReloader(tls, tlsOptions)),
     sendMaxBytes,

@@ -6,9 +6,13 @@
 // because the full CLI can repeat it. A write is sent only after the server's SETTINGS have shown
 // that it speaks HTTP/2. After that, the write is abandoned only if the server guarantees that it
 // has not processed it (GOAWAY or REFUSED_STREAM). Otherwise it ends with a response or an error.
+//
+// If there are other endpoints, a write also waits for the response to a probe, as in the full CLI
+// (see `server-probe.ts`). That response arrives in the same round trip as the SETTINGS.
 
 import type { Clock, Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
+import { probePath } from '../../protocol/etcd/probe-path.js'
 import { apiVersion } from '../../protocol/etcd/version.js'
 import { formatAddress } from '../../protocol/grpc/address.js'
 import type { ClientSocket, SecureSocket } from '../../protocol/grpc/client/client-socket.js'
@@ -55,8 +59,15 @@ const fallbackAfterMs = 300
 /** The server's timer for the deadline of a call may fire this much earlier than ours. */
 const deadlineToleranceMs = 500
 
-/** The ID of the first stream that a client opens. */
-const streamId = 1
+/** The IDs of the first two streams that a client opens. */
+const firstStreamId = 1
+const secondStreamId = 3
+
+/**
+ * Turns off the server's dynamic HPACK table, so that the headers of the second response can be
+ * read without those of the first.
+ */
+const noHeaderTableSetting = Buffer.of(0, 1, 0, 0, 0, 0)
 
 const noFlags = 0
 
@@ -107,8 +118,10 @@ class SingleCall {
   readonly #deps: SingleCallDeps
   readonly #socket: ClientSocket
   readonly #splitter: FrameSplitter
+  /** The ID of the request's stream. If it is the second one, the first is a probe. */
+  readonly #streamId: number
   #timer: Timer
-  #state: 'connecting' | 'connected' | 'sent' | 'ended' = 'connecting'
+  #state: 'connecting' | 'connected' | 'probing' | 'sent' | 'ended' = 'connecting'
   /**
    * The data that arrived before the TLS certificate was verified, such as the server's SETTINGS.
    * It is processed after the verification.
@@ -118,11 +131,13 @@ class SingleCall {
   readonly #bodyChunks: Buffer[] = []
   #bodyBytes = 0
   #hasEndStream = false
+  #hasProbeMessage = false
   #sentAtMs = 0
 
   constructor(request: SingleRequest, deps: SingleCallDeps) {
     this.#request = request
     this.#deps = deps
+    this.#streamId = request.hasOtherEndpoints && !request.isRead ? secondStreamId : firstStreamId
     this.#splitter = new FrameSplitter({
       expectsPreface: false,
       onFrame: (head, bytes, from, end) => {
@@ -150,16 +165,24 @@ class SingleCall {
     this.#state = 'connected'
     const frames = new FrameWriter()
     frames.writeBytes(connectionPreface)
-    frames.writeHeader(frameType.settings, noFlags, 0, 0)
+    if (this.#streamId === secondStreamId) {
+      frames.writeFrame(frameType.settings, noFlags, 0, noHeaderTableSetting)
+      this.#writeCall(frames, firstStreamId, { path: probePath, message: Buffer.alloc(0) })
+    } else frames.writeHeader(frameType.settings, noFlags, 0, 0)
     if (this.#request.isRead) this.#sendRequest(frames)
     else this.#write(frames)
     for (const chunk of this.#unverifiedChunks) this.#onData(chunk)
   }
 
-  #sendRequest(frames: FrameWriter): void {
-    const { address, tls, path, message, isRead, timeoutMs } = this.#request
+  #writeCall(
+    frames: FrameWriter,
+    streamId: number,
+    { path, message }: Pick<SingleRequest, 'path' | 'message'>,
+  ): void {
+    const { address, tls, isRead, timeoutMs } = this.#request
     // With `hasleader`, a member that has no leader rejects a write before it proposes it.
-    const metadata = { 'client-api-version': apiVersion, ...(!isRead && { hasleader: 'true' }) }
+    const isWrite = !isRead && streamId === this.#streamId
+    const metadata = { 'client-api-version': apiVersion, ...(isWrite && { hasleader: 'true' }) }
     const headers = encodeFirstHeaders([
       ...connectionFields(address, tls ? 'https' : 'http'),
       ...callFields({ path, timeout: encodeTimeout(timeoutMs), metadata }, defaultUserAgent),
@@ -173,6 +196,11 @@ class SingleCall {
     )
     frames.writeMessagePrefix(message.length)
     frames.writeBytes(message)
+  }
+
+  #sendRequest(frames: FrameWriter): void {
+    const { isRead, timeoutMs } = this.#request
+    this.#writeCall(frames, this.#streamId, this.#request)
     this.#state = 'sent'
     this.#sentAtMs = this.#deps.clock.now()
     if (!isRead) {
@@ -197,8 +225,9 @@ class SingleCall {
 
   #onFrame({ type, flags, streamId: stream }: FrameHeader, payload: Buffer): void {
     if (this.#state === 'connected') this.#onFirstFrame(type, payload)
-    else if (stream === streamId) this.#onStreamFrame({ type, flags, streamId: stream }, payload)
-    else if (type === frameType.goaway && (readUint32(payload, 0) & 0x7fff_ffff) < streamId) {
+    else if (stream === this.#streamId) this.#onStreamFrame({ type, flags }, payload)
+    else if (stream === firstStreamId) this.#onProbeFrame({ type, flags }, payload)
+    else if (type === frameType.goaway && (readUint32(payload, 0) & 0x7fff_ffff) < this.#streamId) {
       // The server guarantees that it has not processed our stream (RFC 9113, section 6.8).
       this.#end({ kind: 'abandoned' })
     }
@@ -211,10 +240,27 @@ class SingleCall {
     }
     const frames = new FrameWriter()
     frames.writeHeader(frameType.settings, flag.ack, 0, 0)
-    this.#sendRequest(frames)
+    if (this.#streamId === firstStreamId) this.#sendRequest(frames)
+    else {
+      this.#state = 'probing'
+      this.#write(frames)
+    }
   }
 
-  #onStreamFrame({ type, flags }: FrameHeader, payload: Buffer): void {
+  /** Sends the write once the probe has ended with a message. The full CLI handles other ends. */
+  #onProbeFrame({ type, flags }: Pick<FrameHeader, 'type' | 'flags'>, payload: Buffer): void {
+    if (this.#state !== 'probing') return
+    if (type === frameType.data) {
+      // The error page of a proxy is text, so it does not begin with the prefix of a message.
+      this.#hasProbeMessage ||= this.#bodyBytes === 0 && payload[0] === 0
+      this.#bodyBytes += payload.length
+    }
+    if (type !== frameType.reset && (flags & flag.endStream) === 0) return
+    if (type === frameType.headers && this.#hasProbeMessage) this.#sendRequest(new FrameWriter())
+    else this.#end({ kind: 'abandoned' })
+  }
+
+  #onStreamFrame({ type, flags }: Pick<FrameHeader, 'type' | 'flags'>, payload: Buffer): void {
     if (type === frameType.reset) {
       const code = readUint32(payload, 0)
       const isUnprocessed = code === errorCode.refusedStream && this.#headerBlocks.length === 0
@@ -290,13 +336,15 @@ function allowsRequest(settings: Buffer): boolean {
 /**
  * Returns whether the HPACK-encoded trailers begin with `grpc-status: 0`, so that a successful call
  * does not have to load the HPACK decoder. It recognizes the encodings of Go's servers and of the
- * bundled server, with and without Huffman coding.
+ * bundled server, with and without Huffman coding and a dynamic table.
  */
 function hasOkTrailers(headerBlocks: readonly Buffer[]): boolean {
-  const trailers = headerBlocks[1]?.toString('latin1') ?? ''
+  const trailers = headerBlocks[1]
+  // The first byte is that of a literal field, which is 0x40 if the field is added to the table.
+  const field = trailers?.[0] === 0x40 || trailers?.[0] === 0 ? trailers.toString('latin1', 1) : ''
   return (
-    trailers.startsWith('@\x88\x9a\xca\xc8\xb2\x124\xda\x8f\x010') ||
-    trailers.startsWith('@\x0bgrpc-status\x010')
+    field.startsWith('\x88\x9a\xca\xc8\xb2\x124\xda\x8f\x010') ||
+    field.startsWith('\x0bgrpc-status\x010')
   )
 }
 

@@ -34,6 +34,7 @@ export interface Target {
   /** The connection uses plain text if this is absent. */
   readonly tls?: TlsFiles
   readonly timeoutMs: number
+  readonly hasOtherEndpoints: boolean
 }
 
 const defaultEndpoint = '127.0.0.1:2379'
@@ -73,22 +74,24 @@ function createTarget(flags: SimpleArguments['flags'], env: Environment): Target
   const setting = (flag: FlagName, variable: string): string | undefined =>
     flags.get(flag) ?? (env[variable] || undefined)
   const timeout = timeoutPattern.exec(flags.get('command-timeout') ?? '5s')
-  const endpoint = firstEndpoint(setting('endpoints', 'ETCDCTL_ENDPOINTS') ?? defaultEndpoint)
+  const endpoints = setting('endpoints', 'ETCDCTL_ENDPOINTS') ?? defaultEndpoint
+  const endpoint = firstEndpoint(endpoints)
   if (timeout === null || endpoint === undefined) return undefined
   const timeoutMs = Number(timeout[1]) * 1000
   const cacert = setting('cacert', 'ETCDCTL_CACERT')
   const cert = setting('cert', 'ETCDCTL_CERT')
   const key = setting('key', 'ETCDCTL_KEY')
   const { scheme, address } = endpoint
+  const target = { address, timeoutMs, hasOtherEndpoints: endpoints.includes(',') }
   const hasFiles = cacert !== undefined || cert !== undefined || key !== undefined
-  if (!hasFiles && scheme !== 'https') return { address, timeoutMs }
+  if (!hasFiles && scheme !== 'https') return target
   // Leave two cases to the full CLI. One is TLS without --cacert. The other is an http:// endpoint
   // with certificate files, because the full CLI validates those files even though it does not use
   // them.
   if (cacert === undefined || scheme === 'http') return undefined
   if ((cert === undefined) !== (key === undefined)) return undefined
   const hasInlinePem = `${cacert}${cert}${key}`.includes('-----')
-  return hasInlinePem ? undefined : { address, timeoutMs, tls: { cacert, cert, key } }
+  return hasInlinePem ? undefined : { ...target, tls: { cacert, cert, key } }
 }
 
 const supportedVariables = [

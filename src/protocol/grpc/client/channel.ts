@@ -87,6 +87,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     userAgent,
     clock,
     random,
+    probePath: options.probePath,
     diagnose: options.diagnose,
     getTlsProblem: options.getTlsProblem,
     lookup: options.lookup,

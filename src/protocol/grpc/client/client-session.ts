@@ -4,8 +4,9 @@
 //                                 (any state can go to closed)
 //
 // In `open`, the TCP connection and any TLS handshake are complete. In `ready`, the peer's SETTINGS
-// frame has arrived, which confirms that it supports HTTP/2. In `draining`, entered for example
-// after a GOAWAY, calls in progress may finish but new calls use another connection.
+// frame has arrived, which confirms that it supports HTTP/2, and the probe has had its response if
+// there is one. In `draining`, entered for example after a GOAWAY, calls in progress may finish but
+// new calls use another connection.
 import type { Clock } from '../../../platform/clock.js'
 import { type Address, formatAddress } from '../address.js'
 import { ClientConnection } from '../h2/client-connection.js'
@@ -17,6 +18,7 @@ import { KeepAlive } from '../keepalive.js'
 import type { SecureDialer } from '../tls/secure-dial.js'
 import type { ClientSocket } from './client-socket.js'
 import { dial, type Route } from './dial.js'
+import { sendProbe } from './server-probe.js'
 import { type PendingCall, StallDetector } from './stall-detector.js'
 
 /**
@@ -44,12 +46,19 @@ export interface ClientSessionOptions extends Route {
   readonly keepaliveTimeoutMs: number
   /** Whether the channel has other addresses that calls can use if this connection stalls. */
   readonly hasOtherAddresses: boolean
+  /**
+   * An idempotent method with an empty request. If there are other addresses, it is called to find
+   * out whether a server is behind this one; see `server-probe.ts`.
+   */
+  readonly probePath?: string | undefined
 }
 
 /** Receives the state changes of a `ClientSession`. */
 export interface SessionObserver {
   onOpen(connection: ClientSession): void
   onReady(connection: ClientSession): void
+  /** Returns whether a connection whose probe has failed is used nevertheless, or is closed. */
+  isLastResort(): boolean
   /** Reports that the connection can accept calls again after being at capacity. */
   onCapacity(connection: ClientSession): void
   onDraining(connection: ClientSession): void
@@ -70,6 +79,7 @@ export class ClientSession {
   #wasAccepted = false
   #wasReady = false
   #wasUsed = false
+  #isProbePending = false
   #closeReason: unknown
   readonly #options: ClientSessionOptions
   readonly #observer: SessionObserver
@@ -162,12 +172,16 @@ export class ClientSession {
    * not valid in HTTP.
    */
   request(requestHeaders: RequestHeaders): Stream {
-    const fields = [...this.#pseudoHeaders, ...callFields(requestHeaders, this.#options.userAgent)]
-    if (this.#http2 === undefined) throw new Error(`no connection to ${this.name} yet`)
-    const stream = this.#http2.open(fields)
+    const stream = this.#openStream(requestHeaders)
     this.#wasUsed = true
     this.#keepAlive.wake()
     return stream
+  }
+
+  #openStream(requestHeaders: RequestHeaders): Stream {
+    const fields = [...this.#pseudoHeaders, ...callFields(requestHeaders, this.#options.userAgent)]
+    if (this.#http2 === undefined) throw new Error(`no connection to ${this.name} yet`)
+    return this.#http2.open(fields)
   }
 
   /** Stops accepting calls, and closes the connection when the calls in progress have finished. */
@@ -243,11 +257,27 @@ export class ClientSession {
       })
     })
     this.#state = 'open'
+    const { probePath, hasOtherAddresses } = this.#options
+    if (probePath !== undefined && hasOtherAddresses) this.#probe(probePath)
     this.#observer.onOpen(this)
   }
 
+  #probe(path: string): void {
+    try {
+      sendProbe(this.#openStream({ path, timeout: undefined, metadata: undefined }), (error) => {
+        this.#isProbePending = false
+        // SETTINGS is the first frame of a server, so it has arrived before this response.
+        if (error === undefined || this.#observer.isLastResort()) this.#onReady()
+        else this.close(error)
+      })
+      this.#isProbePending = true
+    } catch (error) {
+      this.close(error) // The host name is not valid in a header.
+    }
+  }
+
   #onReady(): void {
-    if (this.#state !== 'open') return
+    if (this.#state !== 'open' || this.#isProbePending) return
     this.#state = 'ready'
     this.#wasReady = true
     this.#observer.onReady(this)

@@ -2,9 +2,9 @@
 // calls.
 //
 // A round tries the addresses in order. Each attempt starts shortly after the previous one, or
-// immediately if that one has failed. The first connection to receive HTTP/2 SETTINGS is used and
-// the others are closed. If all attempts fail, the round is repeated with exponential backoff, but
-// only while a call is waiting.
+// immediately if that one has failed. The first connection to become ready is used and the others
+// are closed. If all attempts fail, the round is repeated with exponential backoff, but only while
+// a call is waiting.
 import type { Timer } from '../../../platform/clock.js'
 import type { Random } from '../../../platform/random.js'
 import type { Address } from '../address.js'
@@ -193,6 +193,11 @@ export class Dialer {
   /** Records the connection on which a call failed, for `switchAddress`. */
   recordFailure(error: RpcError, connection: ClientSession): void {
     this.#failedConnections.set(error, connection)
+    // A proxy has lost its server. It gets more calls only if a new connection passes the probe.
+    const { probePath, addresses } = this.#options
+    const hasLostServer = error.origin === 'http' && error.code === Status.unavailable
+    if (hasLostServer && probePath !== undefined && addresses.length > 1 && connection.wasReady)
+      connection.drain()
   }
 
   /**
@@ -265,6 +270,8 @@ export class Dialer {
   readonly #observer: SessionObserver = {
     onOpen: () => this.#startEagerCalls(),
     onReady: (connection) => this.#onAttemptSucceeded(connection),
+    // If no address has a server, the calls report the response of the last one.
+    isLastResort: () => this.#untriedAddresses.length === 0 && this.#attempts.size === 1,
     onCapacity: (connection) => this.#startWaitingCalls(connection),
     onDraining: (connection) => this.#onConnectionLost(connection),
     onStall: (connection) => this.#switchFrom(connection),
@@ -285,6 +292,7 @@ export class Dialer {
     const connection = new ClientSession(this.#connectionOptions(address), {
       onOpen: ignore,
       onReady: ignore,
+      isLastResort: () => false,
       onCapacity: ignore,
       onDraining: ignore,
       onStall: ignore,

@@ -1,0 +1,78 @@
+// Tests tsctl behind HTTP/2 proxies that respond with an HTTP error instead of forwarding a call.
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { runWithFastPath } from '../cli/fast-path/run.js'
+import { startEmbedded } from '../support/embedded.js'
+import { type Http2Proxy, startHttp2Proxy } from '../support/http2-proxy.js'
+import { connected, failure } from './connecting.js'
+
+let server: Awaited<ReturnType<typeof startEmbedded>>
+let first: Http2Proxy
+let second: Http2Proxy
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  first = await startHttp2Proxy(`127.0.0.1:${server.port}`)
+  second = await startHttp2Proxy(`127.0.0.1:${server.port}`)
+})
+beforeEach(() => {
+  for (const proxy of [first, second]) {
+    proxy.methods.length = 0
+    proxy.statusOf = () => undefined
+  }
+})
+afterAll(async () => {
+  for (const resource of [first, second, server]) await resource[Symbol.asyncDispose]()
+})
+
+const put = (...proxies: Http2Proxy[]) =>
+  runWithFastPath(['put', 'k', 'v', `--endpoints=${proxies.map(({ endpoint }) => endpoint)}`])
+const countPuts = (...proxies: Http2Proxy[]): number =>
+  proxies.flatMap(({ methods }) => methods).filter((method) => method === 'Put').length
+const pair = { key: Buffer.from('k'), value: Buffer.from('v') }
+
+describe('a write with several endpoints', () => {
+  test.for([502, 503, 504])('avoids a proxy that responds with %i', async (status) => {
+    first.statusOf = () => status
+    expect(await put(first, second)).toMatchObject({ code: 0, stdout: 'OK\n', stderr: '' })
+    expect([countPuts(first), countPuts(second)]).toEqual([0, 1])
+  })
+
+  test.for([502, 503, 504])('is not sent again after the status %i', async (status) => {
+    for (const proxy of [first, second])
+      proxy.statusOf = (method) => (method === 'Put' ? status : undefined)
+    const { code, stderr } = await put(first, second)
+    expect([code, countPuts(first, second)]).toEqual([1, 1])
+    expect(stderr).toContain('may have been applied')
+  })
+
+  test('reports the status if no proxy has a server', async () => {
+    for (const proxy of [first, second]) proxy.statusOf = () => 502
+    expect((await put(first, second)).stderr).toMatch(/received from server: 502\n$/)
+  })
+
+  test('uses a proxy that forwards only some methods', async () => {
+    for (const proxy of [first, second])
+      proxy.statusOf = (method) => (method === 'Put' ? undefined : 403)
+    expect([(await put(first, second)).code, countPuts(first, second)]).toEqual([0, 1])
+  })
+
+  test('stays on the fast path, which probes only if there is another endpoint', async () => {
+    expect(await put(first)).toMatchObject({ code: 0, usedFullCli: false })
+    expect(await put(first, second)).toMatchObject({ code: 0, usedFullCli: false })
+    expect(first.methods).toEqual(['Put', 'MemberList', 'Put'])
+  })
+
+  test.for([false, true])('leaves a proxy that loses its server (spread: %s)', async (isSpread) => {
+    await using connection = await connected([first.endpoint, second.endpoint], { isSpread })
+    do await connection.kv.put(pair)
+    while (isSpread && countPuts(second) === 0)
+    const failing = countPuts(first) > 0 ? first : second
+    failing.statusOf = () => 502
+    const putUntilFailure = async (): Promise<never> => {
+      for (;;) await connection.kv.put(pair)
+    }
+    expect((await failure(putUntilFailure())).message).toContain('502')
+    failing.methods.length = 0
+    for (let count = 0; count < 15; count++) await connection.kv.put(pair)
+    expect(countPuts(failing)).toBe(0)
+  })
+})
