@@ -106,6 +106,7 @@ export function mayHaveBeenApplied(
 ): boolean {
   const status = statusOf(error)
   if (status === undefined || status.unprocessed) return false
+  if (rejectionHttpStatuses.has(status.httpStatus)) return false
   const kind = classifyFailure(status)
   const name = etcdErrorCode(status.details)
   if (kind === 'noLeader') return !needsLeader
@@ -115,6 +116,9 @@ export function mayHaveBeenApplied(
   // etcd applies the write that fills its database, and then reports that the database is full.
   return name === undefined ? !rejectionCodes.has(status.code) : name === 'noSpace'
 }
+
+/** A proxy sends these before it has forwarded a whole request. No gRPC code shows that. */
+const rejectionHttpStatuses: ReadonlySet<number | undefined> = new Set([400, 413, 429])
 
 /** The status codes with which a server or a proxy declines a request without executing it. */
 const rejectionCodes: ReadonlySet<number> = new Set([

@@ -29,6 +29,22 @@ const countPuts = (...proxies: Http2Proxy[]): number =>
   proxies.flatMap(({ methods }) => methods).filter((method) => method === 'Put').length
 const pair = { key: Buffer.from('k'), value: Buffer.from('v') }
 
+test.for([
+  [400, 'client certificate', false],
+  [401, 'denied access', false],
+  [403, 'denied access', false],
+  [404, 'grpc_pass', false],
+  [413, 'client_max_body_size', false],
+  [429, 'rate of requests', false],
+  [500, 'error log', true],
+  [502, 'cannot reach the server', true],
+] as const)('explains the HTTP status %i', async ([status, text, mayBeApplied]) => {
+  first.statusOf = () => status
+  const { stderr } = await put(first)
+  expect(stderr).toContain(text)
+  expect(stderr.includes('may have been applied')).toBe(mayBeApplied)
+})
+
 describe('a write with several endpoints', () => {
   test.for([502, 503, 504])('avoids a proxy that responds with %i', async (status) => {
     first.statusOf = () => status

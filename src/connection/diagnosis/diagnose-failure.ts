@@ -355,12 +355,25 @@ function diagnoseSingleError(error: Error, facts: Observation['facts']): readonl
   // Any change to users or roles outdates a JWT. A login or a certificate retries such a call.
   if (isTokenInvalid(error)) return [{ symptom: 'invalidAuthToken', facts }]
   const httpStatus = error instanceof RpcError ? error.httpStatus : undefined
-  if (httpStatus !== undefined && [502, 503, 504].includes(httpStatus))
-    return [{ symptom: 'badGateway', facts: { ...facts, status: String(httpStatus) } }]
-  // The second condition is the response of a gRPC server that has other services.
-  if (httpStatus !== undefined || message.includes('unknown service etcdserverpb'))
-    return [{ symptom: 'notEtcd', facts }]
-  return []
+  if (httpStatus !== undefined) {
+    const symptom = symptomsByHttpStatus[httpStatus] ?? 'notEtcd'
+    return [{ symptom, facts: { ...facts, status: String(httpStatus) } }]
+  }
+  // This is the response of a gRPC server that has other services.
+  return message.includes('unknown service etcdserverpb') ? [{ symptom: 'notEtcd', facts }] : []
+}
+
+/** etcd sends none of these. Any other status means that the call was not forwarded as gRPC. */
+const symptomsByHttpStatus: Readonly<Record<number, Symptom>> = {
+  400: 'proxyBadRequest',
+  401: 'proxyDenied',
+  403: 'proxyDenied',
+  413: 'proxySizeLimit',
+  429: 'proxyRateLimit',
+  500: 'proxyFailed',
+  502: 'badGateway',
+  503: 'badGateway',
+  504: 'badGateway',
 }
 
 /** Diagnoses an error in the TLS files, which are read before dialing. */

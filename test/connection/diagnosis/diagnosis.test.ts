@@ -78,6 +78,7 @@ describe('the diagnosis table', () => {
     // Those that follow a restore are tested in incomplete-restore*.test.ts.
     // Those that depend on how credentials are given are tested in hints/login-causes.test.ts.
     // A proxy that does not respond is tested in cluster/proxy-url.test.ts.
+    // The HTTP statuses of a proxy are tested in ../http-proxy.test.ts.
     // Those that come from metrics are tested in doctor/metrics.test.ts.
     const otherSteps: readonly string[] = ['backup', 'consistency', ...metricSteps]
     const clusterSigns = signs.filter((sign) => {
@@ -89,6 +90,11 @@ describe('the diagnosis table', () => {
       'noAnswer',
       'noAnswerThroughProxy',
       'other',
+      'proxyBadRequest',
+      'proxyDenied',
+      'proxySizeLimit',
+      'proxyRateLimit',
+      'proxyFailed',
       'grpcOnly',
       'rootAuthFailed',
       'passwordLineBreak',
