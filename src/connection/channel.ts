@@ -63,6 +63,7 @@ export async function createChannel(
     addresses,
     isSpread: options.isSpread === true,
     probePath,
+    authority: secure && !tls.isServerNameDiscovered ? tls.serverName : undefined,
     ...(tlsOptions && { tls: tlsOptions }),
     ...(tlsOptions && (await import('./tls.js')).createTlsReloader(tls, tlsOptions)),
     sendMaxBytes,

@@ -91,8 +91,10 @@ export interface TlsSettings {
   insecureSkipVerify: boolean
   /** If false, TLS is used even for endpoints without a scheme. */
   insecureTransport: boolean
-  /** The name to check in the server's certificate instead of the endpoint's host. */
+  /** The name to check in the server's certificate, and to send as `:authority`. */
   serverName?: string | undefined
+  /** Whether `serverName` is a discovery domain, which etcdctl does not send as `:authority`. */
+  isServerNameDiscovered?: boolean | undefined
 }
 
 export interface ConnectDeps {

@@ -1,9 +1,14 @@
 // Tests tsctl behind HTTP/2 proxies that respond with an HTTP error instead of forwarding a call.
+import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
+import http2 from 'node:http2'
+import type net from 'node:net'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { runWithFastPath } from '../cli/fast-path/run.js'
 import { startEmbedded } from '../support/embedded.js'
 import { type Http2Proxy, startHttp2Proxy } from '../support/http2-proxy.js'
-import { connected, failure } from './connecting.js'
+import { tlsFixture } from '../support/tls-fixture.js'
+import { connected, defaults, failure } from './connecting.js'
 
 let server: Awaited<ReturnType<typeof startEmbedded>>
 let first: Http2Proxy
@@ -43,6 +48,25 @@ test.for([
   const { stderr } = await put(first)
   expect(stderr).toContain(text)
   expect(stderr.includes('may have been applied')).toBe(mayBeApplied)
+})
+
+test.for([
+  [{}, /^127\.0\.0\.1:\d+$/],
+  [{ serverName: 'etcd.example' }, /^etcd\.example$/],
+  [{ serverName: '::1' }, /^\[::1\]$/],
+  [{ serverName: 'example', isServerNameDiscovered: true }, /^127\.0\.0\.1:\d+$/],
+] as const)('sends the :authority for %j', async ([settings, expected], { onTestFinished }) => {
+  const key = await readFile(tlsFixture('server.key'))
+  const proxy = http2.createSecureServer({ key, cert: await readFile(tlsFixture('server.crt')) })
+  onTestFinished(() => void proxy.close())
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  const { port } = proxy.address() as net.AddressInfo
+  const tls = { ...defaults.tls, insecureSkipVerify: true, ...settings }
+  await using connection = await connected(`https://127.0.0.1:${port}`, { tls })
+  connection.kv.put(pair).catch(() => {})
+  const [stream, headers] = await once(proxy, 'stream')
+  stream.on('error', () => {})
+  expect(headers[':authority']).toMatch(expected)
 })
 
 describe('a write with several endpoints', () => {

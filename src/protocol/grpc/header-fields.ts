@@ -14,10 +14,14 @@ export interface RequestHeaders {
 }
 
 /** Returns the pseudo-header fields that are the same for all calls on a connection. */
-export const connectionFields = (address: Address, scheme: 'http' | 'https'): HeaderField[] => [
+export const connectionFields = (
+  address: Address,
+  scheme: 'http' | 'https',
+  serverName?: string,
+): HeaderField[] => [
   [':method', 'POST'],
   [':scheme', scheme],
-  [':authority', authority(address)],
+  [':authority', authority(address, serverName)],
 ]
 
 /** Returns the header fields of one call, which are sent after those from `connectionFields()`. */
@@ -37,10 +41,11 @@ export function callFields(
 }
 
 /**
- * Returns the value of :authority. For a Unix socket it is the file name, as in etcd's grpc-go
- * client.
+ * Returns the value of :authority. As in grpc-go, a server name replaces both the host and the
+ * port. For a Unix socket it is the file name, as in etcd's client.
  */
-function authority(address: Address): string {
+function authority(address: Address, serverName: string | undefined): string {
+  if (serverName) return serverName.includes(':') ? `[${serverName}]` : serverName
   if (!('path' in address)) return formatAddress(address)
   return address.path.slice(address.path.lastIndexOf('/') + 1)
 }

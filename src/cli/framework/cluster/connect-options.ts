@@ -48,6 +48,7 @@ export const tlsSettingsFromFlags = (globals: GlobalOptions): TlsSettings => ({
   insecureSkipVerify: globals.insecureSkipTlsVerify,
   insecureTransport: globals.insecureTransport,
   serverName: globals.tlsServerName || discoveryServerName(globals),
+  ...(!globals.tlsServerName && globals.discoverySrv !== '' && { isServerNameDiscovered: true }),
 })
 
 /** DNS records can be forged, so the server must have a certificate for the discovery domain. */

@@ -87,6 +87,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     userAgent,
     clock,
     random,
+    authority: options.authority,
     probePath: options.probePath,
     diagnose: options.diagnose,
     getTlsProblem: options.getTlsProblem,

@@ -35,6 +35,8 @@ export interface ClientSessionOptions extends Route {
   readonly address: Address
   /** The TLS dialer, or undefined for a plaintext connection. */
   readonly tls: Pick<SecureDialer, 'connect'> | undefined
+  /** The server name to send as :authority, by which proxies route. The default is the address. */
+  readonly authority?: string | undefined
   readonly userAgent: string
   readonly clock: Clock
   /**
@@ -99,6 +101,7 @@ export class ClientSession {
     this.#pseudoHeaders = connectionFields(
       options.address,
       options.tls === undefined ? 'http' : 'https',
+      options.authority,
     )
     const secureSocket = options.tls?.connect(options.address, options.clock.wall())
     const socket: ClientSocket = secureSocket?.socket ?? dial(options.address, options)
