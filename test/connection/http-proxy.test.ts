@@ -4,11 +4,14 @@ import { readFile } from 'node:fs/promises'
 import http2 from 'node:http2'
 import type net from 'node:net'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { diagnoseError } from '../../src/connection/diagnosis/diagnose-failure.js'
 import { runWithFastPath } from '../cli/fast-path/run.js'
 import { startEmbedded } from '../support/embedded.js'
+import { freePorts } from '../support/free-ports.js'
 import { type Http2Proxy, startHttp2Proxy } from '../support/http2-proxy.js'
+import { createManualClock } from '../support/manual-clock.js'
 import { tlsFixture } from '../support/tls-fixture.js'
-import { connected, defaults, failure } from './connecting.js'
+import { connected, defaults, failure, untilUnreachable } from './connecting.js'
 
 let server: Awaited<ReturnType<typeof startEmbedded>>
 let first: Http2Proxy
@@ -87,6 +90,19 @@ describe('a write with several endpoints', () => {
   test('reports the status if no proxy has a server', async () => {
     for (const proxy of [first, second]) proxy.statusOf = () => 502
     expect((await put(first, second)).stderr).toMatch(/received from server: 502\n$/)
+  })
+
+  test('is not sent if the other endpoint is down too', async () => {
+    first.statusOf = () => 502
+    const [port] = await freePorts(1)
+    const clock = createManualClock()
+    const endpoints = [first.endpoint, `127.0.0.1:${port}`]
+    await using connection = await connected(endpoints, { givesUp: true }, { clock })
+    const pending = failure(connection.kv.put(pair, { deadlineMs: 1000 }))
+    await untilUnreachable(clock)
+    clock.advance(1000)
+    const [{ symptom, facts } = {}] = diagnoseError(await pending, {})
+    expect([symptom, facts?.where, countPuts(first)]).toEqual(['badGateway', first.endpoint, 0])
   })
 
   test('uses a proxy that forwards only some methods', async () => {

@@ -102,7 +102,7 @@ export async function diagnoseDialError(
   deps: DiagnoseDeps,
 ): Promise<Observation> {
   const facts = dialErrorFacts(failure)
-  const symptom = symptomsByFault[failure.fault]
+  const symptom = symptomOfDialError(failure)
   if (symptom !== undefined) return { symptom, facts }
   const { address, fault, usesTls } = failure
   if (fault === 'other') return { symptom: 'other', facts }
@@ -206,15 +206,25 @@ const certificateFaults: ReadonlySet<DialFault> = new Set([
   ...(['wrongPurpose', 'wrongName', 'certificateRefused'] as const),
 ])
 
+/** A connection that has failed its probe has the HTTP status of a proxy as its cause. */
+function symptomOfDialError({ fault, cause }: DialError): Symptom | undefined {
+  const httpStatus = cause instanceof RpcError ? cause.httpStatus : undefined
+  return httpStatus === undefined ? symptomsByFault[fault] : symptomsByHttpStatus[httpStatus]
+}
+
 function dialErrorFacts({ address, reason, cause }: DialError): Record<string, string> {
+  const details = {
+    detail: reason,
+    ...(cause instanceof RpcError && { status: `${cause.httpStatus}` }),
+  }
   if ('path' in address) {
     const { path } = address
-    return { where: `unix:${path}`, path, host: path, port: '2379', detail: reason }
+    return { where: `unix:${path}`, path, host: path, port: '2379', ...details }
   }
   const { host, port } = address
   const displayHost = host.includes(':') ? `[${host}]` : host
   const where = `${displayHost}:${port}`
-  const facts = { where, host: displayHost, address: host, port: String(port), detail: reason }
+  const facts = { where, host: displayHost, address: host, port: String(port), ...details }
   return cause instanceof ProxyError
     ? { ...facts, proxy: cause.proxy, detail: cause.detail }
     : facts
@@ -330,7 +340,7 @@ function diagnoseSingleError(error: Error, facts: Observation['facts']): readonl
   if (error instanceof AggregateError)
     return error.errors.flatMap((inner) => diagnoseError(inner, facts))
   if (error instanceof DialError) {
-    const symptom = symptomsByFault[error.fault]
+    const symptom = symptomOfDialError(error)
     const dialFacts = dialErrorFacts(error)
     return [
       symptom
