@@ -375,12 +375,12 @@ function diagnoseSingleError(error: Error, facts: Observation['facts']): readonl
 
 /** etcd sends none of these. Any other status means that the call was not forwarded as gRPC. */
 const symptomsByHttpStatus: Readonly<Record<number, Symptom>> = {
-  400: 'proxyBadRequest',
-  401: 'proxyDenied',
-  403: 'proxyDenied',
-  413: 'proxySizeLimit',
-  429: 'proxyRateLimit',
-  500: 'proxyFailed',
+  400: 'gatewayBadRequest',
+  401: 'gatewayDenied',
+  403: 'gatewayDenied',
+  413: 'gatewaySizeLimit',
+  429: 'gatewayRateLimit',
+  500: 'gatewayFailed',
   502: 'badGateway',
   503: 'badGateway',
   504: 'badGateway',

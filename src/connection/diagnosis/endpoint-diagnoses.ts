@@ -186,24 +186,24 @@ export const endpointDiagnoses = {
       '{where} is a proxy that cannot reach the server behind it (HTTP status {status})',
       'start that server, or correct its address in the settings of the proxy',
     ),
-    proxyBadRequest: permanent(
+    gatewayBadRequest: permanent(
       '{where} is a proxy or web server that rejected the request as invalid (HTTP status 400)',
       'nginx does so if a client certificate is missing or not trusted: check {certFlag}FILE and ' +
         '{keyFlag}FILE, or read the error log of the proxy',
     ),
-    proxyDenied: permanent(
+    gatewayDenied: permanent(
       '{where} is a proxy or web server that denied access (HTTP status {status})',
       "allow this client in the settings of the proxy; etcd's users and roles do not apply to it",
     ),
-    proxySizeLimit: permanent(
+    gatewaySizeLimit: permanent(
       '{where} is a proxy that rejected the request as too large (HTTP status 413)',
       'raise the size limit of the proxy (nginx: client_max_body_size, 1 MB by default)',
     ),
-    proxyRateLimit: transient(
+    gatewayRateLimit: transient(
       '{where} is a proxy that limits the rate of requests (HTTP status 429)',
       'try again later, or raise that limit in the settings of the proxy',
     ),
-    proxyFailed: transient(
+    gatewayFailed: transient(
       '{where} is a proxy or web server that failed to handle the request (HTTP status {status})',
       'read its error log',
     ),
