@@ -62,6 +62,7 @@ export async function createChannel(
   const channel = openChannel({
     addresses,
     isSpread: options.isSpread === true,
+    isPinned: options.isPinned,
     probePath,
     authority: secure && !tls.isServerNameDiscovered ? tls.serverName : undefined,
     ...(tlsOptions && { tls: tlsOptions }),

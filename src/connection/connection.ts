@@ -46,6 +46,12 @@ export interface ConnectOptions {
    */
   isSpread?: boolean
   /**
+   * Fails calls after the first network connection has been lost, instead of opening another, which
+   * a load balancer could lead to another member.
+   * @internal
+   */
+  isPinned?: boolean
+  /**
    * Fails calls immediately if no endpoint has ever responded and all have a permanent problem,
    * such as a wrong scheme, a rejected certificate or a port that is not etcd. Otherwise calls wait
    * until their deadline.

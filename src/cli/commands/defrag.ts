@@ -55,12 +55,16 @@ export const defragCommand = defineCommand({
     const endpoints = options.skipUnreachable
       ? await (await import('./defrag/reachable.js')).listReachableEndpoints(ctx)
       : await listEndpoints(ctx, options)
-    for (const endpoint of endpoints) {
-      if (minFree && !(await shouldDefragmentEndpoint(ctx, endpoint, minFree))) continue
+    if (options.cluster && endpoints.some(({ target }) => target === undefined))
+      await (await import('./defrag/reachable.js')).refuseUnlistedMembers(ctx)
+    for (const target of endpoints) {
+      if (minFree && !(await shouldDefragmentEndpoint(ctx, target, minFree))) continue
       const startMs = ctx.clock.now()
-      const failure = await withEndpoint(ctx, endpoint, ({ maintenance }) =>
-        maintenance.defragment(ctx.startCommandTimeout()()),
-      ).then(
+      let { endpoint } = target
+      const failure = await withEndpoint(ctx, target, ({ maintenance }, usedEndpoint) => {
+        endpoint = usedEndpoint
+        return maintenance.defragment(ctx.startCommandTimeout()())
+      }).then(
         () => undefined,
         (error) => {
           if (isFatalError(error)) throw error

@@ -4,6 +4,7 @@
 import type { Connection } from '../../connection/connect.js'
 import { shortageOf } from '../../connection/diagnosis/member-status.js'
 import { ConnectionError, UnsupportedError } from '../../connection/errors.js'
+import type { ReachedMember } from '../../connection/reach-member.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import type {
@@ -15,6 +16,8 @@ import type {
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseBool, parseInt64 } from '../framework/arguments/flag-values.js'
 import {
+  connectToEndpoint,
+  type EndpointTarget,
   elapsedNs,
   isFatalError,
   listEndpoints,
@@ -65,22 +68,41 @@ function selectsLegacyColumns({ TSCTL_STATUS_COLUMNS: version }: Environment): b
   )
 }
 
+async function listTargets(ctx: CommandContext, options: EndpointOptions) {
+  const targets = await listEndpoints(ctx, options)
+  const isUnlisted = options.cluster && targets.some(({ target }) => target === undefined)
+  // Kine lists itself in the same way, but has no members behind it.
+  if (
+    isUnlisted &&
+    (await (await ctx.connect()).abilities.has('administration', ctx.startCommandTimeout()()))
+  )
+    ctx.warning('Warning: the endpoint is a proxy that lists itself instead of the members')
+  return targets
+}
+
 async function checkHealth(
   ctx: CommandContext,
-  endpoint: string,
+  target: EndpointTarget,
   onFailure: (error: unknown) => void,
 ): Promise<EndpointHealth> {
-  let connection: Connection
+  const openedAtMs = ctx.clock.now()
+  let reached: ReachedMember
   try {
-    connection = await ctx.connect({ endpoints: [endpoint] })
+    reached = await connectToEndpoint(ctx, target)
   } catch (error) {
-    // Only connection errors indicate an unhealthy endpoint. Usage errors (exit code 128) end the
-    // command.
-    if (!(error instanceof ConnectionError) || error.exitCode === ExitCode.invalidArguments)
+    // Usage errors (exit code 128) end the command. Only a check of a member's ID is a request.
+    const isRequest = !(error instanceof ConnectionError)
+    if (
+      isRequest
+        ? !target.target || isFatalError(error)
+        : error.exitCode === ExitCode.invalidArguments
+    )
       throw error
     onFailure(error)
-    return { endpoint, health: false, tookNs: undefined, error: error.message }
+    const tookNs = isRequest ? elapsedNs(ctx, openedAtMs) : undefined
+    return { endpoint: target.endpoint, health: false, tookNs, error: errorMessage(error) }
   }
+  const { connection, endpoint } = reached
   const budget = ctx.startCommandTimeout()
   const startMs = ctx.clock.now()
   const failure = await probeRead(connection, budget)
@@ -155,16 +177,15 @@ async function queryEachEndpoint<T extends { header?: ResponseHeader | undefined
 ): Promise<{ rows: EndpointResponse<T>[]; failures: unknown[] }> {
   const rows: EndpointResponse<T>[] = []
   const failures: unknown[] = []
-  for (const endpoint of await listEndpoints(ctx, options)) {
+  for (const target of await listTargets(ctx, options)) {
     try {
-      const response = await withEndpoint(ctx, endpoint, (connection) =>
-        send(connection, ctx.startCommandTimeout()),
+      await withEndpoint(ctx, target, async (connection, endpoint) =>
+        rows.push({ endpoint, response: await send(connection, ctx.startCommandTimeout()) }),
       )
-      rows.push({ endpoint, response })
     } catch (error) {
       if (isFatalError(error)) throw error
       ctx.writeStderr(
-        `Failed to get the ${subject} of endpoint ${endpoint} (${errorMessage(error)})\n`,
+        `Failed to get the ${subject} of endpoint ${target.endpoint} (${errorMessage(error)})\n`,
       )
       failures.push(error)
     }
@@ -198,7 +219,7 @@ export const endpointCommand = defineGroup(
       },
       async run(ctx, options) {
         if (options.isLocal) return (await import('./endpoint/local-health.js')).runLocalHealth(ctx)
-        const endpoints = await listEndpoints(ctx, options)
+        const endpoints = await listTargets(ctx, options)
         const rows: EndpointHealth[] = [] // in order of completion
         const failures: unknown[] = []
         await Promise.all(

@@ -1,8 +1,17 @@
 // `tsctl move-leader <member>` transfers leadership to another member. Only the leader accepts this
 // request, so the command first finds the leader among the endpoints.
+
+import type { Connection } from '../../connection/connect.js'
+import {
+  isSameAddress,
+  NoRouteError,
+  type ReachedMember,
+  routeAdvice,
+} from '../../connection/reach-member.js'
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
-import { withEndpoint } from '../framework/cluster/endpoints.js'
-import { defineCommand, UsageError } from '../framework/command.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { connectToMember, listEndpoints, withEndpoint } from '../framework/cluster/endpoints.js'
+import { type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 
 export const moveLeaderCommand = defineCommand({
@@ -18,21 +27,61 @@ export const moveLeaderCommand = defineCommand({
     const toId = await resolveMemberId(ctx, options, invalidIdError)
     const budget = ctx.startCommandTimeout()
     const endpoints = await ctx.endpoints()
-    for (const endpoint of endpoints) {
-      const isDone = await withEndpoint(ctx, endpoint, async ({ maintenance }) => {
-        const status = await maintenance.status(budget())
-        if (!isLeaderStatus(status)) return false
-        const request = { targetID: toId }
-        const response = await maintenance.moveLeader(request, budget())
-        const ids = { fromId: status.leader, toId }
-        await ctx.print({ kind: 'moveLeader', response, ...ids })
-        return true
-      })
-      if (isDone) return
-    }
     if (endpoints.length === 0) await ctx.connect() // This throws the "no endpoints" error.
-    throw new UsageError(`no leader endpoint given at [${endpoints.join(' ')}]`)
+    let leaderId = '0'
+    const transfer = async ({ maintenance }: Connection, callOptions: { deadlineMs: number }) => {
+      const response = await maintenance.moveLeader({ targetID: toId }, callOptions)
+      await ctx.print({ kind: 'moveLeader', response, fromId: leaderId, toId })
+    }
+    let failure: unknown = new UsageError(`no leader endpoint given at [${endpoints.join(' ')}]`)
+    try {
+      for (const endpoint of endpoints) {
+        const isDone = await withEndpoint(ctx, { endpoint }, async (connection) => {
+          const status = await connection.maintenance.status(budget())
+          if (status.leader !== '0') leaderId = status.leader
+          if (isLeaderStatus(status)) await transfer(connection, budget())
+          return isLeaderStatus(status)
+        })
+        if (isDone) return
+      }
+    } catch (error) {
+      // A proxy may have sent the two calls to different members.
+      if (!isEtcdError(error, 'notLeader')) throw error
+      failure = error
+    }
+    const leader = await reachLeaderBehindBalancer(ctx, leaderId)
+    if (leader === undefined) throw failure
+    await transfer(leader.connection, ctx.startCommandTimeout()())
   },
 })
+
+/**
+ * Returns undefined unless an endpoint leads to the leader among other members, because etcdctl
+ * fails if it is given only followers.
+ */
+async function reachLeaderBehindBalancer(
+  ctx: CommandContext,
+  leaderId: string,
+): Promise<ReachedMember | undefined> {
+  if (leaderId === '0') return undefined
+  const listed = await listEndpoints(ctx, { cluster: true }).catch(() => undefined)
+  const endpoints = (await ctx.endpoints()).filter(
+    (endpoint) =>
+      listed?.filter((it) => it.target && isSameAddress(it.endpoint, endpoint)).length !== 1,
+  )
+  if (listed === undefined || endpoints.length === 0) return undefined
+  const target = listed.find((it) => it.target?.member.ID === leaderId)?.target
+  if (target !== undefined) {
+    const withoutUrl = { ID: leaderId, clientURLs: [] }
+    try {
+      return await connectToMember(ctx, { ...target, endpoints, member: withoutUrl })
+    } catch (error) {
+      if (error instanceof NoRouteError && error.isBehindProxy)
+        return connectToMember(ctx, { ...target, endpoints })
+    }
+  }
+  ctx.hint(`only the leader accepts this request; ${routeAdvice}`)
+  return undefined
+}
 
 const invalidIdError = (problem: string): UsageError => new UsageError(problem)

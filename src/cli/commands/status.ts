@@ -5,6 +5,7 @@ import { assessCluster, type ClusterHealth } from '../../connection/diagnosis/cl
 import {
   describeLimits,
   describeProblems,
+  describeRouteRemedy,
   summarizeCluster,
 } from '../../connection/diagnosis/health-summary.js'
 import { pause } from '../../connection/retry.js'
@@ -39,8 +40,10 @@ export const statusCommand = defineCommand({
     const health = await surveyWithQuotas(ctx, { timeoutMs })
     await printStatus(ctx, health)
     await printBackupHealth(ctx, await readBackup(ctx, health))
-    if (health.verdict !== 'healthy')
-      throw new CommandError(printsHealthSummary(ctx) ? '' : describeProblems(health))
+    if (health.verdict === 'healthy') return
+    const hint = describeRouteRemedy(health)
+    if (hint !== undefined) ctx.hint(hint)
+    throw new CommandError(printsHealthSummary(ctx) ? '' : describeProblems(health))
   },
 })
 

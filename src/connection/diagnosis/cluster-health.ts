@@ -10,15 +10,19 @@
 //   7. The same applied index gives the same revision, and the same revision the same hash.
 //   8. No alarm is active, whichever member ID it has, and every database is below its quota.
 //
+// A member that cannot be reached from here is not down. If the cluster has a quorum that it could
+// not have without its silent members, they are not checked, and violate nothing.
+//
 // The reports are not simultaneous, so a healthy cluster can appear to violate some invariants for
 // a moment. Such a violation has a `confirmMs`, and `confirmHealth` queries the members again.
 
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { isKineHeader } from '../known-server.js'
+import { routeAdvice } from '../reach-member.js'
 import { type EndpointView, hasNoId, type MemberView, type StatusResult } from './cluster-view.js'
 import { type MemberQuotas, spaceOf } from './database-space.js'
-import type { Observation, Symptom } from './diagnosis.js'
+import { diagnosisTable, type Observation, type Symptom } from './diagnosis.js'
 import { type Alarm, alarmsIn, isVoter, memberLabel, shortageOf } from './member-status.js'
 
 export interface ClusterReports {
@@ -37,7 +41,7 @@ export interface ClusterReports {
 
 export type MemberState =
   | 'healthy'
-  /** The member has rejected the request for its status, or its URL leads to other members. */
+  /** The member has rejected the request for its status, or there is no route to it. */
   | 'unknown'
   | 'down'
   | 'separate'
@@ -92,9 +96,10 @@ const hasStatus = <View extends MemberView>(view: View): view is View & Reporter
 
 export function assessCluster(reports: ClusterReports): ClusterHealth {
   if (reports.members.every(({ member }) => hasNoId(member))) return assessUnlisted(reports)
-  const reference = findReference(reports)
+  const allViews = withRouteProblems(reports)
+  const reference = findReference({ ...reports, members: allViews })
   // A member that has just been removed may be gone while a slower member still lists it.
-  const views = reports.members.filter((view) => hasStatus(view) || reference.isListed(view))
+  const views = allViews.filter((view) => hasStatus(view) || reference.isListed(view))
   const faults = new Map(views.map((view) => [view, findFault(view, reference, reports)]))
   const sound = views.filter(hasStatus).filter((view) => faults.get(view) === undefined)
   const divergence = findDivergence(sound, reports)
@@ -198,7 +203,7 @@ function findReference({ members, isSettled }: ClusterReports): Reference {
   // certificate, means only that this client cannot connect to the leader.
   const isAlive = named?.result
     ? named.result.status.leader === namedId
-    : named?.isResponding || named?.permanentProblem !== undefined || isSettled
+    : named?.isResponding || named?.hasNoRoute || named?.permanentProblem !== undefined || isSettled
   const list = lister && listOf(lister)
   return {
     clusterId: reporters[0] && clusterIdOf(reporters[0]),
@@ -229,6 +234,29 @@ const membershipOf = (view: MemberView): string =>
     .sort()
     .join('\n')
 
+/** Marks the silent members as having no route, if the cluster shows that some of them run. */
+function withRouteProblems(reports: ClusterReports): readonly MemberView[] {
+  const { members: views, isSettled } = reports
+  const { reporters, leaderId, membership, isListed } = findReference(reports)
+  const reads = reporters
+    .filter((view) => isVoter(view) && [membership, ''].includes(membershipOf(view)))
+    .map(({ result }) => result.isServing)
+  // A linearizable read needs a quorum, and a leader without one steps down.
+  const showsQuorum =
+    reads.includes(true) || (isSettled && leaderId !== undefined && !reads.includes(false))
+  const voters = views.filter((view) => isVoter(view) && isListed(view))
+  const respondingCount = voters.filter(({ isResponding }) => isResponding).length
+  if (!showsQuorum || respondingCount >= quorumSize(voters.length)) return views
+  return views.map((view) => {
+    if (view.isResponding || view.member.clientURLs.length === 0) return view
+    const { permanentProblem: cause } = view
+    // The member has completed a TCP connection, so another route would not help.
+    if (cause && diagnosisTable[cause.symptom].step === 'tls') return { ...view, hasNoRoute: true }
+    const problem = `not reachable from here (${view.problem}); ${routeAdvice}`
+    return { ...view, hasNoRoute: true, problem, permanentProblem: undefined }
+  })
+}
+
 interface Fault {
   readonly state: MemberState
   readonly violation?: Violation
@@ -249,7 +277,9 @@ function findFault(
   const transient = { confirmMs: electionMs }
   if (!hasStatus(view)) {
     if (view.lacksLeader) return fault('noLeader', 'memberCutOff', transient)
-    if (view.isResponding) return { state: 'unknown' }
+    if (view.hasNoRoute && view.permanentProblem)
+      return fault('unknown', 'memberDown', { ...view.permanentProblem, isTolerated: true })
+    if (view.isResponding || view.hasNoRoute) return { state: 'unknown' }
     const { urlOwner } = view
     if (urlOwner && reference.clusterId && urlOwner.clusterId !== reference.clusterId)
       return fault('separate', 'otherClusterAtUrl', { facts: { ...facts, url: urlOwner.url } })

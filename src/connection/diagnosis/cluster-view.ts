@@ -3,21 +3,28 @@
 // optional read, none of the requests needs a leader, so this also works without a quorum.
 // `assessCluster` interprets the results.
 
-import type { Clock, Timer } from '../../platform/clock.js'
+import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { DialError } from '../../protocol/grpc/client/channel.js'
 import type { Connection, ConnectOptions } from '../connection.js'
 import { ConnectionError, ContextError, serverMessageOf } from '../errors.js'
+import {
+  abortOnClosedPort,
+  isSameAddress,
+  type MemberTarget,
+  NoRouteError,
+  type OpenConnection,
+  ownUrlsOf,
+  reachMember,
+  routeAdvice,
+  withoutScheme,
+} from '../reach-member.js'
 import { waitAtMost } from '../retry.js'
 import type { EndpointCluster } from '../single-cluster-channel.js'
 import { diagnose, type Observation } from './diagnosis.js'
 import { checkRead, type ReadCheck } from './read-check.js'
-
-/** Opens a separate connection with the given options overridden. */
-export type OpenConnection = (overrides: Partial<ConnectOptions>) => Promise<Connection>
 
 export interface StatusQueryDeps {
   readonly open: OpenConnection
@@ -50,7 +57,7 @@ export interface StatusResult {
   readonly status: StatusResponse
   /** The round-trip time of the request, excluding the time to connect. */
   readonly roundTripMs: number
-  /** The endpoint that responded. Further requests for this member should go there. */
+  /** The endpoint that responded. It may be a balancer, so use `reachMember` to return there. */
   readonly endpoint: string
   /** Whether a linearizable read was served in time. It is undefined if that is not known. */
   readonly isServing?: boolean | undefined
@@ -81,8 +88,8 @@ export interface MemberView {
   readonly listedMembers?: readonly Member[]
   /** Whether the member returned no status because a login is impossible without a leader. */
   readonly lacksLeader?: boolean
-  /** Whether the member was not queried, because its URL leads to other members. */
-  readonly hasSharedUrl?: boolean
+  /** Whether the member was not checked, because no connection from here leads to it alone. */
+  readonly hasNoRoute?: boolean
   /** Whether the request timed out. */
   readonly isTimedOut?: boolean
   /**
@@ -206,33 +213,6 @@ async function withTokenCause(
   )
 }
 
-/** The interval between checks for a closed port. */
-const portCheckIntervalMs = 20
-
-/**
- * A call normally waits for a server to come up. For a query of one member, a closed port is
- * already the result, so `signal` aborts as soon as one is detected. The caller cancels `timer`.
- */
-export function abortOnClosedPort(
-  clock: Clock,
-  getConnection: () => Connection | undefined,
-): { signal: AbortSignal; timer: Timer } {
-  const controller = new AbortController()
-  const timer = clock.every(portCheckIntervalMs, () => {
-    if (isPortClosed(getConnection()?.lastConnectError)) controller.abort()
-  })
-  return { signal: controller.signal, timer }
-}
-
-/**
- * Returns whether a dial found nothing listening. It also checks the causes of the error, because a
- * diagnosis may already have wrapped the DialError.
- */
-const isPortClosed = (error: unknown): boolean =>
-  error instanceof DialError
-    ? error.fault === 'refused' || error.fault === 'noSocket'
-    : error instanceof Error && isPortClosed(error.cause)
-
 /** Reports which endpoints belong to which cluster if they belong to more than one. */
 export function detectMixedClusters(views: readonly EndpointView[]): Observation | undefined {
   const clusters = views.flatMap(({ endpoint, result, members }) => {
@@ -274,9 +254,6 @@ export const queryEndpoints = (
 
 export const indexEndpointViews = (views: readonly EndpointView[]): EndpointViews =>
   new Map(views.map((view) => [withoutScheme(view.endpoint), view]))
-
-/** Removes the scheme, so that different spellings of an endpoint compare equal. */
-const withoutScheme = (endpoint: string): string => endpoint.replace(/^https?:\/\//, '')
 
 /**
  * Queries all members that the endpoints list. The result is empty if no endpoint returns a member
@@ -341,38 +318,50 @@ async function queryMember(
   { members, endpointViews }: { members: readonly Member[]; endpointViews: EndpointViews },
   deps: StatusQueryDeps,
 ): Promise<MemberView> {
-  const others = members.filter(({ ID }) => ID !== member.ID)
-  // Which member responds at a URL that several advertise is a matter of chance.
-  const ownUrls = member.clientURLs.filter(
-    (url) => !others.some((it) => it.clientURLs.includes(url)),
-  )
+  const ownUrls = ownUrlsOf(member, members)
   const advertisedViews = ownUrls.map(
-    (url) => endpointViews.get(withoutScheme(url)) ?? queryEndpoint(url, deps),
+    async (url) => endpointViews.get(withoutScheme(url)) ?? queryEndpoint(url, deps),
   )
-  const candidates = [...advertisedViews, ...endpointViews.values()].map(async (pendingView) => {
-    const { result, members: listedMembers } = await pendingView
-    // An etcd proxy and kine list members without an ID, which cannot be matched, so accept the
-    // status from any endpoint.
+  // An etcd proxy and kine list members without an ID, which cannot be matched.
+  const accept = async (pendingView: Promise<EndpointView | undefined>) => {
+    const { result, members: listedMembers = [] } = (await pendingView) ?? {}
     if (hasNoId(member) && result !== undefined) return { result }
     if (result?.status.header?.member_id === member.ID) return { result, listedMembers }
     throw new Error("the endpoint did not report this member's ID")
-  })
+  }
+  const advertised = Promise.any(advertisedViews.map(accept))
+  // An endpoint cannot mix the responses of several members if there is only one.
+  const isSole = hasNoId(member) || members.length === 1
+  const headStart = { clock: deps.clock, ms: ownUrlHeadStartMs }
+  const early = isSole ? undefined : await waitAtMost(advertised, headStart).catch(() => undefined)
+  const otherViews = [...(early ? [] : endpointViews.values())].map(async (view) =>
+    isSole ? view : queryThrough(await view, { member, members }, deps),
+  )
   try {
-    return { member, ...(await Promise.any(candidates)), problem: undefined, isResponding: true }
+    const found = await Promise.any([advertised, ...otherViews.map(accept)])
+    return { member, ...found, problem: undefined, isResponding: true }
   } catch {
     const views = await Promise.all(advertisedViews)
+    const proxyError = (await Promise.all(otherViews))
+      .map((view) => view?.error)
+      .find((error) => error instanceof NoRouteError && error.isBehindProxy)
     const ambiguousUrl =
       ownUrls.length === 0
         ? member.clientURLs[0]
         : views.find(({ result }) =>
-            others.some(({ ID }) => ID === result?.status.header?.member_id),
+            members.some(({ ID }) => ID === result?.status.header?.member_id),
           )?.endpoint
-    if (ambiguousUrl !== undefined) {
-      const problem =
-        `its URL ${ambiguousUrl} also leads to other members; ` +
-        "list each member's own address in --endpoints"
-      return { member, result: undefined, problem, isResponding: true, hasSharedUrl: true }
-    }
+    const routeProblem = proxyError
+      ? errorMessage(proxyError)
+      : ambiguousUrl && `its URL ${ambiguousUrl} also leads to other members; ${routeAdvice}`
+    if (routeProblem !== undefined)
+      return {
+        member,
+        result: undefined,
+        problem: routeProblem,
+        isResponding: true,
+        hasNoRoute: true,
+      }
     const isResponding = views.some(
       ({ error }) => error instanceof EtcdError || error instanceof LoginTimeoutError,
     )
@@ -395,6 +384,40 @@ async function queryMember(
     }
   }
 }
+
+/** How long a member's own URL is awaited before other endpoints are tried beside it. */
+const ownUrlHeadStartMs = 250
+
+/**
+ * Queries a member through a given endpoint that may be a tunnel or a balancer. Returns undefined
+ * if the endpoint has not responded, or is the URL of the member that has.
+ */
+async function queryThrough(
+  { endpoint, result }: EndpointView,
+  { member, members }: { member: Member; members: readonly Member[] },
+  deps: StatusQueryDeps,
+): Promise<EndpointView | undefined> {
+  const responder = members.find(({ ID }) => ID === result?.status.header?.member_id)
+  const urls = responder === undefined ? [] : ownUrlsOf(responder, members)
+  if (result === undefined || urls.some((url) => isSameAddress(url, endpoint))) return undefined
+  const target = { member: { ID: member.ID, clientURLs: [] }, members, endpoints: [endpoint] }
+  const open: OpenConnection = async (options) => {
+    const openWithOptions: OpenConnection = (more) => deps.open({ ...options, ...more })
+    return (await reachMember(target, { ...deps, open: openWithOptions })).connection
+  }
+  return queryEndpoint(endpoint, { ...deps, open })
+}
+
+/** Describes a member that has been queried for `reachMember`. */
+export const targetOf = (
+  { member, result }: MemberView,
+  views: readonly MemberView[],
+): MemberTarget => ({
+  member,
+  members: views.map((view) => view.member),
+  endpoints: result === undefined ? [] : [result.endpoint],
+  clusterId: result?.status.header?.cluster_id,
+})
 
 /** Returns whether the member has no ID, which means that it is not a Raft member. */
 export const hasNoId = ({ ID }: Member): boolean => ID === '0'

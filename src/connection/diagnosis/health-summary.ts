@@ -61,6 +61,13 @@ export function describeLimits({ uncompared }: ClusterHealth): string {
   return reads + (subjects.length > 0 ? `; ${subjects.join(' and ')} not compared` : '')
 }
 
+/** Returns how to reach the members to which there is no route, if there are any. */
+export const describeRouteRemedy = ({ members }: ClusterHealth): string | undefined =>
+  members.some(({ hasNoRoute, permanentProblem }) => hasNoRoute && !permanentProblem)
+    ? 'to reach every member through a bastion, run `ssh -D 1080 BASTION`, and add ' +
+      '--proxy-url socks5://127.0.0.1:1080 with a member in --endpoints'
+    : undefined
+
 export function describeTolerance(failureCount: number): string {
   if (failureCount === 0) return 'tolerates no failure'
   return `tolerates ${formatCount(failureCount, 'failure')}`

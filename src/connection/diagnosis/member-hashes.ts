@@ -2,9 +2,10 @@
 // between the member's last compaction and the requested revision, so both must be the same.
 import { errorMessage } from '../../platform/error-message.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { type MemberTarget, reachMember } from '../reach-member.js'
 import { pause } from '../retry.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
-import { abortOnClosedPort, type MemberView, type StatusQueryDeps } from './cluster-view.js'
+import { type MemberView, type StatusQueryDeps, targetOf } from './cluster-view.js'
 import { memberLabel } from './member-status.js'
 
 export interface MemberHashes {
@@ -51,7 +52,7 @@ async function readOnce(views: readonly MemberView[], deps: StatusQueryDeps) {
     try {
       // Older versions reject the compact revision itself, unless it is requested as the latest.
       const revision = first?.revision === first?.compactRevision ? undefined : first?.revision
-      const result = await readHash(view, revision, deps)
+      const result = await readHash(targetOf(view, views), revision, deps)
       first ??= result
       if (result.revision === first.revision && result.compactRevision === first.compactRevision) {
         hashes.set(view.member.ID, result.hash)
@@ -75,49 +76,27 @@ interface RevisionHash {
   readonly compactRevision: string
 }
 
-/**
- * The endpoint that returned the member's status may be a load balancer, and its advertised URLs
- * may be unreachable from here, so they are tried in turn.
- */
+/** Without `revision`, the member hashes its latest revision, which the header then names. */
 async function readHash(
-  { member, result }: MemberView,
+  target: MemberTarget,
   revision: string | undefined,
-  deps: StatusQueryDeps,
+  { open, clock, timeoutMs, slowLoginTimeoutMs: dialTimeoutMs = timeoutMs }: StatusQueryDeps,
 ): Promise<RevisionHash> {
-  for (const endpoint of new Set([result?.endpoint ?? '', ...member.clientURLs])) {
-    const hash = await readHashAt(endpoint, { memberId: member.ID, revision }, deps)
-    if (hash !== undefined) return hash
-  }
-  throw new Error('another member has responded at its endpoint')
-}
-
-/**
- * Returns undefined if another member responds. Without `revision`, the member hashes its latest
- * revision, which the header then names.
- */
-async function readHashAt(
-  endpoint: string,
-  { memberId, revision }: { memberId: string; revision: string | undefined },
-  { open, clock, timeoutMs, slowLoginTimeoutMs = timeoutMs }: StatusQueryDeps,
-): Promise<RevisionHash | undefined> {
-  const connection = await open({ endpoints: [endpoint], dialTimeoutMs: slowLoginTimeoutMs })
-  const { signal, timer } = abortOnClosedPort(clock, () => connection)
+  const { connection } = await reachMember(target, {
+    open: (options) => open({ ...options, dialTimeoutMs }),
+    clock,
+    timeoutMs,
+  })
   try {
-    // A call waits for a member that hangs, and the hash has a long timeout.
-    const status = await connection.maintenance.status({ deadlineMs: timeoutMs, signal })
-    if (status.header?.member_id !== memberId) return undefined
     const { hash, header, compact_revision } = await connection.maintenance.hashKV(
       { revision: revision ?? '0' },
-      { deadlineMs: Math.max(timeoutMs, hashTimeoutMsMin), signal },
+      { deadlineMs: Math.max(timeoutMs, hashTimeoutMsMin) },
     )
-    if (header?.member_id !== memberId) return undefined
+    if (header?.member_id !== target.member.ID) throw new Error('another member has responded')
     // A member that was never compacted reports -1 or 0.
     const compactRevision = Number(compact_revision) > 0 ? compact_revision : '0'
     return { hash, revision: revision ?? header.revision, compactRevision }
-  } catch (error) {
-    throw signal.aborted ? connection.lastConnectError : error
   } finally {
-    timer.cancel()
     await connection.close()
   }
 }

@@ -1,6 +1,7 @@
 // This module checks whether the history of a running member has the writes of a stopped one.
 import type { Connection } from '../../connection/connect.js'
 import type { StatusQueryDeps } from '../../connection/diagnosis/cluster-view.js'
+import { type MemberTarget, reachMember } from '../../connection/reach-member.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { digestOf, type SampledPut, type StoredKey } from '../salvage/sample.js'
@@ -27,13 +28,18 @@ export interface OwnWrites {
 
 export async function findPuts(
   { lastPut, newestKeys }: OwnWrites,
-  endpoint: string,
-  { open, timeoutMs }: StatusQueryDeps,
+  target: MemberTarget,
+  { open, clock, timeoutMs }: StatusQueryDeps,
 ): Promise<FoundPuts> {
   if (lastPut === undefined) return { kind: 'plausible' }
   let connection: Connection | undefined
   try {
-    connection = await open({ endpoints: [endpoint], dialTimeoutMs: timeoutMs })
+    const reached = await reachMember(target, {
+      open: (options) => open({ ...options, dialTimeoutMs: timeoutMs }),
+      clock,
+      timeoutMs,
+    })
+    connection = reached.connection
     const { kv } = connection
     const read = async (key: Buffer, at = 0) => {
       const request = { key, revision: `${at}`, serializable: true }

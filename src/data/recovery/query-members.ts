@@ -8,6 +8,7 @@ import {
   type StatusQueryDeps,
 } from '../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../connection/diagnosis/diagnosis.js'
+import { withoutScheme } from '../../connection/reach-member.js'
 import { errorMessage } from '../../platform/error-message.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -72,9 +73,17 @@ export async function queryCluster(
     const revision = Number(view.result?.status.header?.revision ?? 0)
     if (!hasLeader(view)) return { record, state: 'leaderless', revision }
     const { endpoint } = view
-    const found = await findPuts(stored.ownWrites, endpoint, depsOf(endpoint))
-    // A restored cluster has only the writes of its snapshot, unless the put shows otherwise.
     const id = view.result?.status.header?.cluster_id
+    // Only the given endpoints get credentials, so a member that responds there is read there.
+    const isGiven = givenEndpoints.includes(endpoint)
+    const target = {
+      member: { ID: `${record.id}`, clientURLs: isGiven ? [] : [endpoint] },
+      members: members.map((it) => ({ ID: `${it.id}`, clientURLs: [...it.clientUrls] })),
+      endpoints: [endpoint],
+      clusterId: id,
+    }
+    const found = await findPuts(stored.ownWrites, target, depsOf(endpoint))
+    // A restored cluster has only the writes of its snapshot, unless the put shows otherwise.
     const isRestored = stored.clusterId !== undefined && id !== `${stored.clusterId}`
     return {
       record,
@@ -118,8 +127,6 @@ function cachedQuery(
     return view
   }
 }
-
-const withoutScheme = (endpoint: string): string => endpoint.replace(/^https?:\/\//, '')
 
 const hasLeader = ({ result }: EndpointView): boolean => (result?.status.leader ?? '0') !== '0'
 

@@ -339,6 +339,6 @@ describe('move-leader', () => {
   test('fails if none of the endpoints is the leader', async () => {
     const connection = maintenance({ a: { status: async () => statusResponse('1', '2') } })
     const result = await run(['move-leader', '1', '--endpoints=a'], { connection })
-    expect(result).toMatchObject({ code: 128, stderr: 'Error: no leader endpoint given at [a]\n' })
+    expect([result.code, lastLine(result)]).toEqual([128, 'Error: no leader endpoint given at [a]'])
   })
 })

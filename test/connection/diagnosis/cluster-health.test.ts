@@ -42,7 +42,12 @@ test.each<[string, MemberReport[], string, number | 'no quorum' | undefined]>([
     0,
   ],
   ['a lost majority', [leaderless, down, down], 'noMajority', 'no quorum'],
-  ['a majority that was just lost', [ok, down, down], 'noMajority ?', 'no quorum'],
+  ['a majority that was just lost', [hung, down, down], 'noMajority ?', 'no quorum'],
+  ['a majority that only the client cannot reach', [ok, down, down], '', undefined],
+  ['such a majority with the leader', [down, ok, down], '', undefined],
+  ['such a majority of five', [ok, ok, down, down, down], '', undefined],
+  ['two of five that are down', [ok, ok, ok, down, down], 'memberDown 4, memberDown 5', 0],
+  ['a majority without a read', [{ read: 'rejected' }, down, down], 'noMajority ?', 'no quorum'],
   ['a dead leader that is still named', [down, ok, ok], 'noLeader ?', 'no quorum'],
   ['a leader that has stepped down', [leaderless, ok, ok], 'noLeader ?', 'no quorum'],
   ['a member that is cut off', [ok, ok, leaderless], 'memberCutOff 3 ?', 0],
@@ -128,6 +133,14 @@ test.each([leaderless, hung, down])('reports a proxy whose cluster is %j', (repo
   expect(assessCluster({ members }).violations.map((it) => diagnose(it).cause)).toEqual([
     'the endpoint is a proxy, and the cluster behind it does not respond',
   ])
+})
+
+test('does not blame another cluster at the URLs of members that cannot be down', () => {
+  const urlOwner = { url: 'a', clusterId: '8' }
+  const members = memberViews(ok, down, down).map((it) => (it.result ? it : { ...it, urlOwner }))
+  const health = assessCluster({ members })
+  expect([health.verdict, health.violations]).toEqual(['unknown', []])
+  expect(health.members[1]?.problem).toMatch(/^not reachable from here \(down\); .*--proxy-url/)
 })
 
 test('says that reads were not checked if a member has rejected one', () => {
@@ -223,7 +236,7 @@ describe('confirmHealth', () => {
     ['a member that stays cut off', [ok, ok, leaderless], 'memberCutOff 3 ?'],
     ['a learner that does not advance', [ok, learnerAt(90)], 'memberStalled 2 ?'],
     ['a leader that only the client cannot reach', [down, ok, ok], 'memberDown 1'],
-    ['members that only the client cannot reach', [ok, down, down], 'memberDown 2, memberDown 3'],
+    ['members that only the client cannot reach', [{ read: 'rejected' }, down, down], ''],
     ['a leader that only a learner names', [down, learnerAt(100)], 'noMajority'],
     [
       'a lost quorum beside a forced cluster',

@@ -31,7 +31,7 @@ async function read(
       return HashKVResponse.fromPartial({ header, hash: response.hash, compact_revision })
     }
     return {
-      maintenance: { hashKV, status: async () => ({ header: { member_id: id } }) },
+      maintenance: { hashKV, status: async () => ({ header: { member_id: id, cluster_id: '7' } }) },
       close: async () => {},
     } as unknown as Connection
   }

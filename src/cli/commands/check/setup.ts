@@ -77,7 +77,7 @@ export async function cleanUpCheck(
   if (!autoDefrag) return
   for (const endpoint of await ctx.endpoints()) {
     await ctx.write(`Defragmenting ${goQuote(endpoint)}\n`)
-    await withEndpoint(ctx, endpoint, ({ maintenance }) => maintenance.defragment())
+    await withEndpoint(ctx, { endpoint }, ({ maintenance }) => maintenance.defragment())
     await ctx.write(`Defragmented ${goQuote(endpoint)}\n`)
   }
 }

@@ -5,7 +5,11 @@ import { alarmsIn } from '../../../connection/diagnosis/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { ValueError } from '../../framework/arguments/flag-values.js'
-import { isFatalError, withEndpoint } from '../../framework/cluster/endpoints.js'
+import {
+  type EndpointTarget,
+  isFatalError,
+  withEndpoint,
+} from '../../framework/cluster/endpoints.js'
 import type { CommandContext } from '../../framework/command.js'
 import { parseSizeBytes } from '../../framework/flags/size-flag.js'
 import { humanSize } from '../../output/numbers.js'
@@ -71,17 +75,18 @@ export function shouldDefragment(
   return false
 }
 
-/** Like `shouldDefragment`, but requests the status from `endpoint` first. */
+/** Like `shouldDefragment`, but requests the status from `target` first. */
 export async function shouldDefragmentEndpoint(
   ctx: CommandContext,
-  endpoint: string,
+  target: EndpointTarget,
   minFree: MinFree,
 ): Promise<boolean> {
+  const { endpoint } = target
   let status: StatusResponse
   try {
     // --command-timeout is for the defragmentation, and may be many minutes.
     const callOptions = { deadlineMs: ctx.globals.dialTimeoutMs || 2000 }
-    status = await withEndpoint(ctx, endpoint, ({ maintenance }) => maintenance.status(callOptions))
+    status = await withEndpoint(ctx, target, ({ maintenance }) => maintenance.status(callOptions))
   } catch (error) {
     if (isFatalError(error)) throw error
     warnUnmeasured(ctx, endpoint, errorMessage(error))

@@ -1,20 +1,28 @@
-// This module selects the members for `defrag --cluster --skip-unreachable`.
+// This module selects the members for `defrag --cluster`.
 
+import { assessCluster } from '../../../connection/diagnosis/cluster-health.js'
+import { hasNoId, targetOf } from '../../../connection/diagnosis/cluster-view.js'
 import { memberLabel } from '../../../connection/diagnosis/member-status.js'
+import type { EndpointTarget } from '../../framework/cluster/endpoints.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
 
 /** Returns one endpoint of each member that responds, and names the others on standard error. */
-export async function listReachableEndpoints(ctx: CommandContext): Promise<readonly string[]> {
+export async function listReachableEndpoints(
+  ctx: CommandContext,
+): Promise<readonly EndpointTarget[]> {
   // --command-timeout is for the defragmentation, and may be many minutes.
   const views = await surveyMembers(ctx, { timeoutMs: ctx.globals.dialTimeoutMs || 2000 })
-  const endpoints: string[] = []
-  for (const view of views) {
+  const endpoints: EndpointTarget[] = []
+  for (const view of assessCluster({ members: views }).members) {
     // A member that rejects the status request is not skipped, so that its error is reported.
     const endpoint =
       view.result?.endpoint ?? (view.isResponding ? view.member.clientURLs[0] : undefined)
-    if (endpoint !== undefined) endpoints.push(endpoint)
+    if (endpoint !== undefined)
+      endpoints.push(
+        hasNoId(view.member) ? { endpoint } : { endpoint, target: targetOf(view, views) },
+      )
     else {
       const notice = `member ${memberLabel(view)} is skipped: ${view.problem}`
       ctx.warning(escapeControlCharacters(notice))
@@ -22,4 +30,13 @@ export async function listReachableEndpoints(ctx: CommandContext): Promise<reado
   }
   if (endpoints.length === 0) throw new CommandError('no member responds')
   return endpoints
+}
+
+/** Throws for a server that lists itself instead of the members, which is kine or an etcd proxy. */
+export async function refuseUnlistedMembers(ctx: CommandContext): Promise<never> {
+  await (await ctx.connect()).abilities.require('administration', ctx.startCommandTimeout()())
+  throw new CommandError(
+    'nothing was defragmented: the endpoint is a proxy that does not list the members; ' +
+      'give the address of a member in --endpoints',
+  )
 }

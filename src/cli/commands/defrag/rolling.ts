@@ -8,17 +8,19 @@
 // defragment. If --min-free has skipped all others, the pause is unknown, and the leader transfers.
 
 import type { AssessedMember, ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
+import { hasNoId, targetOf } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { withEndpoint } from '../../framework/cluster/endpoints.js'
+import { connectToMember } from '../../framework/cluster/endpoints.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
 import { humanSize } from '../../output/numbers.js'
 import { type MinFree, shouldDefragment } from './min-free.js'
+import { refuseUnlistedMembers } from './reachable.js'
 
 /** How long to wait for a member to catch up, or for all members to recognize a new leader. */
 const waitTimeoutMs = 60_000
@@ -31,6 +33,7 @@ const pollIntervalMs = 100
 
 export async function runRollingDefrag(ctx: CommandContext, minFree?: MinFree): Promise<void> {
   const health = await pollHealth(ctx)
+  if (health.members.some(({ member }) => hasNoId(member))) await refuseUnlistedMembers(ctx)
   checkHealthy(health)
   let views = health.members
   const selected = views.filter(
@@ -49,9 +52,9 @@ export async function runRollingDefrag(ctx: CommandContext, minFree?: MinFree): 
       const shouldTransfer =
         isLeader(next) && (slowestMs === undefined || slowestMs > leaderPauseMsMax)
       const successor = shouldTransfer ? pickSuccessor(next, views) : undefined
-      if (successor !== undefined) await transferLeadership(ctx, next, successor)
+      if (successor !== undefined) await transferLeadership(ctx, { leader: next, successor }, views)
       const startMs = ctx.clock.now()
-      await defragment(ctx, next)
+      await defragment(ctx, next, views)
       const tookMs = ctx.clock.now() - startMs
       slowestMs = Math.max(slowestMs ?? 0, tookMs)
       views = await waitForCatchUp(ctx, next)
@@ -83,7 +86,8 @@ function checkHealthy({ members, violations }: ClusterHealth): void {
   if (unhealthy === undefined) return
   const violation = violations.find(({ memberIds }) => memberIds.includes(unhealthy.member.ID))
   const reason = unhealthy.problem ?? (violation ? diagnose(violation).cause : 'it has no leader')
-  throw new CommandError(`member ${memberName(unhealthy)} is not healthy: ${reason}`)
+  const finding = unhealthy.hasNoRoute ? 'was not checked' : 'is not healthy'
+  throw new CommandError(`member ${memberName(unhealthy)} ${finding}: ${reason}`)
 }
 
 /**
@@ -136,26 +140,30 @@ function formatPlan(selected: readonly AssessedMember[], views: readonly Assesse
 
 async function transferLeadership(
   ctx: CommandContext,
-  leader: AssessedMember,
-  successor: AssessedMember,
+  { leader, successor }: { leader: AssessedMember; successor: AssessedMember },
+  views: readonly AssessedMember[],
 ): Promise<void> {
-  await withEndpoint(ctx, leader.result?.endpoint ?? '', ({ maintenance }) =>
-    maintenance.moveLeader({ targetID: successor.member.ID }, ctx.startCommandTimeout()()),
-  )
+  const { connection } = await connectToMember(ctx, targetOf(leader, views))
+  await connection.maintenance
+    .moveLeader({ targetID: successor.member.ID }, ctx.startCommandTimeout()())
+    .finally(() => connection.close())
   await waitUntil(ctx, `${memberName(successor)} is the leader`, (views) =>
     views.every(({ result }) => result?.status.leader === successor.member.ID),
   )
   await ctx.write(`Transferred leadership from ${memberName(leader)} to ${memberName(successor)}\n`)
 }
 
-async function defragment(ctx: CommandContext, { result }: AssessedMember): Promise<void> {
+async function defragment(
+  ctx: CommandContext,
+  view: AssessedMember,
+  views: readonly AssessedMember[],
+): Promise<void> {
   const { isCommandTimeoutSet, commandTimeoutMs } = ctx.globals
   // Use no deadline by default: the server keeps working after a timeout, and the next member must
   // not start meanwhile.
   const callOptions = isCommandTimeoutSet ? { deadlineMs: commandTimeoutMs } : {}
-  await withEndpoint(ctx, result?.endpoint ?? '', ({ maintenance }) =>
-    maintenance.defragment(callOptions),
-  )
+  const { connection } = await connectToMember(ctx, targetOf(view, views))
+  await connection.maintenance.defragment(callOptions).finally(() => connection.close())
 }
 
 /**

@@ -17,7 +17,10 @@ import {
 } from '../../../connection/diagnosis/cluster-view.js'
 import { confirmHealth } from '../../../connection/diagnosis/confirm-health.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { describeTolerance } from '../../../connection/diagnosis/health-summary.js'
+import {
+  describeRouteRemedy,
+  describeTolerance,
+} from '../../../connection/diagnosis/health-summary.js'
 import { readMemberHashes } from '../../../connection/diagnosis/member-hashes.js'
 import { isVoter, memberLabel } from '../../../connection/diagnosis/member-status.js'
 import { type PeerQueryDeps, queryPeerUrls } from '../../../connection/diagnosis/peer-cluster.js'
@@ -80,15 +83,21 @@ export function healthFindings(health: ClusterHealth, facts: Observation['facts'
   ]
 }
 
-function describeQuorum({ members, toleratedFailureCount, uncompared }: ClusterHealth): Finding[] {
+function describeQuorum(health: ClusterHealth): Finding[] {
+  const { members, toleratedFailureCount, uncompared } = health
   if (members.every(({ member }) => hasNoId(member)))
     return [unmeasuredFinding('quorum', 'this server does not list its members')]
   if (toleratedFailureCount === undefined) {
+    const remedy = describeRouteRemedy(health)
     return members
       .filter(({ state }) => state === 'unknown')
-      .map((it) =>
-        unmeasuredFinding('quorum', `member ${memberLabel(it)} was not checked: ${it.problem}`),
-      )
+      .map((it): Finding => {
+        const seen = `member ${memberLabel(it)} was not checked: ${it.problem}`
+        // Some of the silent members may be down, so --strict must not pass.
+        return it.hasNoRoute && !it.isResponding && remedy !== undefined
+          ? { step: 'quorum', endpoint: '', result: 'warning', problem: 'noRoute', seen, remedy }
+          : unmeasuredFinding('quorum', seen)
+      })
   }
   const voters = members.filter(isVoter)
   if (voters.some(({ state }) => state !== 'healthy')) return []

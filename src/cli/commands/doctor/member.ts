@@ -62,9 +62,13 @@ export async function checkOtherMembers(
   deps: MemberCheckDeps & { probeDeps: StatusQueryDeps },
 ): Promise<readonly Finding[]> {
   const statuses = reports.flatMap(({ view }) => view.result?.status ?? [])
-  const check = async ({ result, problem }: MemberView, name: string): Promise<Finding[]> => {
+  const check = async (
+    { result, problem, hasNoRoute }: MemberView,
+    name: string,
+  ): Promise<Finding[]> => {
     if (result === undefined) {
-      const reason = `member ${name} returned no status: ${problem}`
+      const outcome = hasNoRoute ? 'was not checked' : `returned no status: ${problem}`
+      const reason = `member ${name} ${outcome}`
       return memberSteps.map((step) => unmeasuredFinding(step, reason))
     }
     const { port, findings } = await checkAdvertisedEndpoint(ctx, result, deps.probeDeps)

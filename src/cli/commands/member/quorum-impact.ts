@@ -5,7 +5,7 @@
 
 import type { AssessedMember } from '../../../connection/diagnosis/cluster-health.js'
 import { describeTolerance } from '../../../connection/diagnosis/health-summary.js'
-import { isVoter } from '../../../connection/diagnosis/member-status.js'
+import { isVoter, memberLabel } from '../../../connection/diagnosis/member-status.js'
 import { formatCount } from '../../../platform/plural.js'
 import { quorumSize } from '../../../protocol/etcd/quorum-size.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
@@ -50,6 +50,17 @@ export interface QuorumRisk {
  * cluster still tolerates a failure.
  */
 export function assessQuorumRisk(
+  change: MembershipChange,
+  members: readonly AssessedMember[],
+): QuorumRisk | undefined {
+  const risk = countVotes(change, members)
+  const unreached = members.find((view) => isVoter(view) && view.hasNoRoute)
+  if (risk === undefined || unreached === undefined) return risk
+  const cause = `member ${memberLabel(unreached)}: ${unreached.problem}`
+  return { ...risk, text: `the effect on the quorum was not checked: ${cause}` }
+}
+
+function countVotes(
   change: MembershipChange,
   members: readonly AssessedMember[],
 ): QuorumRisk | undefined {

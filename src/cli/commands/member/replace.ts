@@ -5,10 +5,14 @@
 
 import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
+import { assessCluster } from '../../../connection/diagnosis/cluster-health.js'
+import { targetOf } from '../../../connection/diagnosis/cluster-view.js'
+import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { pause } from '../../../connection/retry.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { isLeaderStatus } from '../../../protocol/etcd/leader-status.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { connectToMember } from '../../framework/cluster/endpoints.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
@@ -51,12 +55,18 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
     peerUrlList,
   )
   // The current connection may lead to the old member, which stops responding once it is removed.
-  const endpoints = otherMembers.flatMap(({ result }) => result?.endpoint ?? [])
-  if (endpoints.length === 0) throw nothingChangedError('no other member responds')
+  const responding = otherMembers.filter(({ result }) => result !== undefined)
+  const endpoints = [...new Set(responding.flatMap(({ result }) => result?.endpoint ?? []))]
   // A follower may confirm the removal before the leader has applied it. The leader would then drop
   // the addition without a response, because only one membership change may be pending.
-  const leader = otherMembers.find(({ result }) => isLeaderStatus(result?.status))?.result
-  const connection = await ctx.connect({ endpoints: leader ? [leader.endpoint] : endpoints })
+  const chosen =
+    responding.find(({ result }) => isLeaderStatus(result?.status)) ?? responding.find(isVoter)
+  if (chosen === undefined) {
+    const unreached = assessCluster({ members: views }).members.find((it) => it.hasNoRoute)
+    const reason = unreached && `no other member was reached: ${unreached.problem}`
+    throw nothingChangedError(reason ?? 'no other member responds')
+  }
+  const { connection } = await connectToMember(ctx, targetOf(chosen, views))
   // With --endpoints, a command would not get the user and the TLS settings of the context.
   const cluster = ctx.settings.context === undefined ? { endpoints } : undefined
   // A member that has never started has no name in the cluster.

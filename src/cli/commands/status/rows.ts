@@ -119,7 +119,7 @@ export const statusColumns: readonly Column<StatusRow>[] = [
   {
     name: 'health',
     isLeftAligned: true,
-    value: ({ state, hasSharedUrl }) => (hasSharedUrl ? 'not checked' : healthLabels[state]),
+    value: ({ state, hasNoRoute }) => (hasNoRoute ? 'not checked' : healthLabels[state]),
   },
   { name: 'version', fit: { minorRank: 6 }, value: ({ result }) => result?.status.version },
   { ...sizeColumn('dbSize', 'DB SIZE', 'dbSize'), fit: { minorRank: 7 } },

@@ -159,7 +159,7 @@ function toUiMember(row: StatusRow): MemberHealth {
   return {
     name: text('name') ?? '',
     address: url.replace(/^https?:\/\//, ''),
-    url,
+    id: row.member.ID,
     role: text('role'),
     version: text('version'),
     problem: text('problem'),

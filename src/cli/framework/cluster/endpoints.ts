@@ -1,17 +1,47 @@
 // This module supports commands that query each endpoint individually.
 
-import type { Connection, ConnectOptions } from '../../../connection/connect.js'
+import type { Connection } from '../../../connection/connect.js'
 import { ConnectionError } from '../../../connection/errors.js'
+import {
+  isSameAddress,
+  type MemberTarget,
+  NoRouteError,
+  type ReachedMember,
+  reachMember,
+} from '../../../connection/reach-member.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import type { MemberListResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../command.js'
 import { ownExitCodeOf } from '../errors.js'
+
+/** An endpoint to query, and with --cluster the member that must respond. */
+export interface EndpointTarget {
+  readonly endpoint: string
+  readonly target?: MemberTarget
+}
 
 /** Returns the command's endpoints or, with --cluster, every client URL of every member. */
 export async function listEndpoints(
   ctx: CommandContext,
   { cluster }: { cluster: boolean },
-): Promise<readonly string[]> {
-  if (!cluster) return ctx.endpoints()
+): Promise<readonly EndpointTarget[]> {
+  if (!cluster) return (await ctx.endpoints()).map((endpoint) => ({ endpoint }))
+  const { members, header } = await fetchMemberList(ctx)
+  const given = await ctx.endpoints()
+  return members.flatMap(({ ID, clientURLs }) =>
+    clientURLs.map((endpoint) => {
+      // An etcd proxy and kine list themselves, without an ID.
+      if (ID === '0') return { endpoint }
+      // Each URL is checked by itself, so another URL of the member does not stand in for it.
+      const endpoints = given.filter((it) => !clientURLs.some((url) => isSameAddress(url, it)))
+      const member = { ID, clientURLs: [endpoint] }
+      return { endpoint, target: { member, members, endpoints, clusterId: header?.cluster_id } }
+    }),
+  )
+}
+
+async function fetchMemberList(ctx: CommandContext): Promise<MemberListResponse> {
   const connection = await ctx.connect().catch((error) => {
     if (!(error instanceof ConnectionError)) throw error
     // etcdctl exits with 1 here, although it exits with 2 for other connection failures.
@@ -19,8 +49,7 @@ export async function listEndpoints(
   })
   try {
     const request = { linearizable: true }
-    const { members } = await connection.cluster.memberList(request, ctx.startCommandTimeout()())
-    return members.flatMap(({ clientURLs }) => clientURLs)
+    return await connection.cluster.memberList(request, ctx.startCommandTimeout()())
   } catch (error) {
     const reason = errorMessage(error)
     const message = `failed to fetch endpoints from etcd cluster member list: ${reason}`
@@ -28,16 +57,55 @@ export async function listEndpoints(
   }
 }
 
-/** Calls `action` with a connection to a single endpoint, and closes the connection afterwards. */
+/** However little is left of --command-timeout, this is enough to find the port closed again. */
+const lastAttemptMsMin = 100
+
+/** Connects to a member. As in etcdctl, one that may be down has --command-timeout to start. */
+export async function connectToMember(
+  ctx: CommandContext,
+  target: MemberTarget,
+): Promise<ReachedMember> {
+  const { commandTimeoutMs, dialTimeoutMs } = ctx.globals
+  const budget = ctx.startCommandTimeout()
+  // --command-timeout may be many minutes, which is too long to wait before trying another route.
+  const timeoutMs = Math.min(commandTimeoutMs, dialTimeoutMs || 2000)
+  const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
+  try {
+    return await reachMember(target, deps)
+  } catch (error) {
+    if (error instanceof NoRouteError) throw error
+    const { findRouteProblem } = await import('./member-survey.js')
+    const problem = await findRouteProblem(ctx, target.member.ID, { timeoutMs })
+    if (problem !== undefined) throw new NoRouteError(problem)
+    if (isFatalError(error) || error instanceof EtcdError) throw error
+    const timeLeftMs = Math.max(budget().deadlineMs, lastAttemptMsMin)
+    return reachMember(
+      { ...target, endpoints: [] },
+      { ...deps, timeoutMs: timeLeftMs, waitsForPort: true },
+    )
+  }
+}
+
+/** Opens a separate connection. The result names another endpoint if that was used instead. */
+export async function connectToEndpoint(
+  ctx: CommandContext,
+  { endpoint, target }: EndpointTarget,
+): Promise<ReachedMember> {
+  if (target === undefined)
+    return { endpoint, connection: await ctx.connect({ endpoints: [endpoint] }) }
+  const reached = await connectToMember(ctx, target)
+  return isSameAddress(reached.endpoint, endpoint) ? { ...reached, endpoint } : reached
+}
+
+/** Calls `action` with the result of `connectToEndpoint`, and closes the connection afterwards. */
 export async function withEndpoint<T>(
   ctx: CommandContext,
-  endpoint: string,
-  action: (connection: Connection) => Promise<T>,
-  overrides: Partial<ConnectOptions> = {},
+  target: EndpointTarget,
+  action: (connection: Connection, endpoint: string) => Promise<T>,
 ): Promise<T> {
-  const connection = await ctx.connect({ ...overrides, endpoints: [endpoint] })
+  const { connection, endpoint } = await connectToEndpoint(ctx, target)
   try {
-    return await action(connection)
+    return await action(connection, endpoint)
   } finally {
     await connection.close()
   }

@@ -1,7 +1,7 @@
 // This module queries the state of every member of a command's cluster, and assesses its health.
 
 import type { ConnectOptions } from '../../../connection/connect.js'
-import type { ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
+import { assessCluster, type ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
 import {
   detectMixedClusters,
   type MemberView,
@@ -67,8 +67,19 @@ export async function surveyMembers(
   return listedBy === undefined ? views : views.map((view) => ({ ...view, listedBy }))
 }
 
+/** Returns why a member was not checked, if the route is to blame and not the member. */
+export async function findRouteProblem(
+  ctx: CommandContext,
+  memberId: string,
+  { timeoutMs }: Pick<SurveyOptions, 'timeoutMs'>,
+): Promise<string | undefined> {
+  const members = await surveyMembers(ctx, { timeoutMs, fallbackMembers: [] }).catch(() => [])
+  const view = assessCluster({ members }).members.find(({ member }) => member.ID === memberId)
+  return view?.hasNoRoute ? view.problem : undefined
+}
+
 /** Lists the members with a serializable request, which works without a leader. */
-async function listMembers(
+export async function listMembers(
   ctx: CommandContext,
   { timeoutMs, fallbackMembers }: SurveyOptions,
 ): Promise<readonly Member[]> {

@@ -11,7 +11,6 @@ import {
 } from '../../../connection/diagnosis/cluster-health.js'
 import {
   type EndpointView,
-  type EndpointViews,
   isLoginTimeout,
   type MemberView,
   queryEndpoints,
@@ -286,24 +285,27 @@ async function diagnoseMembers(
     return symptoms.map((it) => (it.symptom === 'loginTimeout' ? slowness : it))
   }
   // The command has already waited in vain, so the violations need no confirmation.
-  const [reason] = explainTimeout(await assessProbed(ctx, members, endpointProbes), views)
+  const [reason] = explainTimeout(await assessProbed(ctx, members, endpoints), views)
   if (reason !== undefined) return [{ ...reason, facts: { ...facts, ...reason.facts } }]
   // If the error was "no leader", the cluster has elected one since, because it now has a quorum.
   // That error then needs no explanation.
   return hasCode(error, noLeaderCodes) ? [] : [slowness]
 }
 
-/** If a member names a leader, a quorum may be missing only because a probe was too short. */
+/**
+ * If a member names a leader, a quorum may seem to be missing only because a probe was too short,
+ * or because the others cannot be reached from here, which a read shows.
+ */
 async function assessProbed(
   { connect: open, clock }: CommandContext,
   members: readonly MemberView[],
-  endpointProbes: EndpointViews,
+  endpoints: readonly string[],
 ): Promise<ClusterHealth> {
   const health = assessCluster({ members })
   const isLeaderNamed = members.some(({ result }) => (result?.status.leader ?? '0') !== '0')
   if (health.hasQuorum || !isLeaderNamed) return health
-  const deps = { open, clock, timeoutMs: 4 * probeTimeoutMs }
-  return assessCluster({ members: await queryKnownMembers(endpointProbes, deps) })
+  const deps = { open, clock, timeoutMs: 4 * probeTimeoutMs, readCheck: 'brief' } as const
+  return assessCluster({ members: await queryKnownMembers(queryEndpoints(endpoints, deps), deps) })
 }
 
 const endpointSymptoms = (

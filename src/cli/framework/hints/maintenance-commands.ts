@@ -37,7 +37,7 @@ export async function maintenanceCommands(deps: RemedyDeps): Promise<Observation
   ].filter((precondition) => precondition !== undefined)
   return {
     tsctl,
-    ...(!members.every(respondsAsAdvertised) && {
+    ...(!members.every(isReached) && {
       defrag: `${tsctl} defrag --cluster --skip-unreachable`,
     }),
     ...(preconditions.length > 0 && { precondition: preconditions.join('; ') }),
@@ -56,13 +56,9 @@ export function readOnlyPrecondition({ settings: { context } }: ClusterSettings)
   return `the context ${context.name} is read-only, so first allow writes (${command})`
 }
 
-/**
- * `defrag --cluster` waits for every member at the URL that it advertises. A member does not
- * respond there if it is down, or behind a tunnel or a container's port mapping.
- */
-const respondsAsAdvertised = ({ member, result }: MemberView): boolean =>
-  hasNoId(member) ||
-  (result !== undefined && member.clientURLs.some((url) => url.endsWith(result.endpoint)))
+/** `defrag --cluster` waits for a member that is down or cannot be reached, and then fails. */
+const isReached = ({ member, result }: MemberView): boolean =>
+  hasNoId(member) || result !== undefined
 
 /**
  * Every user may read their own roles. The user of a token is not known, so a request that only

@@ -139,7 +139,7 @@ member on standard error and succeeds.
 
 # move-leader
 Transfers leadership to another member, for example before you stop the leader. --endpoints must
-include the current leader.
+include the current leader, or a load balancer in front of it.
 - transfer leadership before shutting down the leader's machine
 $ tsctl move-leader m2
 ! needs a cluster of three

@@ -430,8 +430,8 @@ export interface ClusterHealth {
 export interface MemberHealth {
   name: string
   address: string
-  /** The member's first client URL, in full. */
-  url: string
+  /** The member's ID in decimal. */
+  id: string
   role: string | undefined
   version: string | undefined
   size: number | undefined

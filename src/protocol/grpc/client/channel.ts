@@ -83,6 +83,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
   const dialer = new Dialer({
     addresses,
     isSpread: options.isSpread === true,
+    isPinned: options.isPinned,
     tls,
     userAgent,
     clock,

@@ -56,6 +56,8 @@ export interface DialerOptions extends Omit<ClientSessionOptions, 'address' | 'h
   readonly addresses: readonly Address[]
   /** If true, calls after the first few are balanced round-robin across all addresses. */
   readonly isSpread: boolean
+  /** If true, calls fail after the first established connection has been lost. */
+  readonly isPinned?: boolean | undefined
   readonly random: Random
   /**
    * Called after each round in which all addresses failed, until the first successful connection.
@@ -66,6 +68,9 @@ export interface DialerOptions extends Omit<ClientSessionOptions, 'address' | 'h
   /** Returns a problem with the local TLS settings, which is added to the reason of a failure. */
   readonly getTlsProblem?: (() => string | undefined) | undefined
 }
+
+const pinnedConnectionLostError = (): RpcError =>
+  new RpcError(Status.aborted, 'the connection to this server was lost', { unprocessed: true })
 
 export class Dialer {
   #everConnected = false
@@ -168,6 +173,10 @@ export class Dialer {
     // A connection can become unusable before its close event is emitted.
     if (this.#currentConnection?.acceptsCalls === false)
       this.#onConnectionLost(this.#currentConnection)
+    if (this.#options.isPinned && this.#disconnectCount > 0) {
+      call.end(pinnedConnectionLostError())
+      return
+    }
     const connection = this.#pool?.next() ?? this.#currentConnection
     if (this.#waitingCalls.size === 0 && connection?.hasCapacity === true) {
       call.start(connection)
@@ -438,6 +447,8 @@ export class Dialer {
     this.#disconnectCount++
     if (connection.wasUsed) this.#failedRounds = 0
     else this.#backOff() // A connection that never carried a call counts as a failure.
+    if (this.#options.isPinned)
+      for (const call of this.#waitingCalls) call.end(pinnedConnectionLostError())
     if (this.#waitingCalls.size > 0) this.#scheduleRound()
   }
 

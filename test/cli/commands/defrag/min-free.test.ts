@@ -11,9 +11,11 @@ const inUseBytes: Readonly<Record<string, number>> = {
   'full:1': 990_000_000,
 }
 
+const idOf = (endpoint: string): string => String(Object.keys(inUseBytes).indexOf(endpoint) + 1)
+
 async function runDefrag(...flags: string[]) {
   const defragmented: string[] = []
-  const members = ['compact:1', 'fragmented:1'].map((url) => ({ clientURLs: [url] }))
+  const members = ['compact:1', 'fragmented:1'].map((url) => ({ ID: idOf(url), clientURLs: [url] }))
   const { code, stderr } = await run(['defrag', ...flags], {
     connection: ({ endpoints: [endpoint = ''] }) => ({
       cluster: { memberList: async () => MemberListResponse.fromPartial({ members }) },
@@ -23,7 +25,8 @@ async function runDefrag(...flags: string[]) {
           if (!(endpoint in inUseBytes)) throw new Error('status failed')
           const dbSizeInUse = String(inUseBytes[endpoint])
           const errors = endpoint === 'full:1' ? ['memberID:1 alarm:NOSPACE '] : []
-          return StatusResponse.fromPartial({ dbSize: '1000000000', dbSizeInUse, errors })
+          const header = { member_id: idOf(endpoint) }
+          return StatusResponse.fromPartial({ header, dbSize: '1000000000', dbSizeInUse, errors })
         },
       },
     }),

@@ -100,6 +100,21 @@ test.each([
   expect([code, events, stderr]).toEqual([0, expected, lines.join('')])
 })
 
+test.each([[[]], [['--rolling']], [['--skip-unreachable']]])(
+  '--cluster %j refuses a proxy that lists only itself',
+  async (flags) => {
+    const list = MemberListResponse.fromPartial({ members: [{ clientURLs: ['proxy:1'] }] })
+    const status = StatusResponse.fromPartial({ header: { member_id: '1' }, leader: '1' })
+    const { code, stderr } = await run(['defrag', '--cluster', ...flags], {
+      connection: () => ({
+        cluster: { memberList: async () => list },
+        maintenance: { status: async () => status },
+      }),
+    })
+    expect([code, stderr]).toEqual([1, expect.stringContaining('the endpoint is a proxy')])
+  },
+)
+
 test('--rolling requires --cluster', async () => {
   const { code, stderr } = await run(['defrag', '--rolling'])
   expect([code, stderr]).toEqual([128, 'Error: --rolling needs --cluster\n'])

@@ -3,7 +3,10 @@
 // individual keys. The copy is downloaded only at the user's request, and preferably from a
 // follower, which has less work than the leader.
 
+import type { Connection } from '../../../../connection/connect.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
+import { connectToMember } from '../../../framework/cluster/endpoints.js'
+import { listMembers } from '../../../framework/cluster/member-survey.js'
 import type { CommandContext } from '../../../framework/command.js'
 import type { DatabaseCopy, MemberHealth } from '../protocol.js'
 import { ScreenError } from '../screen-error.js'
@@ -61,13 +64,23 @@ export class OldRevisionReader {
     const { openMemberCopy } = await import(
       '../../../../data/keyspace/sources/member-copy-source.js'
     )
-    const connection = await this.#ctx.connect({ endpoints: [member.url] })
+    const connection = await connectTo(this.#ctx, member)
     try {
       return await openMemberCopy({ connection, files, random, signal })
     } finally {
       await connection.close()
     }
   }
+}
+
+async function connectTo(ctx: CommandContext, { id }: MemberHealth): Promise<Connection> {
+  // A proxy lists itself, without an ID.
+  if (id === '0') return ctx.connect({})
+  const members = await listMembers(ctx, { timeoutMs: ctx.globals.commandTimeoutMs })
+  const member = members.find(({ ID }) => ID === id)
+  if (member === undefined) throw new ScreenError('cannot copy the database: the member has left')
+  return (await connectToMember(ctx, { member, members, endpoints: await ctx.endpoints() }))
+    .connection
 }
 
 /**
