@@ -6,7 +6,7 @@
 
 import { setPassword } from '../../../data/snapshot/member/set-password.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
-import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import { formatSuggestedCommand, settingsAsUser } from '../../framework/hints/suggested-command.js'
 import { withStoppedMember } from '../defrag/offline.js'
 
 export interface OfflinePasswordChange {
@@ -31,7 +31,8 @@ export async function changePasswordOffline(
   if (memberCount < 2) return ctx.write(`Start the member; ${user} can then log in.\n`)
   const [endpoint] = localMember?.clientUrls ?? []
   const target = endpoint === undefined ? undefined : { endpoints: [endpoint] }
-  const command = formatSuggestedCommand(['--user', user, 'user', 'passwd', user], ctx, target)
+  const asUser = settingsAsUser(user, ctx, { hasNewPassword: true })
+  const command = formatSuggestedCommand(['user', 'passwd', user], asUser, target)
   await ctx.write(
     `Of the ${memberCount} members, only this one has the new password. Start it, and then run ` +
       `the following command to set the password on all members:\n  ${command}\n`,

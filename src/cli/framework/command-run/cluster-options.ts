@@ -48,8 +48,9 @@ export function createClusterOptions(
       return { ...(await resolveCurrent()), ...overrides, guard: undefined }
     }
     // If no context is in use, both clusters have the same user, whose password is read only once.
-    const { context, options: globals } = settings()
-    if ('endpoints' in cluster && context === undefined && globals.authJwtToken.isEmpty) {
+    const { all, options: globals, passwordCommand } = settings()
+    const usesContext = passwordCommand !== undefined || all.some((it) => it.origin === 'context')
+    if ('endpoints' in cluster && !usesContext && globals.authJwtToken.isEmpty) {
       return { ...(await resolveCurrent()), ...cluster, tls, proxy, guard: undefined }
     }
     const password = (prompt: string): Promise<string> =>

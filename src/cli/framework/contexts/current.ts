@@ -4,7 +4,8 @@
 //
 //     condition                                      context
 //     invoked as etcdutl                             none
-//     --endpoints or --discovery-srv                 only the guards of a named context
+//     --endpoints or --discovery-srv                 of a named context, the guards; for its own
+//                                                    endpoints also TLS, the login and the proxy
 //     --context prod or TSCTL_CONTEXT=prod           prod
 //     ETCDCTL_ENDPOINTS or ETCDCTL_DISCOVERY_SRV     none
 //     invoked as etcdctl                             none

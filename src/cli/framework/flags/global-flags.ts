@@ -347,7 +347,10 @@ export interface ClusterContext {
    * use`.
    */
   readonly isExplicit: boolean
-  /** Set if a flag names the endpoints. They may be another cluster's, so only `guard` applies. */
+  /**
+   * Set if a flag names the endpoints. They may be another cluster's, so only `guard` applies,
+   * unless `suppliesAccess()` finds that they are the context's own.
+   */
   readonly isGuardOnly?: true
   /** The parsed values of the global flags, by key. */
   readonly values: Readonly<Partial<Record<GlobalFlagKey, unknown>>>

@@ -14,16 +14,21 @@
 // user and password are ignored if an earlier layer also names a user. Without a context, each
 // value is resolved independently, as in etcdctl.
 //
+// If a flag selects the endpoints, a named context is not a layer. For its own endpoints, it still
+// supplies TLS, the login and the proxy, after the variables.
+//
 // Unlike in etcdctl, a variable that cannot be parsed is an error, so that a timeout set by a
 // script is never silently dropped. Unknown ETCDCTL_ variables are common (ETCDCTL_API is in every
 // tutorial), so only --debug mentions them.
 
+import { ProxyUrl, parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { ValueError } from '../arguments/flag-values.js'
 import type { Flag, ParsedArgs } from '../arguments/parse.js'
 import { type Environment, goQuote, UsageError } from '../command.js'
 import { envSelectsCluster } from '../contexts/location.js'
+import { areOwnEndpoints, hasTlsScheme } from '../contexts/own-endpoints.js'
 import {
   type ClusterContext,
   envVariableName,
@@ -43,11 +48,19 @@ interface SettingsLayer {
   value(flag: GlobalFlag): unknown
 }
 
+export const tlsKeys: readonly GlobalFlagKey[] = [
+  ...(['insecureTransport', 'insecureSkipTlsVerify', 'tlsServerName'] as const),
+  ...(['cacert', 'cert', 'key'] as const),
+]
+export const loginKeys: readonly GlobalFlagKey[] = ['user', 'password', 'authJwtToken']
+
+/** The flags that say how to reach a cluster's members, and as whom. */
+const accessKeys: readonly GlobalFlagKey[] = [...tlsKeys, ...loginKeys, 'proxyUrl']
+
 /** The flags that are specific to one cluster and must not be applied to another. */
 const clusterKeys: ReadonlySet<GlobalFlagKey> = new Set([
   ...(['endpoints', 'discoverySrv', 'discoverySrvName', 'insecureDiscovery'] as const),
-  ...(['insecureTransport', 'insecureSkipTlsVerify', 'cacert', 'cert', 'key'] as const),
-  ...(['tlsServerName', 'proxyUrl', 'user', 'password', 'authJwtToken'] as const),
+  ...accessKeys,
 ])
 
 /** The parsed command line and the environment, from which settings are resolved. */
@@ -69,6 +82,8 @@ export function resolveSettings(
     value({ name, key }) {
       if (!parsed.explicitFlags.has(name)) return undefined
       const value = parsed.values[key]
+      if (value instanceof ProxyUrl)
+        return withSavedPassword(value, [env.ETCDCTL_PROXY_URL, context?.values.proxyUrl])
       if (!(value instanceof UserArg) || isEnvForOtherCluster) return value
       if (hasValue(parsed.values.password) || env.ETCDCTL_PASSWORD) return value
       // A suggested command has `--user NAME`, which must keep the password of `NAME:PASSWORD`.
@@ -80,14 +95,42 @@ export function resolveSettings(
     origin: 'variable',
     value: (flag) => parseEnvVariable(flag, env),
   }
-  if (context === undefined || context.isGuardOnly)
-    return { ...mergeLayers([flags, variables]), guardContext: context }
+  if (context === undefined || context.isGuardOnly) {
+    const settings = { ...mergeLayers([flags, variables]), guardContext: context }
+    if (context === undefined || !suppliesAccess(context, settings.options)) return settings
+    const layers = [flags, variables, accessLayer(context, settings.options)]
+    return { ...mergeWithContext(layers, context), context: undefined }
+  }
   const contextValues = contextLayer(context)
   if (!context.isExplicit) return mergeWithContext([flags, variables, contextValues], context)
   return mergeWithContext(
     [flags, contextValues, isEnvForOtherCluster ? withoutClusterKeys(variables) : variables],
     context,
   )
+}
+
+/** Returns whether a named context supplies `accessKeys` to a command that has --endpoints. */
+export const suppliesAccess = (
+  context: ClusterContext,
+  { endpoints, discoverySrv }: Pick<GlobalOptions, 'endpoints' | 'discoverySrv'>,
+): boolean => discoverySrv === '' && areOwnEndpoints(endpoints, context)
+
+function accessLayer(context: ClusterContext, { endpoints }: GlobalOptions): SettingsLayer {
+  // An endpoint without a scheme must not lose the TLS that the context's `https://` selects.
+  const needsTls = hasTlsScheme(context) && !endpoints[0]?.includes('://')
+  const values = { ...context.values, ...(needsTls && { insecureTransport: false }) }
+  return {
+    origin: 'context',
+    value: ({ key }) => (accessKeys.includes(key) ? values[key] : undefined),
+  }
+}
+
+/** A suggested command omits the proxy's password, so it is taken from a saved form of the URL. */
+function withSavedPassword(url: ProxyUrl, savedUrls: readonly unknown[]): ProxyUrl {
+  const candidates = savedUrls.map((it) =>
+    it instanceof ProxyUrl ? it : new ProxyUrl(`${it ?? ''}`),
+  )
+  return candidates.find((it) => parseProxyUrl(it)?.urlWithoutPassword === url.reveal()) ?? url
 }
 
 /**
@@ -140,7 +183,7 @@ const withoutKeys = (layer: SettingsLayer, keys: ReadonlySet<GlobalFlagKey>): Se
 
 const withoutClusterKeys = (layer: SettingsLayer): SettingsLayer => withoutKeys(layer, clusterKeys)
 
-const identityKeys: ReadonlySet<GlobalFlagKey> = new Set(['user', 'password', 'authJwtToken'])
+const identityKeys: ReadonlySet<GlobalFlagKey> = new Set(loginKeys)
 
 /**
  * Merges layers, one of which is a context. If several layers name a user or a token, only the

@@ -1,18 +1,51 @@
 // This module adds to an observation what the command's settings contribute to it: a proxy that is
-// used or ignored.
+// used or ignored, or the settings of a context that --endpoints has turned off.
 
-import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import type { DiagnosisStep, Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { diagnosisTable } from '../../../connection/diagnosis/diagnosis.js'
 import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
 import { parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
+import type { Settings } from '../flags/global-flags.js'
+import { describeOrigin, loginKeys, suppliesAccess, tlsKeys } from '../flags/settings.js'
 import type { ClusterSettings } from './suggested-command.js'
 
 export function withRouteNotes(
   observation: Observation,
   { settings, env }: ClusterSettings,
 ): Observation {
+  const { symptom, facts } = observation
+  const note = describeUnusedContext(diagnosisTable[symptom].step, settings)
+  if (note !== undefined) return { ...observation, facts: { ...facts, note } }
   const proxy = parseProxyUrl(settings.options.proxyUrl)
   if (proxy === undefined) return withProxyNote(observation, env)
-  if (observation.symptom !== 'noAnswer') return observation
-  const facts = { ...observation.facts, proxy: proxy.name }
-  return { ...observation, symptom: 'noAnswerThroughProxy', facts }
+  if (symptom !== 'noAnswer') return observation
+  return { ...observation, symptom: 'noAnswerThroughProxy', facts: { ...facts, proxy: proxy.name } }
+}
+
+/** The groups of settings that a context supplies, with the steps that may fail without them. */
+const accessGroups = [
+  { name: 'the TLS settings', keys: tlsKeys, steps: ['tls', 'http2', 'login', 'permissions'] },
+  { name: 'the login', keys: loginKeys, steps: ['login', 'permissions'] },
+  { name: 'the proxy', keys: ['proxyUrl'], steps: ['name', 'address', 'tcp'] },
+] as const
+
+/** Returns a note if `step` may have failed because the named context does not apply. */
+function describeUnusedContext(step: DiagnosisStep, settings: Settings): string | undefined {
+  const { all, options, context, guardContext } = settings
+  if (context !== undefined || guardContext === undefined) return undefined
+  if (suppliesAccess(guardContext, options)) return undefined
+  const unusedKeys = all
+    .filter(({ flag, origin }) => origin === 'default' && flag.key in guardContext.values)
+    .map(({ flag }) => flag.key)
+  const unused = accessGroups.filter(({ keys }) => keys.some((key) => unusedKeys.includes(key)))
+  if (!unused.some(({ steps }) => steps.some((it) => it === step))) return undefined
+  const names = unused
+    .map(({ name }) => name)
+    .join(', ')
+    .replace(/, (?!.*,)/, ' and ')
+  const origin = describeOrigin(options.discoverySrv ? 'discoverySrv' : 'endpoints', settings)
+  return (
+    `${origin} turned off ${names} of the context ${guardContext.name}, ` +
+    'because it selects an endpoint that the context does not list'
+  )
 }

@@ -16,7 +16,7 @@ import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
 import type { CommandContext } from '../command.js'
 import type { GlobalFlag, GlobalFlagKey, Setting } from '../flags/global-flags.js'
-import { hasValue, parseEnvVariable } from '../flags/settings.js'
+import { hasValue, parseEnvVariable, suppliesAccess, tlsKeys } from '../flags/settings.js'
 import { UserArg } from '../flags/user-arg.js'
 import { type Shell, shellQuote } from './shell-quote.js'
 
@@ -79,34 +79,32 @@ function formatArg(arg: SuggestedArg): string {
 
 /**
  * Returns the settings of the same cluster with a different user. The password and the token in the
- * environment belong to the current user, so they are overridden with empty values.
+ * environment belong to the current user, so they are overridden with empty values. The same
+ * applies if the user has a new password.
  */
-export function settingsAsUser(user: string, { settings, env }: ClusterSettings): ClusterSettings {
-  const isOtherUser = user !== '' && user !== settings.options.user.name
+export function settingsAsUser(
+  user: string,
+  { settings, env }: ClusterSettings,
+  { hasNewPassword = false } = {},
+): ClusterSettings {
+  const isOtherLogin = hasNewPassword || (user !== '' && user !== settings.options.user.name)
   const all = settings.all.map((setting): Setting => {
     const { flag } = setting
     if (flag.key === 'user') return { flag, value: new UserArg(user), origin: 'flag' }
-    const isForeign = isOtherUser && secretKeys.includes(flag.key) && parseEnvVariable(flag, env)
+    const isForeign = isOtherLogin && secretKeys.includes(flag.key) && parseEnvVariable(flag, env)
     return isForeign ? { flag, value: noSecret, origin: 'flag' } : setting
   })
   return { settings: { ...settings, all }, env }
 }
 
-/**
- * Formats the start of a command line for one member of the cluster of `ctx`. With --endpoints, a
- * context gives only its guards, so its user and TLS settings become flags for any other endpoint.
- */
+/** Formats the start of a command line whose endpoints include `endpoint`. */
 export function formatCommandAtEndpoint(endpoint: string, ctx: ClusterSettings): string {
   const { settings, env } = ctx
   if (settings.context !== undefined && settings.options.endpoints.includes(endpoint)) {
     return formatSuggestedCommand([], ctx)
   }
   const options = { ...settings.options, endpoints: [endpoint], discoverySrv: '' }
-  const all = settings.all.map(
-    (setting): Setting => (setting.origin === 'context' ? { ...setting, origin: 'flag' } : setting),
-  )
-  const withoutContext = { ...settings, all, options, context: undefined }
-  return formatSuggestedCommand([], { settings: withoutContext, env })
+  return formatSuggestedCommand([], { settings: { ...settings, options, context: undefined }, env })
 }
 
 /**
@@ -134,11 +132,7 @@ export function settingsForBoth(
 
 const secretKeys: readonly GlobalFlagKey[] = ['password', 'authJwtToken']
 const fileKeys: readonly GlobalFlagKey[] = ['cacert', 'cert', 'key']
-const identityKeys: readonly GlobalFlagKey[] = [
-  ...(['insecureTransport', 'insecureSkipTlsVerify', 'tlsServerName', 'user'] as const),
-  ...fileKeys,
-  'proxyUrl',
-]
+const identityKeys: readonly GlobalFlagKey[] = [...tlsKeys, 'user', 'proxyUrl']
 const discoveryKeys: readonly GlobalFlagKey[] = [
   'discoverySrv',
   'discoverySrvName',
@@ -152,8 +146,26 @@ function clusterArgs(
   const { all, options, context, guardContext } = settings
   const usesDiscovery = target === undefined && options.discoverySrv !== ''
   const keys = usesDiscovery ? [...discoveryKeys, ...identityKeys] : identityKeys
-  const repeatedValue = ({ flag, value, origin }: Setting): unknown =>
-    origin === 'flag' || origin === 'variable' ? value : target && parseEnvVariable(flag, env)
+  const usesContext = target === undefined && context !== undefined
+  const isSupplied =
+    guardContext !== undefined &&
+    suppliesAccess(guardContext, target ? { ...target, discoverySrv: '' } : options)
+  const repeatedValue = ({ flag, value, origin }: Setting): unknown => {
+    if (origin === 'flag' || origin === 'variable') return value
+    const variable = () => parseEnvVariable(flag, env)
+    // With --endpoints, a context gives way to variables, and applies only to its own endpoints.
+    if (origin === 'context') return usesContext || (isSupplied && !variable()) ? undefined : value
+    // An empty flag overrides the proxy that a variable names for another cluster.
+    if (flag.key === 'proxyUrl') return variable() && value
+    return target && variable()
+  }
+  // A named context ignores the variables of another cluster, but only without --endpoints.
+  const isIgnoredSecret = ({ flag, origin }: Setting): boolean =>
+    !usesContext &&
+    guardContext !== undefined &&
+    secretKeys.includes(flag.key) &&
+    (origin === 'context' || origin === 'default') &&
+    parseEnvVariable(flag, env) !== undefined
   const userSetting = all.find(({ flag }) => flag.key === 'user')
   const user = new UserArg(`${(userSetting && repeatedValue(userSetting)) ?? ''}`)
   const clearedKeys = target ? flagsOfFirstCluster({ ...options, user }, target.endpoints) : []
@@ -163,14 +175,17 @@ function clusterArgs(
     if (clearedKeys.includes(flag.key))
       return parseEnvVariable(flag, env) ? [`--${flag.name}=`] : []
     const isClearedSecret = secretKeys.includes(flag.key) && origin === 'flag' && !hasValue(value)
-    if (isClearedSecret) return [`--${flag.name}=`]
+    if (isClearedSecret || isIgnoredSecret(setting)) return [`--${flag.name}=`]
     if (!keys.includes(flag.key)) return []
     const effectiveValue = repeatedValue(setting)
     return effectiveValue === undefined ? [] : flagArgs(flag, effectiveValue)
   })
-  if (target === undefined && context !== undefined)
-    return ['--context', context.name, ...connectionArgs]
-  const isNeeded = guardContext?.guard || guardContext?.backupLocation
+  if (usesContext) return ['--context', context.name, ...connectionArgs]
+  // Only the context has the password of its proxy.
+  const hasContextValues = all.some(
+    ({ flag, origin }) => origin === 'context' && (isSupplied || flag.key === 'proxyUrl'),
+  )
+  const isNeeded = guardContext?.guard || guardContext?.backupLocation || hasContextValues
   const guardArgs = guardContext && isNeeded ? ['--context', guardContext.name] : []
   // The variable names the context of another cluster, whose guards must not apply to this one.
   if (guardContext === undefined && env.TSCTL_CONTEXT) guardArgs.push('--context=')

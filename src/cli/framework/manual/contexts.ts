@@ -5,9 +5,9 @@
 export const contextPages = `# context
 A context is a named cluster configuration: endpoints, certificates, user, and restrictions on what
 commands may change. Select one for a single command with \`--context NAME\` or TSCTL_CONTEXT, or
-for all later commands with \`context use\`. With \`--endpoints\`, no setting of a context is used,
-so that its password is never sent to another cluster, but a context that you name keeps its
-restrictions. ETCDCTL_ENDPOINTS disables a context unless you name it.
+for all later commands with \`context use\`. With \`--endpoints\`, only a context that you name
+applies. It keeps its restrictions, and supplies TLS, the login and the proxy if the endpoints are
+its own. ETCDCTL_ENDPOINTS disables a context unless you name it.
 
 Contexts are stored in \`$XDG_CONFIG_HOME/tsctl/config.yaml\` or \`~/.config/tsctl/config.yaml\`,
 which you can also edit by hand.

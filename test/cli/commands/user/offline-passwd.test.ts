@@ -5,8 +5,13 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { eventually } from '../../../support/cluster.js'
 import { startEmbedded } from '../../../support/embedded.js'
+import { startEmbeddedCluster } from '../../../support/embedded-cluster.js'
+import { freePorts } from '../../../support/free-ports.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { tlsFixture } from '../../../support/tls-fixture.js'
+import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { run } from '../../framework/run.js'
 
 const passwd = (dataDir: string, user = 'root', more: readonly string[] = []) =>
@@ -50,6 +55,43 @@ test('the new password works after the next start, and nothing else changes', as
   expect(await runAs('root:new', 'get k --print-value-only')).toBe('0 v')
   expect(await runAs('root:old', 'get k')).toMatch(/^2 .*invalid user ID or password$/s)
   expect(await runAs('ann:own', 'get k')).toMatch(/^1 .*permission denied$/s)
+})
+
+test('with a context, the printed command sets the password on all members', async () => {
+  const flags = [
+    `--cert-file=${tlsFixture('server.crt')}`,
+    `--key-file=${tlsFixture('server.key')}`,
+  ]
+  const ports = await freePorts(4)
+  await using cluster = await startEmbeddedCluster({
+    programs: ['tsctl', 'tsctl'],
+    flags: [...flags, '--heartbeat-interval=20', '--election-timeout=200'],
+    locationOf(at) {
+      const clientUrl = `https://127.0.0.1:${ports[at]}`
+      return { endpoint: clientUrl, clientUrl, peerUrl: `http://127.0.0.1:${ports[at + 2]}` }
+    },
+  })
+  using contexts = await withContexts()
+  const tsctl = (line: string, stdin = '') =>
+    run(line.split(' '), {
+      env: { ...contexts.env, ETCDCTL_PASSWORD: 'old' },
+      stdin,
+      connection: 'real',
+    })
+  const endpoints = cluster.endpoints.join(',')
+  await tsctl(
+    `context set prod --endpoints ${endpoints} --cacert ${tlsFixture('ca.crt')} --user root`,
+  )
+  await tsctl('--context prod user add root:old')
+  expect((await tsctl('--context prod auth enable')).code).toBe(0)
+  const [member, other] = cluster.members
+  await member?.stop()
+  const passwdLine = `--context prod user passwd root --interactive=false --data-dir ${member?.dataDir}`
+  const [, command] = /^ {2}tsctl (.*)/m.exec((await tsctl(passwdLine, 'new')).shown) ?? []
+  await member?.start()
+  expect(await tsctl(`${command} --interactive=false`, 'new\nnew\n')).toMatchObject({ code: 0 })
+  const listUsers = `--context prod --endpoints ${other?.endpoint} --password new user list`
+  await eventually('the new password', async () => (await tsctl(listUsers)).code === 0 || undefined)
 })
 
 describeWithEtcd('on a real etcd', () => {
