@@ -4,18 +4,21 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Etcd, type EtcdOptions } from '../../../src/sdk/index.js'
 import { connected } from '../../connection/connecting.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type ForwardProxyServer, startSocksProxy } from '../../support/forward-proxies.js'
 import { findMarkedLines, mark } from './mark.js'
 
 let server: EmbeddedServer
+let proxy: ForwardProxyServer
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
+  proxy = await startSocksProxy({ login: { user: 'root', password: `${mark}2` } })
   await using connection = await connected(server.endpoint)
   await connection.auth.userAdd({ name: 'root', password: mark })
   await connection.auth.userGrantRole({ user: 'root', role: 'root' })
   await connection.auth.authEnable({})
 })
-afterAll(() => server[Symbol.asyncDispose]())
+afterAll(() => Promise.all([server, proxy].map((it) => it[Symbol.asyncDispose]())))
 
 function findInValue(value: unknown): string[] {
   const inspected = inspect(value, { depth: null, showHidden: true, getters: true })
@@ -29,6 +32,7 @@ test('a client that is logged in, its objects and its reports', async () => {
     endpoints: `http://root:${mark}@${server.endpoint}`,
     user: 'root',
     password: mark,
+    proxyUrl: proxy.url,
     timeout: '60s',
     onCall: (report) => reports.push(report),
   })
@@ -44,6 +48,15 @@ const failures: [string, (address: string) => EtcdOptions][] = [
   ['user info as the only login', (address) => ({ endpoints: `http://root:${mark}@${address}` })],
   ['a comma in user info', (address) => ({ endpoints: `http://root:${mark},/#@${address}` })],
   ['an unknown scheme', (address) => ({ endpoints: [`htp://root:${mark}@${address}`] })],
+  ['an invalid proxy', (endpoints) => ({ endpoints, proxyUrl: `root:${mark}@127.0.0.1:9` })],
+  [
+    'a proxy that refuses the login',
+    (endpoints) => ({
+      endpoints,
+      proxyUrl: proxy.name.replace('//', `//root:${mark}@`),
+      timeout: '500ms',
+    }),
+  ],
   [
     'an absent server',
     () => ({

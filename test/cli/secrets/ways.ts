@@ -9,6 +9,8 @@ export interface Scene {
   readonly s3Address: string
   /** A cluster that is up in every scene, so that a command gets as far as its second cluster. */
   readonly liveAddress: string
+  /** A SOCKS5 proxy and an HTTP proxy, with the same login as the clusters. */
+  readonly proxyAddresses: Readonly<Record<'socks5' | 'http', string>>
   /** The password of `root`. It contains the mark. */
   readonly password: string
   readonly token: string
@@ -193,6 +195,35 @@ const endpointWays = [
     endpoints: urlWith(it.password, it.address),
     env: { ...asAdmin, ETCDCTL_ENDPOINTS: urlWith(it.password, it.address) },
   })),
+]
+
+const proxyUrlWith = ({ password, proxyAddresses }: Scene, scheme: 'socks5' | 'http'): string =>
+  `${scheme}://root:${password}@${proxyAddresses[scheme]}`
+
+const proxyWays = [
+  ...withSeparators(
+    login('a login in --proxy-url', (it) => ({
+      env: asAdmin,
+      flags: ['--proxy-url', proxyUrlWith(it, 'socks5')],
+    })),
+    ['@', '/', '%', '\n'],
+  ),
+  login('a login in ETCDCTL_PROXY_URL', (it) => ({
+    env: { ...asAdmin, ETCDCTL_PROXY_URL: proxyUrlWith(it, 'http') },
+  })),
+  login("a login in a context's proxy", (it) =>
+    inContext(it.address, `user: ${asAdmin.ETCDCTL_USER}\nproxyUrl: ${proxyUrlWith(it, 'socks5')}`),
+  ),
+  ...['root:SECRET@127.0.0.1:9', 'socks4://root:SECRET@127.0.0.1:9', 'http://root:SECRET'].flatMap(
+    (form) => {
+      const urlOf = ({ password }: Scene): string => form.replace('SECRET', password)
+      return [
+        way(`--proxy-url ${form}`, (it) => ({ flags: ['--proxy-url', urlOf(it)] })),
+        way(`ETCDCTL_PROXY_URL=${form}`, (it) => ({ env: { ETCDCTL_PROXY_URL: urlOf(it) } })),
+        way(`proxyUrl: ${form}`, (it) => inContext(it.address, `proxyUrl: ${urlOf(it)}`)),
+      ]
+    },
+  ),
 ]
 
 const hasFlag = (flag: string) => (command: CommandCase) => command.valueFlags.includes(flag)
@@ -444,6 +475,7 @@ export const listWays = (commands: readonly CommandCase[]): Way[] => [
   ...serverWays,
   ...s3Ways,
   ...declaredFlagWays(commands),
+  ...proxyWays,
 ]
 
 /** The variables with which every run begins. */

@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { connected } from '../../connection/connecting.js'
 import { startEmbedded } from '../../support/embedded.js'
+import { startConnectProxy, startSocksProxy } from '../../support/forward-proxies.js'
 import { freePorts } from '../../support/free-ports.js'
 import { s3Error, startScriptedS3 } from '../../support/scripted-s3.js'
 import { run } from '../framework/run.js'
@@ -128,6 +129,11 @@ const fetchText = (url: string): Promise<string> =>
 
 export async function createWorld(kind: ServerKind): Promise<World> {
   const [first, second, s3] = await Promise.all([startCluster(), startCluster(), startScriptedS3()])
+  const login = { user: 'root', password: 'unmarked' }
+  const [socks, connect] = await Promise.all([
+    startSocksProxy({ login }),
+    startConnectProxy({ login }),
+  ])
   const root = await mkdtemp(path.join(tmpdir(), 'secrets-'))
   const dir = path.join(root, 'shared')
   const [closedPort, metricsPort] = await freePorts(2)
@@ -148,12 +154,17 @@ export async function createWorld(kind: ServerKind): Promise<World> {
     const password = passwordOf(way)
     if (kind === 'accepting')
       await Promise.all([first, second].map((cluster) => cluster.setRootPassword(password)))
+    if (kind === 'accepting') login.password = password
     const needsToken = kind === 'accepting' && /token/i.test(way.name)
     return {
       address: addressOf(first.address),
       otherAddress: addressOf(second.address),
       s3Address: addressOf(new URL(s3.endpoint).host),
       liveAddress: first.address,
+      proxyAddresses: {
+        socks5: addressOf(`127.0.0.1:${socks.port}`),
+        http: addressOf(`127.0.0.1:${connect.port}`),
+      },
       password,
       token: needsToken ? (await first.logIn()).token : `${mark}.1`,
     }
@@ -245,7 +256,7 @@ export async function createWorld(kind: ServerKind): Promise<World> {
   return {
     run: runTrial,
     async [Symbol.asyncDispose]() {
-      await Promise.all([first, second, s3].map((it) => it[Symbol.asyncDispose]()))
+      await Promise.all([first, second, s3, socks, connect].map((it) => it[Symbol.asyncDispose]()))
       await rm(root, { recursive: true, force: true })
     },
   }

@@ -54,6 +54,7 @@ test.each(['member list', 'status', 'doctor', 'defrag'])(
     const proxied = await runUnreachable(line.split(' '), { HTTPS_PROXY: proxy })
     const direct = await runUnreachable(line.split(' '), { HTTPS_PROXY: proxy, NO_PROXY: 'test' })
     expect(proxied.shown).toContain('HTTPS_PROXY is set, but unlike etcdctl, tsctl does not use it')
+    expect(proxied.shown).toMatch(/ add --proxy-url="\$(env:)?HTTPS_PROXY"/)
     expect(proxied.shown).not.toContain('s3cret')
     expect(direct.shown).not.toContain('PROXY')
     const [actual, expected] = [proxied, direct].map((result) => [

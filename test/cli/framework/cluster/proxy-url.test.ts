@@ -180,6 +180,44 @@ test('a context stores the proxy, and an empty flag turns it off', async () => {
   expect(proxy.targets).toHaveLength(1)
 })
 
+test('a second cluster uses the proxy of its context, or as a URL that of the command', async () => {
+  await using proxy = await startSocksProxy({ hosts })
+  using contexts = await withContexts()
+  const { env } = contexts
+  const near = `http://127.0.0.1:${plain.port}`
+  await tsctl(`context set near --endpoints ${near}`, { env })
+  const farFlags = `--endpoints ${secureUrl} --cacert ${cacert} --proxy-url ${proxy.url}`
+  await tsctl(`context set far ${farFlags}`, { env })
+  const proxiedBy = async (line: string): Promise<string[]> => {
+    const count = proxy.targets.length
+    expect(await tsctl(line, { env })).toMatchObject({ stderr: '' })
+    return [...new Set(proxy.targets.slice(count))].sort()
+  }
+  const farTarget = `${host}:${secure.port}`
+  expect(await proxiedBy('--context near diff /none --from far')).toEqual([farTarget])
+  expect(await proxiedBy(`--context far diff /none --from ${near}`)).toEqual([farTarget])
+  expect(await proxiedBy(`${farFlags} diff /none --from near`)).toEqual([farTarget])
+  expect(await proxiedBy(`${farFlags} diff /none --from ${near}`)).toHaveLength(2)
+  const mirror = await run(['--context', 'far', 'make-mirror', near], {
+    env,
+    connection: () => ({}),
+  })
+  const proxies = mirror.dialled.map(({ endpoints, proxy }) => [endpoints[0], proxy?.name])
+  expect(Object.fromEntries(proxies)).toEqual({ [secureUrl]: proxy.name, [near]: undefined })
+})
+
+test('a printed command has the proxy without its password, and works in the same shell', async () => {
+  await using proxy = await startSocksProxy({ hosts, login })
+  using folder = await withContexts()
+  const env = { XDG_STATE_HOME: folder.folder, ETCDCTL_PROXY_URL: proxy.url }
+  await tsctl(`--endpoints ${plainUrl} put /a/k v`, { env })
+  const terminal = { columns: 400 }
+  const copy = await tsctl(`--endpoints ${plainUrl} copy /a /b --yes`, { env, terminal })
+  const [, undo = ''] = /undo: tsctl (.*)/.exec(copy.shown) ?? []
+  expect(undo, copy.shown).toContain(`--proxy-url socks5://me@127.0.0.1:${proxy.port} rollback`)
+  expect(await tsctl(`${undo} --yes`.replaceAll("'", ''), { env })).toMatchObject({ code: 0 })
+})
+
 test('the fast path leaves a proxy to the full CLI', async () => {
   using contexts = await withContexts()
   const url = 'socks5://127.0.0.1:1'
