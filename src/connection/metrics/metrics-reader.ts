@@ -9,6 +9,7 @@ import { hasNoId } from '../diagnosis/cluster-view.js'
 import { HttpGetError, httpGet } from '../diagnosis/http-get.js'
 import { parseEndpoints } from '../endpoints.js'
 import type { ForwardProxy } from '../proxy/proxy-url.js'
+import { isSameAddress, ownUrlsOf } from '../reach-member.js'
 import { waitAtMost } from '../retry.js'
 import type { Environment } from '../system-authorities.js'
 import { type MemberMetrics, parseMemberMetrics } from './member-metrics.js'
@@ -54,6 +55,9 @@ type Scrape =
 /** A member with --metrics=extensive sends about 1 MB. */
 const responseBytesMax = 16_000_000
 
+/** How often to send a request for each member through a balancer that has left one out. */
+const roundCountMax = 4
+
 /** The scheme that a port needs, by the way in which a request with the other one fails. */
 const schemesBySymptom: Readonly<Record<string, string>> = {
   speaksPlain: 'http',
@@ -64,6 +68,8 @@ export class MetricsReader {
   readonly #options: MetricsReaderOptions
   /** The endpoint at which each member was found, by its ID. */
   readonly #locations = new Map<string, string>()
+  /** The endpoints at which the same member has responded to every request of a search. */
+  readonly #fixedEndpoints = new Set<string>()
 
   constructor(options: MetricsReaderOptions) {
     this.#options = options
@@ -78,11 +84,16 @@ export class MetricsReader {
       scrapes.set(address, scrape)
       return scrape
     }
+    let searched: Promise<MetricsSample[]> | undefined
+    const searchOnce = (): Promise<MetricsSample[]> => {
+      searched ??= this.#searchBalancers(members, scrapeOnce, signal)
+      return searched
+    }
     const readings = await (members.every(hasNoId)
       ? this.#readUnlisted(scrapeOnce)
       : Promise.all(
           members.map(async (member) =>
-            this.#withRole(await this.#readMember(member, scrapeOnce), member),
+            this.#withRole(await this.#readMember(member, scrapeOnce, searchOnce), member),
           ),
         ))
     return readings.sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -97,6 +108,7 @@ export class MetricsReader {
   async #readMember(
     member: Member,
     scrape: (endpoint: string) => Promise<Scrape>,
+    search: () => Promise<readonly MetricsSample[]>,
   ): Promise<MemberReading> {
     const id = BigInt(member.ID).toString(16)
     const name = member.name || id
@@ -118,11 +130,42 @@ export class MetricsReader {
     if (expected === undefined && !hasMetricsEndpoints) {
       return { id, name, sample: undefined, problem: 'the member has not started yet' }
     }
+    const sample = (await search()).find(({ metrics }) => metrics.id === id)
+    if (sample !== undefined) return { id, name, sample, problem: undefined }
     const results = await Promise.all((expected ? [expected] : metricsEndpoints).map(scrape))
     const problem =
       results.find((result) => 'problem' in result)?.problem ??
       `another member responds at ${expected ?? metricsEndpoints.join(', ')}`
     return { id, name, sample: undefined, problem }
+  }
+
+  /** Repeats the request at each endpoint that may be a load balancer, until all have responded. */
+  async #searchBalancers(
+    members: readonly Member[],
+    scrape: (endpoint: string) => Promise<Scrape>,
+    signal: AbortSignal | undefined,
+  ): Promise<MetricsSample[]> {
+    const { endpoints, metricsEndpoints } = this.#options
+    const ownUrls = members.flatMap((member) => ownUrlsOf(member, members))
+    const candidates = (metricsEndpoints.length > 0 ? metricsEndpoints : endpoints).filter(
+      (it) => !this.#fixedEndpoints.has(it) && !ownUrls.some((url) => isSameAddress(url, it)),
+    )
+    const search = async (endpoint: string): Promise<MetricsSample[]> => {
+      const results = [await scrape(endpoint)]
+      const samples = () => results.filter((result) => 'metrics' in result)
+      // After a failure, each further round could take the whole time limit.
+      for (let round = 0; round < roundCountMax && samples().length === results.length; round++) {
+        results.push(...(await Promise.all(members.map(() => this.#scrape(endpoint, signal)))))
+        const memberCount = new Set(samples().map(({ metrics }) => metrics.id)).size
+        if (memberCount >= members.length) break
+        if (memberCount === 1 && round > 0) {
+          this.#fixedEndpoints.add(endpoint)
+          break
+        }
+      }
+      return samples()
+    }
+    return (await Promise.all(candidates.map(search))).flat()
   }
 
   /** A proxy and kine list no members, so each endpoint stands for the member that responds. */

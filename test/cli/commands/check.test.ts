@@ -270,6 +270,17 @@ describe('datascale', () => {
     expect(await runDatascale(metrics.endpoint)).toEqual({ code: 0, stdout, stderr: '', ...counts })
   })
 
+  test('compares two readings of the same member behind a load balancer', async () => {
+    const ofMember = (id: string, bytes: number) =>
+      `etcd_server_id{server_id="${id}"} 1\n${residentMemoryMetric(bytes)}`
+    await using metrics = await startMetricsServer(
+      ofMember('a', 1_000_000),
+      ofMember('b', 90_000_000),
+      ofMember('a', 4_145_728),
+    )
+    expect((await runDatascale(metrics.endpoint)).stdout).toContain('used : 3.00 MB')
+  })
+
   test('fails and writes nothing if the first reading is missing', async () => {
     await using metrics = await startMetricsServer('')
     const stdout =

@@ -1,8 +1,9 @@
 // `check datascale` writes a large number of keys and reports how much the memory use of the first
 // endpoint grows.
 
-import { httpGet } from '../../../connection/diagnosis/http-get.js'
+import { HttpGetError, httpGet } from '../../../connection/diagnosis/http-get.js'
 import { ConnectionError } from '../../../connection/errors.js'
+import { parseMemberMetrics } from '../../../connection/metrics/member-metrics.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { transportFromFlags } from '../../framework/cluster/connect-options.js'
@@ -37,7 +38,7 @@ export async function runDatascale(ctx: CommandContext, options: DatascaleOption
   const connections = await setUpCheck(ctx, options, { clients, hint })
   const [first] = connections
   if (first === undefined) throw new Error('a check needs at least one client')
-  const bytesBefore = await measureMemory(ctx, 'before')
+  const before = await measureMemory(ctx)
   const workloadText = `${keyCount} key-value pairs, ${keyBytes + valueBytes} bytes per key-value`
   await ctx.write(
     `Start data scale check for work load [${workloadText}, ${clients} concurrent clients].\n`,
@@ -46,9 +47,7 @@ export async function runDatascale(ctx: CommandContext, options: DatascaleOption
     const connection = connections[client % connections.length] ?? first
     return putRandomKey(ctx, connection, { prefix, keyBytes, valueBytes })
   })
-  const bytesAfter = await measureMemory(ctx, 'after').finally(() =>
-    cleanUpCheck(ctx, first, options),
-  )
+  const after = await measureMemory(ctx, before).finally(() => cleanUpCheck(ctx, first, options))
   if (errors.size > 0) {
     await ctx.write(
       formatFailureLines(errors)
@@ -57,7 +56,7 @@ export async function runDatascale(ctx: CommandContext, options: DatascaleOption
     )
     throw new CommandExit(ExitCode.failure)
   }
-  const megabytes = ((bytesAfter - bytesBefore) / (1024 * 1024)).toFixed(2)
+  const megabytes = ((after.bytes - before.bytes) / (1024 * 1024)).toFixed(2)
   await ctx.write(`PASS: Approximate system memory used : ${megabytes} MB.\n`)
 }
 
@@ -77,12 +76,29 @@ async function writeKeys(
   }
 }
 
-/** Returns the resident memory of the first endpoint, in bytes. */
-async function measureMemory(ctx: CommandContext, when: 'before' | 'after'): Promise<number> {
-  const endpoints = await ctx.endpoints()
-  const reading = await fetchResidentMemory(endpoints[0] ?? '', ctx)
-  if ('bytes' in reading && reading.bytes > 0) return reading.bytes
-  if ('problem' in reading) await ctx.write(`${reading.problem}\n`)
+interface Measurement {
+  readonly bytes: number
+  /** It is undefined if the metrics do not name their member. */
+  readonly memberId: string | undefined
+}
+
+/** A load balancer may choose several other members before it chooses the same one again. */
+const attemptCountMax = 30
+
+/** Measures the member at the first endpoint, and after the load the same member as `before`. */
+async function measureMemory(ctx: CommandContext, before?: Measurement): Promise<Measurement> {
+  const [endpoint = ''] = await ctx.endpoints()
+  let problem: string | undefined = `${endpoint} is a load balancer that now chooses other members`
+  for (let attempt = 0; attempt < attemptCountMax; attempt++) {
+    const { reading, memberId } = await fetchResidentMemory(endpoint, ctx)
+    if ('problem' in reading || reading.bytes <= 0) {
+      problem = 'problem' in reading ? reading.problem : undefined
+      break
+    }
+    if (before === undefined || memberId === before.memberId) return { ...reading, memberId }
+  }
+  if (problem !== undefined) await ctx.write(`${problem}\n`)
+  const when = before === undefined ? 'before' : 'after'
   await ctx.write(
     `FAIL: Could not read process_resident_memory_bytes ${when} the put operations.\n`,
   )
@@ -94,13 +110,22 @@ const memoryMetric = 'process_resident_memory_bytes'
 /** The resident memory in bytes, or etcdctl's message for why it could not be read. */
 type MemoryReading = { bytes: number } | { problem: string }
 
-async function fetchResidentMemory(endpoint: string, { globals, env, clock }: CommandContext) {
+async function fetchResidentMemory(
+  endpoint: string,
+  ctx: CommandContext,
+): Promise<{ reading: MemoryReading; memberId?: string | undefined }> {
+  const { globals, env, clock } = ctx
   const options = { ...transportFromFlags(globals), env, clock, idleTimeoutMs }
   try {
-    return parseResidentMemory((await httpGet(endpoint, '/metrics', options)).text)
+    const { text } = await httpGet(endpoint, '/metrics', options)
+    return { reading: parseResidentMemory(text), memberId: parseMemberMetrics(text)?.id }
   } catch (error) {
+    if (error instanceof HttpGetError && error.symptom === 'grpcOnly')
+      ctx.hint(
+        'behind a proxy that forwards only gRPC, give the address of a member in --endpoints',
+      )
     const errorKind = error instanceof ConnectionError ? 'client certificate error' : 'fetch error'
-    return { problem: `${errorKind}: ${errorMessage(error)}` }
+    return { reading: { problem: `${errorKind}: ${errorMessage(error)}` } }
   }
 }
 
