@@ -63,7 +63,7 @@ describeWithEtcd('behind etcd grpc-proxy', () => {
     const { code, stdout } = await tsctl('doctor')
     expect([code, stdout]).toEqual([
       0,
-      expect.stringMatching(/^ok +quorum .*not list its members$/m),
+      expect.stringMatching(/^ok +quorum .*grpc-proxy hides the members.*$/m),
     ])
     const status = await tsctl('status')
     expect(status).toMatchObject({ code: 0, stderr: '' })

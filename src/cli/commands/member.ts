@@ -14,6 +14,7 @@ import {
   subcommand,
   UsageError,
 } from '../framework/command.js'
+import { isProxyList, proxyListMessage } from './member/grpc-proxy.js'
 import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 import type { MembershipChange } from './member/quorum-impact.js'
 
@@ -127,6 +128,7 @@ export const memberCommand = defineGroup({
       const { cluster } = await ctx.connect()
       const response = await cluster.memberList(options, budget())
       await ctx.print({ kind: 'memberList', response })
+      if (isProxyList(response)) ctx.warning(`Warning: ${proxyListMessage}`)
     },
   }),
   promote: subcommand('Promotes a learner to a voting member', {

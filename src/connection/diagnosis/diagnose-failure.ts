@@ -369,9 +369,13 @@ function diagnoseSingleError(error: Error, facts: Observation['facts']): readonl
     const symptom = symptomsByHttpStatus[httpStatus] ?? 'notEtcd'
     return [{ symptom, facts: { ...facts, status: String(httpStatus) } }]
   }
+  if (unknownRequestPattern.test(message)) return [{ symptom: 'unknownRequest', facts }]
   // This is the response of a gRPC server that has other services.
   return message.includes('unknown service etcdserverpb') ? [{ symptom: 'notEtcd', facts }] : []
 }
+
+/** An older etcd or grpc-proxy sends the first text, and grpc-proxy the second for a promotion. */
+const unknownRequestPattern = /^(unknown method \w+ for service etcdserverpb\.|not implemented$)/
 
 /** etcd sends none of these. Any other status means that the call was not forwarded as gRPC. */
 const symptomsByHttpStatus: Readonly<Record<number, Symptom>> = {

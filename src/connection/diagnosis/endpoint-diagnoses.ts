@@ -223,6 +223,11 @@ export const endpointDiagnoses = {
       'use an etcd endpoint: {endpointsFlag}HOST:2379; a proxy in front of etcd must forward ' +
         'gRPC (nginx: grpc_pass)',
     ),
+    unknownRequest: permanent(
+      '{where} does not implement this request',
+      'it needs a newer etcd; behind etcd grpc-proxy, which forwards only some requests, ' +
+        'use a member: {endpointsFlag}HOST:2379',
+    ),
     oldServer: warning(
       '{where} runs etcd {version}, which no longer receives fixes',
       'upgrade member by member, one minor version at a time, to 3.6 or newer',

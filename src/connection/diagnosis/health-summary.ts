@@ -1,5 +1,6 @@
 // This module describes the result of `assessCluster` in one line.
 import { formatCount } from '../../platform/plural.js'
+import { isKineHeader } from '../known-server.js'
 import type { ClusterHealth } from './cluster-health.js'
 import { hasNoId } from './cluster-view.js'
 import { memberLabel } from './member-status.js'
@@ -14,7 +15,7 @@ export function summarizeCluster(health: ClusterHealth): string {
     .map((text) => text && `; ${text}`)
     .join('')
   if (members.every(({ member }) => hasNoId(member)))
-    return `${count} endpoints healthy (the server does not list its members)${suffix}`
+    return `${count} endpoints healthy (${describeUnlisted(health)})${suffix}`
   const tolerance = !hasQuorum
     ? 'no quorum: the cluster cannot accept writes'
     : toleratedFailureCount === undefined
@@ -22,6 +23,17 @@ export function summarizeCluster(health: ClusterHealth): string {
       : describeTolerance(toleratedFailureCount)
   return `${count} members healthy, ${tolerance}${suffix}`
 }
+
+/** Returns whether the endpoints list no members, although a member has sent its status. */
+export const isBehindGrpcProxy = ({ members }: ClusterHealth): boolean =>
+  members.every(({ member }) => hasNoId(member)) &&
+  members.some(({ result }) => result !== undefined && !isKineHeader(result.status.header))
+
+/** Returns why only the endpoints were assessed, for a server that lists members without IDs. */
+export const describeUnlisted = (health: ClusterHealth): string =>
+  isBehindGrpcProxy(health)
+    ? 'etcd grpc-proxy hides the members, so they were not checked'
+    : 'the server does not list its members'
 
 /** Returns why the verdict is not `healthy`, for an error message. */
 export function describeProblems(health: ClusterHealth): string {

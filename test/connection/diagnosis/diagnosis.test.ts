@@ -79,6 +79,7 @@ describe('the diagnosis table', () => {
     // Those that depend on how credentials are given are tested in hints/login-causes.test.ts.
     // A proxy that does not respond is tested in cluster/proxy-url.test.ts.
     // The HTTP statuses of a proxy are tested in ../http-proxy.test.ts.
+    // A request that a proxy does not forward is tested in test/conformance/routes/.
     // Those that come from metrics are tested in doctor/metrics.test.ts.
     const otherSteps: readonly string[] = ['backup', 'consistency', ...metricSteps]
     const clusterSigns = signs.filter((sign) => {
@@ -96,6 +97,7 @@ describe('the diagnosis table', () => {
       'gatewayRateLimit',
       'gatewayFailed',
       'grpcOnly',
+      'unknownRequest',
       'rootAuthFailed',
       'passwordLineBreak',
       'passwordIgnored',

@@ -20,6 +20,7 @@ import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import {
   describeRouteRemedy,
   describeTolerance,
+  describeUnlisted,
 } from '../../../connection/diagnosis/health-summary.js'
 import { readMemberHashes } from '../../../connection/diagnosis/member-hashes.js'
 import { isVoter, memberLabel } from '../../../connection/diagnosis/member-status.js'
@@ -86,7 +87,7 @@ export function healthFindings(health: ClusterHealth, facts: Observation['facts'
 function describeQuorum(health: ClusterHealth): Finding[] {
   const { members, toleratedFailureCount, uncompared } = health
   if (members.every(({ member }) => hasNoId(member)))
-    return [unmeasuredFinding('quorum', 'this server does not list its members')]
+    return [unmeasuredFinding('quorum', describeUnlisted(health))]
   if (toleratedFailureCount === undefined) {
     const remedy = describeRouteRemedy(health)
     return members

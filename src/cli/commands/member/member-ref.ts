@@ -9,6 +9,7 @@ import {
   parseHex,
   UsageError,
 } from '../../framework/command.js'
+import { refuseProxyList } from './grpc-proxy.js'
 
 /** A command-line argument that identifies a member by ID or by name. */
 export interface MemberRef {
@@ -45,13 +46,15 @@ export async function resolveMemberId(
   const listPromise = cluster.memberList({ linearizable: false }, ctx.startCommandTimeout()())
   // A valid ID works without the member list, so in that case a failure to list the members is
   // ignored. If the cluster is unreachable, the command's own request will report that.
-  const { members } =
-    memberId === '' ? await listPromise : await listPromise.catch(() => ({ members: [] }))
+  const list = memberId === '' ? await listPromise : await listPromise.catch(() => undefined)
+  if (list === undefined) return memberId
+  const { members } = list
   if (members.some(({ ID }) => ID === memberId)) return memberId
   const [match, ...otherMatches] = members.filter((member) => member.name === name)
   if (otherMatches.length > 0)
     throw new UsageError(`several members are named ${name}; specify an ID`, 'failure')
   if (match !== undefined) return match.ID
   if (memberId !== '') return memberId
+  refuseProxyList(list)
   throw invalidIdError(describeHexParseError(name, 'unsigned') ?? '')
 }

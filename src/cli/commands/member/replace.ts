@@ -17,6 +17,7 @@ import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { dirArgs } from '../snapshot/restore-steps.js'
+import { refuseProxyList } from './grpc-proxy.js'
 import type { OldDirectory } from './old-directory.js'
 import {
   type NewMember,
@@ -146,7 +147,9 @@ export async function repeatNextSteps(
   { name, memberId, peerUrlList, directory }: ReplaceOptions & { name: string },
 ): Promise<boolean> {
   const { cluster } = await ctx.connect()
-  const { members } = await cluster.memberList({ linearizable: false }, ctx.startCommandTimeout()())
+  const list = await cluster.memberList({ linearizable: false }, ctx.startCommandTimeout()())
+  refuseProxyList(list)
+  const { members } = list
   const learner = members.find((member) => member.isLearner && member.name === '')
   const isMember = members.some((member) => member.name === name || member.ID === memberId)
   if (learner === undefined || isMember) return false

@@ -1,6 +1,10 @@
 // This module says what a report of `top` has examined and what it could not measure, so that
 // "No findings" claims no more than is known.
 
+import {
+  describeUnlisted,
+  isBehindGrpcProxy,
+} from '../../../connection/diagnosis/health-summary.js'
 import { loadPeriodMsMin } from '../../../connection/metrics/assess-load.js'
 import { observationCount } from '../../../connection/metrics/histogram.js'
 import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
@@ -85,6 +89,7 @@ export function activityCoverage(activity: Activity): Coverage {
 
 function explainUnknownHealth({ health }: Activity): string | undefined {
   if (health === undefined) return 'not assessed yet'
+  if (isBehindGrpcProxy(health)) return describeUnlisted(health)
   if (health.uncompared.includes('reads')) return 'a member has rejected the test read'
   if (health.verdict !== 'unknown') return undefined
   const problem = health.members.find(({ state }) => state === 'unknown')?.problem
