@@ -42,10 +42,11 @@ jobs:
         with: { go-version: stable, cache: false }
       - name: Give the checkout and the home folder to the container's user
         run: chown -R root:root . "$HOME"
+      # The image's policy-rc.d keeps these packages from starting their services.
       - name: Install the programs that the steps use
         run: |
           apt-get update -qq
-          apt-get install -y -qq busybox-static chromium hyperfine iproute2 procps tmux
+          apt-get install -y -qq busybox-static chromium haproxy hyperfine iproute2 nginx procps tmux
         env: { DEBIAN_FRONTEND: noninteractive }
       - if: matrix.step == 'suite'
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
