@@ -4,6 +4,7 @@
 // therefore checked on the connection that is returned, and that connection never reconnects.
 
 import type { Clock, Timer } from '../platform/clock.js'
+import { allowManyListeners } from '../platform/listener-limit.js'
 import { OperatingError } from '../platform/operating-error.js'
 import type { Member, ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../protocol/etcd/rpc-errors.js'
@@ -160,6 +161,7 @@ async function attempt(
     header?.member_id === member.ID && header.cluster_id === (clusterId ?? header.cluster_id)
   let connection: Connection | undefined
   const { signal, timer } = abortOnClosedPort(clock, () => (waitsForPort ? undefined : connection))
+  allowManyListeners(signal)
   let result: Attempt
   try {
     const opened = await open({ endpoints: [endpoint], isPinned: true })

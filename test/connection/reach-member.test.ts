@@ -190,6 +190,12 @@ describe('through a tunnel to one member', () => {
     expect(doctor.stdout + doctor.stderr).not.toMatch(/member replace|restart/)
   })
 
+  test('a timeout is not blamed on a lost quorum', async () => {
+    const { stderr } = await tsctl(endpointOf(0), 'get k --limit=1 --command-timeout=1ns')
+    expect(stderr).toContain('context deadline exceeded')
+    expect(stderr).not.toContain('quorum')
+  })
+
   test('defrag --cluster names the route for the others, without waiting for them', async () => {
     const { code, stdout, stderr } = await tsctl(endpointOf(0), 'defrag --cluster')
     expect([code, stdout.match(/\[.*\]/g)]).toEqual([1, [`[${endpointOf(0)}]`]])

@@ -94,8 +94,8 @@ function describeQuorum(health: ClusterHealth): Finding[] {
       .filter(({ state }) => state === 'unknown')
       .map((it): Finding => {
         const seen = `member ${memberLabel(it)} was not checked: ${it.problem}`
-        // Some of the silent members may be down, so --strict must not pass.
-        return it.hasNoRoute && !it.isResponding && remedy !== undefined
+        // Such a member may have any fault, so --strict must not pass.
+        return it.hasNoRoute && remedy !== undefined
           ? { step: 'quorum', endpoint: '', result: 'warning', problem: 'noRoute', seen, remedy }
           : unmeasuredFinding('quorum', seen)
       })
