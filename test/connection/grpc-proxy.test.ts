@@ -1,17 +1,20 @@
 // Tests tsctl behind etcd's grpc-proxy. Read commands must print the same as against the cluster
 // itself, and features that the proxy lacks must not be reported as failures.
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { bugsOfVersion } from '../../src/connection/watch/server-bugs.js'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import type { Connection } from '../../src/connection/connect.js'
+import { openEnd, prefixRange } from '../../src/connection/key-range.js'
+import { openChangeFeed } from '../../src/data/backup/agent/change-feed.js'
+import { systemClock } from '../../src/platform/clock.js'
 import { run } from '../cli/framework/run.js'
-import { installedVersion } from '../support/etcd-version.js'
+import { startEmbedded } from '../support/embedded.js'
 import {
   describeWithEtcd,
   type RealEtcd,
   startGrpcProxy,
   startRealEtcd,
 } from '../support/real-etcd.js'
-import { skipWhen } from '../support/skipping.js'
 import { ignoreStalls } from '../support/stalls.js'
+import { connected } from './connecting.js'
 
 ignoreStalls()
 
@@ -45,19 +48,10 @@ describeWithEtcd('behind etcd grpc-proxy', () => {
   test('read commands print the same as against etcd directly', async () => {
     for (const line of [
       ...['get /a --prefix', 'get /a/x --rev 2 -w json', 'ls', 'ls /a/', 'find --value 2', 'du'],
-      ...['export /a', 'diff /a --from 2', 'wait last'],
+      ...['export /a', 'diff /a --from 2', 'wait last', 'history /a/'],
     ])
       await expectSameAsDirect(line)
   })
-
-  // On these releases, `pastEvents` finds the end of a history with progress requests.
-  const knownFault = skipWhen(
-    !bugsOfVersion(installedVersion).withholdsProgress,
-    'KNOWN FAULT: since etcd 3.4.31 and 3.5.13, `history` times out behind grpc-proxy',
-  )
-  test('history prints the same as against etcd directly', knownFault, () =>
-    expectSameAsDirect('history /a/'),
-  )
 
   test('doctor and status report healthy although the proxy does not list members', async () => {
     const { code, stdout } = await tsctl('doctor')
@@ -68,5 +62,67 @@ describeWithEtcd('behind etcd grpc-proxy', () => {
     const status = await tsctl('status')
     expect(status).toMatchObject({ code: 0, stderr: '' })
     expect(status.stdout).toMatch(/ - +healthy .*\n1 of 1 endpoints healthy .*\n$/)
+  })
+
+  // Each reader is more than one response behind, while another watch has the same range.
+  describe('a backlog', () => {
+    const range = prefixRange(Buffer.from('/backlog/'))
+    const count = 1100
+    let connection: Connection
+    let from: number
+    const expected = () => Array.from({ length: count }, (_, index) => from + index)
+    beforeAll(async () => {
+      connection = await connected(proxy.endpoint)
+      const key = Buffer.from('/backlog/k')
+      const puts = Array.from({ length: count }, () => connection.kv.put({ key }))
+      from = Math.min(...(await Promise.all(puts)).map(({ header }) => Number(header?.revision)))
+      for (const liveRange of [range, { key: openEnd, range_end: openEnd }])
+        await connection.watch(liveRange)[Symbol.asyncIterator]().next()
+      return () => connection.close()
+    })
+
+    test('is delivered completely by a watch', async () => {
+      const revisions: number[] = []
+      for await (const { events } of connection.watch({ ...range, start_revision: `${from}` })) {
+        revisions.push(...events.map(({ kv }) => Number(kv?.mod_revision)))
+        if (revisions.length >= count) break
+      }
+      expect(revisions).toEqual(expected())
+    })
+
+    test('is delivered completely as past events', async () => {
+      const revisions: number[] = []
+      const span = { range, from, to: from + count - 1, onGrpcProxy: vi.fn() }
+      for await (const changes of connection.pastEvents(span))
+        revisions.push(...changes.map(({ revision }) => revision))
+      expect(span.onGrpcProxy).toHaveBeenCalled()
+      expect(revisions).toEqual(expected())
+    })
+
+    test('is delivered completely to the backup agent', async () => {
+      const { signal } = new AbortController()
+      const deps = { connection, clock: systemClock, signal, isFragmented: false }
+      const feed = await openChangeFeed(deps, from)
+      const revisions: number[] = []
+      for await (const { changes } of feed.batches()) {
+        revisions.push(...changes.map(({ revision }) => revision))
+        if (revisions.length >= count) break
+      }
+      feed.close()
+      expect(revisions).toEqual(expected())
+    })
+  })
+
+  // Unlike old releases of etcd, the bundled server is expected to respond to progress requests.
+  test('past events end although the proxy ignores progress requests', async () => {
+    await using server = await startEmbedded({ storage: 'memory' })
+    await using ownProxy = await startGrpcProxy(`127.0.0.1:${server.port}`)
+    await using connection = await connected(ownProxy.endpoint)
+    for (const key of ['a', 'b']) await connection.kv.put({ key: Buffer.from(key) })
+    const span = { range: prefixRange(Buffer.from('a')), from: 1, to: 3 }
+    const revisions: number[] = []
+    for await (const changes of connection.pastEvents(span))
+      revisions.push(...changes.map(({ revision }) => revision))
+    expect(revisions).toEqual([2])
   })
 })

@@ -2,14 +2,16 @@
 // agent that must account for every revision. Unlike `Connection.watch`, it does not reconnect: the
 // next connection may reach a cluster with a different history, which only the caller can detect.
 import { OperatingError } from '../../platform/operating-error.js'
-import { WatchRequest, type WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import type { CallOptions, Calls } from '../calls.js'
+import type { CallOptions, CallStream, Calls } from '../calls.js'
 import { CompactedError, cancellationStatus } from '../errors.js'
 import { openEnd } from '../key-range.js'
 import { throwIfCompacted } from './compaction-check.js'
+import { MergeGuard } from './merge-guard.js'
 import { fetchServerBugs, type ServerBugs } from './server-bugs.js'
+import { WatchRequests } from './watch-requests.js'
 
 export interface ChangeStreamOptions {
   signal?: AbortSignal | undefined
@@ -25,9 +27,14 @@ export interface ChangeStreamOptions {
 
 /** One gRPC stream that carries any number of watches, each of which covers all keys. */
 export interface ChangeStream {
-  /** Starts a watch at revision `from`. The caller chooses the IDs, starting at 1. */
+  /** Starts a watch at revision `from`. Its responses have `id` as their `watch_id`. */
   watch(id: number, from: number): void
   cancel(id: number): void
+  /**
+   * Whether a backlog may be divided among several watches, which etcd's gRPC proxy would merge. It
+   * is false until a response has shown a backlog.
+   */
+  readonly allowsSeveralWatches: boolean
   /**
    * Yields the responses of all watches. Throws if the stream breaks or a watch is rejected, with a
    * CompactedError if its start revision has been compacted.
@@ -52,29 +59,22 @@ export async function openChangeStream(
     controller.abort()
     throw calls.convertError(error, { signal })
   })
-  const send = (request: Parameters<typeof WatchRequest.fromPartial>[0]): void => {
-    // The write is not awaited: it only waits for buffer space, and a failure surfaces in the
-    // responses.
-    stream.write(WatchRequest.encode(WatchRequest.fromPartial(request)).finish()).catch(() => {})
-  }
-  const guard = new CatchUpGuard(calls, controller.signal)
+  const watches = new ChangeWatches(calls, stream, { isFragmented, signal: controller.signal })
   return {
-    watch(id, from) {
-      guard.add(String(id), from)
-      const allKeys = { key: openEnd, range_end: openEnd }
-      const position = { watch_id: String(id), start_revision: String(from) }
-      send({ create_request: { ...allKeys, ...position, fragment: isFragmented } })
-    },
-    cancel(id) {
-      guard.remove(String(id))
-      send({ cancel_request: { watch_id: String(id) } })
+    watch: (id, from) => watches.add(id, from),
+    cancel: (id) => watches.remove(id),
+    get allowsSeveralWatches() {
+      return watches.isGrpcProxy === false
     },
     async *answers() {
       try {
         for await (const message of stream) {
           const response = parseWatchResponse(message)
           throwIfCanceled(response.rest)
-          if (guard.isCatchingUp(response)) await guard.check(response)
+          const watch = watches.find(response.rest)
+          if (watch === undefined) continue
+          await watches.accept(watch, response)
+          response.rest.watch_id = String(watch.id)
           yield response
         }
         throw new RpcError(Status.unavailable, 'the stream has ended')
@@ -97,50 +97,93 @@ export async function openChangeStream(
 
 const checkTimeoutMs = 10_000
 
-/**
- * Protects the watches that catch up from the bug `hidesCompaction`: their events are accepted only
- * if the revision before them can still be read.
- */
-class CatchUpGuard {
+interface ChangeWatch {
+  /** The ID that the caller has chosen. */
+  readonly id: number
+  /** The ID on the stream, or undefined until the server has created the watch. */
+  serverId?: string | undefined
+  nextRevision: number
+  /** Whether the server had already passed `nextRevision` at the last response. */
+  isBehind: boolean
+}
+
+/** The watches of one stream. Those that catch up are protected from the server's bugs. */
+class ChangeWatches {
   readonly #calls: Calls
   readonly #options: CallOptions
-  /** The next revision of each watch, and whether the server had already passed it. */
-  readonly #positions = new Map<string, { nextRevision: number; isBehind: boolean }>()
+  readonly #requests: WatchRequests<ChangeWatch>
+  readonly #watches = new Map<number, ChangeWatch>()
+  readonly #runningWatches = new Map<string, ChangeWatch>()
+  readonly #mergeGuard = new MergeGuard()
   #bugs: ServerBugs | undefined
-  #checkedRevision = 0
 
-  constructor(calls: Calls, signal: AbortSignal) {
+  constructor(
+    calls: Calls,
+    stream: CallStream,
+    { isFragmented, signal }: { isFragmented: boolean; signal: AbortSignal },
+  ) {
     this.#calls = calls
     this.#options = { signal, deadlineMs: checkTimeoutMs }
+    const request = { key: openEnd, range_end: openEnd, fragment: isFragmented }
+    this.#requests = new WatchRequests(({ nextRevision }) => {
+      return { ...request, start_revision: String(nextRevision) }
+    })
+    this.#requests.setStream(stream)
   }
 
-  add(id: string, from: number): void {
-    this.#positions.set(id, { nextRevision: from, isBehind: false })
+  /** Undefined until a watch has had to catch up. */
+  get isGrpcProxy(): boolean | undefined {
+    return this.#bugs && this.#bugs.isGrpcProxy === true
   }
 
-  remove(id: string): void {
-    this.#positions.delete(id)
+  add(id: number, from: number): void {
+    const watch = { id, nextRevision: from, isBehind: false }
+    this.#watches.set(id, watch)
+    this.#requests.create(watch)
   }
 
-  /** Records a response, and returns whether it must be passed to `check`. */
-  isCatchingUp({ rest, changes }: ParsedWatchResponse): boolean {
-    const position = this.#positions.get(rest.watch_id)
-    if (position === undefined || this.#bugs?.hidesCompaction === false) return false
+  remove(id: number): void {
+    const serverId = this.#watches.get(id)?.serverId
+    this.#watches.delete(id)
+    if (serverId !== undefined && this.#runningWatches.delete(serverId))
+      this.#requests.cancel(serverId)
+  }
+
+  /** Returns the watch to which a response belongs, unless it has been removed. */
+  find(response: WatchResponse): ChangeWatch | undefined {
+    const { watch_id: serverId } = response
+    if (response.created) {
+      this.#requests.receiveCreated(response, (watch) => {
+        if (watch !== undefined && this.#watches.get(watch.id) === watch) {
+          watch.serverId = serverId
+          this.#runningWatches.set(serverId, watch)
+        } else this.#requests.cancel(serverId)
+      })
+    }
+    return this.#runningWatches.get(serverId)
+  }
+
+  /**
+   * Advances the position of a watch. Throws a CompactedError if the server may have omitted
+   * changes from the response, which is the case if the revision before them cannot be read.
+   */
+  async accept(watch: ChangeWatch, { rest, changes }: ParsedWatchResponse): Promise<void> {
     const revision = Number(rest.header?.revision)
-    const { nextRevision, isBehind } = position
-    this.#checkedRevision = nextRevision - 1
+    const { nextRevision: from, isBehind: wasBehind } = watch
     const last = changes.at(-1)?.revision
-    if (last !== undefined) position.nextRevision = rest.fragment ? last : last + 1
-    position.isBehind = position.nextRevision <= revision
-    return last === undefined ? position.isBehind : isBehind || nextRevision < revision
-  }
-
-  /** Throws a CompactedError if the server may have omitted changes from the response. */
-  async check({ rest }: ParsedWatchResponse): Promise<void> {
+    if (last !== undefined) watch.nextRevision = rest.fragment ? last : last + 1
+    watch.isBehind = watch.nextRevision <= revision
+    const isCatchingUp = last === undefined ? watch.isBehind : wasBehind || from < revision
+    if (!isCatchingUp) return
     this.#bugs ??= await fetchServerBugs(this.#calls, rest.header?.member_id, this.#options)
-    if (!this.#bugs.hidesCompaction) return
-    const position = { key: openEnd, revision: BigInt(this.#checkedRevision) }
-    await throwIfCompacted(this.#calls, position, this.#options)
+    if (this.#bugs.hidesCompaction) {
+      const position = { key: openEnd, revision: BigInt(from - 1) }
+      await throwIfCompacted(this.#calls, position, this.#options)
+    }
+    if (last === undefined || !this.#bugs.isGrpcProxy) return
+    if (!this.#mergeGuard.needsRestart({ from, last, revision })) return
+    this.remove(watch.id)
+    this.add(watch.id, watch.nextRevision)
   }
 }
 

@@ -5,9 +5,10 @@
 //
 // An event at or after revision 50 settles it. Otherwise, whenever the stream is idle, a progress
 // notification is requested, which gives the revision up to which all events have been sent. With
-// the bugs in `server-bugs.ts`, however, such a notification can overtake events or never arrive.
+// the bugs in `server-bugs.ts`, however, such a notification can overtake events or never arrive,
+// and etcd's gRPC proxy sends none.
 //
-// For those versions, probe watches are used instead. A probe watches all keys from the last
+// For those servers, probe watches are used instead. A probe watches all keys from the last
 // revision, so it is certain to receive an event; when it has, the next probe starts. All watches
 // of a stream share one response queue, which the server fills in rounds that give every lagging
 // watch a turn. The order within a round is random, so only the third consecutive probe event
@@ -25,12 +26,7 @@
 // etcd can fragment it, but that takes quadratic time: 15 s for one deletion of 100,000 keys.
 // Fragments are therefore requested only after a response has exceeded the size limit.
 
-import {
-  type DeepPartial,
-  type WatchCreateRequest,
-  WatchRequest,
-  type WatchResponse,
-} from '../../protocol/etcd/gen/rpc.js'
+import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etcd/watch-response.js'
@@ -41,7 +37,9 @@ import { CompactedError, ContextError, cancellationError, cancellationStatus } f
 import { type KeyRange, openEnd } from '../key-range.js'
 import { pause, waitAtMost } from '../retry.js'
 import { throwIfCompacted } from './compaction-check.js'
+import { MergeGuard } from './merge-guard.js'
 import { fetchServerBugs, type ServerBugs } from './server-bugs.js'
+import { type CreateRequest, WatchRequests } from './watch-requests.js'
 
 export interface PastSpan {
   range: KeyRange
@@ -61,6 +59,11 @@ export interface PastSpan {
    * the end, and events might be missing.
    */
   needsEnd?: boolean
+  /**
+   * Called before events are yielded that came through etcd's gRPC proxy. The caller must then not
+   * read other spans of the range at the same time, because the proxy would merge their watches.
+   */
+  onGrpcProxy?: () => void
 }
 
 export interface PastOptions {
@@ -77,6 +80,9 @@ const idleMs = 50
 
 /** The delay before a broken stream is reopened. */
 const retryDelayMs = 100
+
+/** The longest wait for the response to a cancel request. */
+const cancelTimeoutMs = 1000
 
 /** The size limit of an unfragmented response. A deletion of a million keys stays below it. */
 const maxResponseBytes = 64 * 1024 * 1024
@@ -117,6 +123,7 @@ async function* readSpan(
 ): AsyncGenerator<readonly Change[], void, undefined> {
   const { clock } = calls
   const tracker = new SpanTracker(span)
+  const mergeGuard = new MergeGuard()
   let lastResponseAt = clock.now()
   const throwIfEnded = (cause?: unknown): void => {
     if (signal.aborted) throw new ContextError('canceled', { cause })
@@ -152,7 +159,7 @@ async function* readSpan(
           if (bugs === undefined) continue
           // The event that would mark the end may have been omitted.
           if (span.isLastKnown === true) await checkCompaction(tracker.completeRevision)
-          else tracker.checkForEnd(stream, { isProgressInOrder: !bugs.withholdsProgress })
+          else tracker.checkForEnd({ usesProgress: !bugs.withholdsProgress && !bugs.isGrpcProxy })
           continue
         }
         const response = parseWatchResponse(received.value)
@@ -160,16 +167,29 @@ async function* readSpan(
           throwIfEnded()
           break
         }
+        if (bugs?.isGrpcProxy && response.rest.compact_revision !== '0') {
+          // Until this watch is canceled, the proxy merges new ones of its range with it, and they
+          // receive nothing. The caller may be about to create one.
+          tracker.cancel(response.rest.watch_id)
+          await waitAtMost(next(), { clock, ms: cancelTimeoutMs })
+          throw cancellationError(response.rest)
+        }
         if (!response.rest.canceled)
           bugs ??= await fetchServerBugs(calls, response.rest.header?.member_id, callOptions)
         const { completeRevision } = tracker
         const hasEvents = tracker.hasEvents(response)
         if (hasEvents) await checkCompaction(completeRevision)
-        const changes = tracker.handleResponse(response, stream)
+        const changes = tracker.handleResponse(response)
         if (tracker.isDone && !hasEvents) await checkCompaction(completeRevision)
+        if (bugs?.isGrpcProxy) span.onGrpcProxy?.()
         if (changes.length > 0) yield changes
         // The time spent in the consumer does not count against the server.
         lastResponseAt = clock.now()
+        if (hasEvents && bugs?.isGrpcProxy) {
+          const revision = Number(response.rest.header?.revision)
+          const batch = { from: completeRevision + 1, last: tracker.completeRevision, revision }
+          if (mergeGuard.needsRestart(batch)) break
+        }
         // Request the next response only after the consumer has finished with the current one,
         // because the next may be just as large.
         pending = next()
@@ -192,6 +212,8 @@ async function* readSpan(
   }
 }
 
+const createRequests = () => new WatchRequests<CreateRequest>((request) => request)
+
 /** Tracks which events have been delivered and detects when the span is complete. */
 class SpanTracker {
   #isDone = false
@@ -204,6 +226,7 @@ class SpanTracker {
   #isRevisionComplete = false
   /** The number of already delivered events that a new stream will send again. */
   #duplicateCount = 0
+  #requests = createRequests()
   /** The ID of the main watch on the current stream. */
   #watchId: string | undefined
   /**
@@ -253,21 +276,36 @@ class SpanTracker {
     this.#duplicateCount = this.#deliveredCount
     // kine responds to progress requests only for watches that have `progress_notify`.
     const request = { ...this.#span.range, fragment, progress_notify: true }
-    startWatch(stream, request, this.#nextRevision)
+    this.#requests = createRequests()
+    this.#requests.setStream(stream)
+    this.#requests.create({ ...request, start_revision: String(this.#nextRevision) })
+  }
+
+  cancel(id: string): void {
+    this.#requests.cancel(id)
   }
 
   /** Sends a progress request or starts a probe. Call it when the stream is idle. */
-  checkForEnd(stream: ClientStream, { isProgressInOrder }: { isProgressInOrder: boolean }): void {
-    this.#usesProgress = isProgressInOrder
-    if (isProgressInOrder) send(stream, { progress_request: {} })
+  checkForEnd({ usesProgress }: { usesProgress: boolean }): void {
+    this.#usesProgress = usesProgress
+    if (usesProgress) this.#requests.requestProgress()
     else if (!this.#isProbePending) {
       this.#isProbePending = true
-      startWatch(stream, { key: openEnd, range_end: openEnd }, this.#span.to)
+      this.#requests.create({
+        key: openEnd,
+        range_end: openEnd,
+        start_revision: `${this.#span.to}`,
+      })
     }
   }
 
-  handleResponse({ rest, changes }: ParsedWatchResponse, stream: ClientStream): Change[] {
-    if (rest.created) this.#watchId ??= rest.watch_id
+  handleResponse({ rest, changes }: ParsedWatchResponse): Change[] {
+    if (rest.created) {
+      // The main watch is the first one of its stream.
+      this.#requests.receiveCreated(rest, () => {
+        this.#watchId ??= rest.watch_id
+      })
+    }
     if (rest.watch_id === this.#watchId) {
       if (rest.canceled) throw cancellationError(rest)
       if (changes.length > 0) return this.#acceptEvents(changes, rest.fragment)
@@ -275,7 +313,7 @@ class SpanTracker {
     if (this.#usesProgress === true) {
       this.#isDone = !rest.created && Number(rest.header?.revision) >= this.#span.to
     } else if (rest.watch_id !== this.#watchId) {
-      this.#handleProbeResponse(rest, changes.length > 0, stream)
+      this.#handleProbeResponse(rest, changes.length > 0)
     }
     return []
   }
@@ -305,7 +343,7 @@ class SpanTracker {
     return newChanges
   }
 
-  #handleProbeResponse(rest: WatchResponse, hasEvent: boolean, stream: ClientStream): void {
+  #handleProbeResponse(rest: WatchResponse, hasEvent: boolean): void {
     if (rest.created && rest.canceled) {
       this.#isProbePending = false
       this.#rejectedProbeCount++
@@ -317,18 +355,9 @@ class SpanTracker {
     if (!hasEvent || rest.watch_id === this.#lastProbeId) return
     this.#isProbePending = false
     this.#lastProbeId = rest.watch_id
-    send(stream, { cancel_request: { watch_id: rest.watch_id } })
+    this.cancel(rest.watch_id)
     this.#probeEventCount++
     this.#isDone = this.#probeEventCount >= requiredProbeEvents
-    if (!this.#isDone) this.checkForEnd(stream, { isProgressInOrder: false })
+    if (!this.#isDone) this.checkForEnd({ usesProgress: false })
   }
-}
-
-const startWatch = (stream: ClientStream, request: DeepPartial<WatchCreateRequest>, from: number) =>
-  send(stream, { create_request: { ...request, start_revision: String(from) } })
-
-function send(stream: ClientStream, request: DeepPartial<WatchRequest>): void {
-  // The write is not awaited: it only waits for buffer space, and a failure surfaces in the
-  // responses.
-  stream.write(WatchRequest.encode(WatchRequest.fromPartial(request)).finish()).catch(() => {})
 }

@@ -6,7 +6,7 @@
 // a snapshot (etcd#15271), and a watch of a future revision may receive older events (etcd#20221).
 // `WatchSession` drops all events before its position.
 //
-// The version costs a call, so it is looked up only when a watch catches up or requests progress.
+// The lookup costs a round trip, so it happens only when a watch catches up or requests progress.
 
 import { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -28,6 +28,11 @@ export interface ServerBugs {
    * for the stream is full (etcd#17529, which was fixed earlier, in 3.4.31 and 3.5.13).
    */
   readonly hidesCompaction: boolean
+  /**
+   * The endpoint is etcd's gRPC proxy, which ignores progress requests, and can lose the backlog of
+   * a watch by merging it with another one (see `merge-guard.ts`).
+   */
+  readonly isGrpcProxy?: boolean
 }
 
 /** Returns the bugs of a version. A text that is no version is assumed to have all of them. */
@@ -60,6 +65,32 @@ export async function fetchServerBugs(
   memberId: string | undefined,
   options: CallOptions,
 ): Promise<ServerBugs> {
+  const [bugs, isGrpcProxy] = await Promise.all([
+    fetchMemberBugs(calls, memberId, options),
+    detectGrpcProxy(calls, options),
+  ])
+  return isGrpcProxy ? { ...bugs, isGrpcProxy } : bugs
+}
+
+/** The proxy forwards a status, but lists itself as the only member, and without a header. */
+async function detectGrpcProxy(
+  calls: Pick<Calls, 'unary'>,
+  options: CallOptions,
+): Promise<boolean> {
+  try {
+    const path = '/etcdserverpb.Cluster/MemberList'
+    return (await calls.unary(path, Buffer.alloc(0), 'read', options))[0] === membersTag
+  } catch (error) {
+    if (isTransientFailure(error) || isCanceledByCaller(error)) throw error
+    return false
+  }
+}
+
+async function fetchMemberBugs(
+  calls: Pick<Calls, 'unary'>,
+  memberId: string | undefined,
+  options: CallOptions,
+): Promise<ServerBugs> {
   let found = noBugs
   try {
     for (let count = 0; count < maxStatusCalls; count++) {
@@ -84,6 +115,7 @@ export async function fetchServerBugs(
 
 const headerTag = 0x0a
 const versionTag = 0x12
+const membersTag = 0x12
 
 /** Decodes two fields of a StatusResponse, whose codec would slow down the start of `watch`. */
 function decodeStatus(message: Buffer): { header: ResponseHeader | undefined; version: string } {

@@ -5,9 +5,8 @@
 
 import type { Timer } from '../../platform/clock.js'
 import { OperatingError } from '../../platform/operating-error.js'
-import { type DeepPartial, WatchRequest, type WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { decodeLazyWatchResponse } from '../../protocol/etcd/watch-response.js'
-import { Fifo } from '../../protocol/grpc/fifo.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { CallStream, Calls } from '../calls.js'
 import type { WatchCreate } from '../connection.js'
@@ -15,14 +14,12 @@ import { cancellationStatus } from '../errors.js'
 import { type CreationMark, ProgressTracker } from './progress-tracker.js'
 import type { ServerBugs } from './server-bugs.js'
 import { type BacklogTotal, Subscription, type SubscriptionObserver } from './subscription.js'
+import { type CreateRequest, WatchRequests } from './watch-requests.js'
 
 /**
  * The `watch_id` of responses that belong to no watch: a rejected create, or requested progress.
  */
 const noWatchId = '-1'
-
-/** The first ID that the client chooses. A server that ignores it will not assign it by chance. */
-const firstChosenId = 1000
 
 /**
  * The interval between progress requests is a thirtieth of the time since a watch was last added,
@@ -62,11 +59,8 @@ interface Creation extends SubscribeOptions {
   readonly subscription: Subscription
   /** Whether it replaces the subscription's running watch; see `#replaceFutureWatches`. */
   readonly isReplacement?: boolean
-}
-
-interface SentCreation extends Creation {
-  readonly chosenId: string
-  readonly requestCount: number
+  /** The number of progress requests before the create request, once that has been sent. */
+  requestCount?: number
 }
 
 interface RunningWatch extends CreationMark {
@@ -81,18 +75,10 @@ export class SharedStream {
   readonly #controller: AbortController
   readonly #progress = new ProgressTracker()
   readonly #watches = new Map<string, RunningWatch>()
-  readonly #unsentCreations = new Fifo<Creation>()
-  /** The server responds to create requests in order. */
-  readonly #sentCreations = new Fifo<SentCreation>()
+  readonly #requests = new WatchRequests<Creation>((creation) => this.#startCreation(creation))
   #stream: CallStream | undefined
   #failure: StreamFailure | undefined
   #isRetired = false
-  /**
-   * Who assigns watch IDs. etcd accepts the client's, and responds to create requests in order.
-   * Proxies and other implementations do neither, and get one create request at a time.
-   */
-  #idSource: 'unknown' | 'probing' | 'client' | 'server' = 'unknown'
-  #nextId = firstChosenId
   #memberId: string | undefined
   /** The revision in the last response header that was not part of a catch-up. */
   #revision = 0n
@@ -137,6 +123,11 @@ export class SharedStream {
     return this.#stream?.hasToken === true
   }
 
+  /** The result of `fetchBugs`, which is known after a catch-up or the first progress request. */
+  get knownBugs(): ServerBugs | undefined {
+    return this.#bugs
+  }
+
   /** Returns the bugs of the stream's member. Call it only after a `created` response. */
   async fetchBugs(): Promise<ServerBugs> {
     this.#bugs ??= await this.#deps.fetchBugs(this.#memberId)
@@ -146,8 +137,7 @@ export class SharedStream {
   subscribe(request: WatchCreate, options: SubscribeOptions): Subscription {
     const subscription = new Subscription(request, this.#deps.backlogTotal, this.#observer)
     if (this.acceptsWatches) {
-      this.#unsentCreations.push({ ...options, subscription })
-      this.#sendCreations()
+      this.#requests.create({ ...options, subscription })
       this.#wake?.()
     } else subscription.end(this.#failure ?? retiredFailure())
     return subscription
@@ -159,7 +149,7 @@ export class SharedStream {
     this.#prefetchBugs()
     this.#replaceFutureWatches()
     this.#progress.recordRequest(this.#deps.calls.clock.now())
-    this.#send({ progress_request: {} })
+    this.#requests.requestProgress()
   }
 
   /** Makes new watches use another stream, including those that are waiting to be created. */
@@ -179,7 +169,7 @@ export class SharedStream {
     const { signal } = this.#controller
     try {
       this.#stream = await calls.stream('/etcdserverpb.Watch/Watch', { signal, needsLeader: true })
-      this.#sendCreations()
+      if (this.#failure === undefined) this.#requests.setStream(this.#stream)
       for await (const message of this.#stream) {
         this.#receive(message)
         for (let slow = this.#findSlowReader(); slow; slow = this.#findSlowReader())
@@ -223,12 +213,13 @@ export class SharedStream {
   }
 
   get #watchCount(): number {
-    return this.#watches.size + this.#sentCreations.length + this.#unsentCreations.length
+    return this.#watches.size + this.#requests.pendingCount
   }
 
   #fail(failure: StreamFailure): void {
     if (this.#failure !== undefined) return
     this.#failure = failure
+    this.#requests.setStream(undefined)
     this.#progressTimer?.timer.cancel()
     this.#endCreations(failure)
     for (const { subscription } of this.#watches.values()) subscription.end(failure)
@@ -239,42 +230,20 @@ export class SharedStream {
   /** Ends the subscriptions that wait for a `created` response, including that of a replacement. */
   #endCreations(failure: StreamFailure): void {
     this.#createTimer?.cancel()
-    for (const creations of [this.#unsentCreations, this.#sentCreations]) {
-      for (let next = creations.shift(); next; next = creations.shift())
-        next.subscription.end(failure)
-    }
+    for (const { subscription } of this.#requests.abandonCreations()) subscription.end(failure)
   }
 
   #unsubscribe({ id }: Subscription): void {
     // etcd also keeps a watch that it has canceled after a compaction, and then sends no progress.
-    if (id !== undefined && this.#watches.delete(id)) this.#cancel(id)
+    if (id !== undefined && this.#watches.delete(id)) this.#requests.cancel(id)
   }
 
-  #cancel(id: string): void {
-    this.#send({ cancel_request: { watch_id: id } })
-  }
-
-  #send(request: DeepPartial<WatchRequest>): void {
-    if (this.#failure !== undefined) return
-    // The write is not awaited: it only waits for buffer space, and a failure surfaces in `#run`.
-    const message = WatchRequest.encode(WatchRequest.fromPartial(request)).finish()
-    this.#stream?.write(message).catch(() => {})
-  }
-
-  #sendCreations(): void {
-    if (this.#stream === undefined) return
-    while (this.#sentCreations.length === 0 || this.#idSource === 'client') {
-      const creation = this.#unsentCreations.shift()
-      if (creation === undefined) return
-      const { subscription, isReplacement } = creation
-      if (subscription.hasEnded) continue
-      const choosesId = this.#idSource === 'probing' || this.#idSource === 'client'
-      const chosenId = choosesId ? String(this.#nextId++) : '0'
-      this.#sentCreations.push({ ...creation, chosenId, requestCount: this.#progress.requestCount })
-      const start = isReplacement && { start_revision: '0' }
-      this.#send({ create_request: { ...subscription.request, ...start, watch_id: chosenId } })
-      this.#startCreateTimer(creation.timeoutMs)
-    }
+  #startCreation(creation: Creation): CreateRequest | undefined {
+    const { subscription, isReplacement, timeoutMs } = creation
+    if (subscription.hasEnded) return undefined
+    creation.requestCount = this.#progress.requestCount
+    this.#startCreateTimer(timeoutMs)
+    return { ...subscription.request, ...(isReplacement && { start_revision: '0' }) }
   }
 
   /**
@@ -299,7 +268,10 @@ export class SharedStream {
     const response = decodeLazyWatchResponse(isSmallView ? Buffer.from(message) : message)
     const { watch_id: id, events } = response
     if (response.compact_revision !== '0') this.#compactRevision = BigInt(response.compact_revision)
-    if (response.created) this.#receiveCreated(response)
+    if (response.created)
+      this.#requests.receiveCreated(response, (creation) =>
+        this.#receiveCreated(response, creation),
+      )
     else if (id !== noWatchId) {
       if (events.length > 0 && this.#progress.needsEvents) {
         const revision = BigInt(events[0]?.kv?.mod_revision ?? '0')
@@ -310,21 +282,16 @@ export class SharedStream {
     else for (const { subscription } of this.#watches.values()) subscription.push(response, 0)
   }
 
-  #receiveCreated(response: WatchResponse): void {
-    const creation = this.#sentCreations.shift()
+  #receiveCreated(response: WatchResponse, creation: Creation | undefined): void {
     this.#memberId ??= response.header?.member_id
     this.#revision = BigInt(response.header?.revision ?? '0')
-    if (this.#sentCreations.length === 0) {
+    if (this.#requests.sentCount === 0) {
       this.#createTimer?.cancel()
       this.#createTimer = undefined
     }
     if (response.canceled) this.#receiveRejection(response, creation)
-    else if (creation === undefined) this.#cancel(response.watch_id)
-    else {
-      this.#learnIdSource(response.watch_id, creation.chosenId)
-      this.#addWatch(response, creation)
-    }
-    this.#sendCreations()
+    else if (creation === undefined) this.#requests.cancel(response.watch_id)
+    else this.#addWatch(response, creation)
   }
 
   #receiveRejection(response: WatchResponse, creation: Creation | undefined): void {
@@ -343,25 +310,19 @@ export class SharedStream {
 
   /** Repeats a reader's progress request, which a watch that has just ended may have blocked. */
   #repeatProgressRequest(): void {
-    if (this.#sentCreations.length > 0) return
+    if (this.#requests.sentCount > 0) return
     const watches = [...this.#watches.values()]
     if (watches.some(({ subscription }) => subscription.pendingProgressCount > 0))
       this.requestProgress()
   }
 
-  #learnIdSource(id: string, chosenId: string): void {
-    // etcd counts from 0. kine does not, and never responds to a request with an ID.
-    if (this.#idSource === 'unknown') this.#idSource = id === '0' ? 'probing' : 'server'
-    else if (this.#idSource === 'probing') this.#idSource = id === chosenId ? 'client' : 'server'
-  }
-
-  #addWatch(created: WatchResponse, creation: SentCreation): void {
-    const { subscription, isReplacement, requestCount } = creation
+  #addWatch(created: WatchResponse, creation: Creation): void {
+    const { subscription, isReplacement, requestCount = 0 } = creation
     const { maxProgressIntervalMs = defaultMaxProgressIntervalMs } = creation
     const revision = this.#revision
     const requestedStart = BigInt(subscription.request.start_revision ?? '0')
     if (subscription.hasEnded || (isReplacement && revision >= requestedStart)) {
-      this.#cancel(created.watch_id)
+      this.#requests.cancel(created.watch_id)
       return
     }
     this.#unsubscribe(subscription)
@@ -370,7 +331,7 @@ export class SharedStream {
     const watch = { subscription, requestCount, revision, startRevision, maxProgressIntervalMs }
     this.#watches.set(created.watch_id, watch)
     if (isReplacement) {
-      if (this.#sentCreations.length === 0) this.requestProgress()
+      if (this.#requests.sentCount === 0) this.requestProgress()
       return
     }
     this.#lastAddedAtMs = this.#deps.calls.clock.now()
@@ -386,15 +347,14 @@ export class SharedStream {
    * create the replacement, the watch resumes on another one.
    */
   #replaceFutureWatches(): void {
-    if (this.#idSource !== 'client' || this.#watches.size < 2) return
+    if (!this.#requests.acceptsChosenIds || this.#watches.size < 2) return
     for (const watch of this.#watches.values()) {
       if (watch.startRevision <= this.#revision) continue
       watch.startRevision = 0n
       const replacement = { ...watch, timeoutMs: replacementTimeoutMs, isReplacement: true }
-      if (this.acceptsWatches) this.#unsentCreations.push(replacement)
+      if (this.acceptsWatches) this.#requests.create(replacement)
       else watch.subscription.end(retiredFailure())
     }
-    this.#sendCreations()
   }
 
   #receiveProgress(response: WatchResponse): void {

@@ -22,6 +22,7 @@ import { isKineHeader } from '../known-server.js'
 import { attemptTimeoutMs, pause, waitAtMost } from '../retry.js'
 import { throwIfCompacted } from './compaction-check.js'
 import { correctKineEvents } from './kine-events.js'
+import { MergeGuard, revisionsPerBatch } from './merge-guard.js'
 import type { ServerBugs } from './server-bugs.js'
 import { type SharedStream, StreamFailure } from './shared-stream.js'
 import { markCausedBySlowReader } from './slow-reader.js'
@@ -38,9 +39,6 @@ export { StreamPool } from './stream-pool.js'
  */
 const reconnectBackoff = { minMs: 10, maxMs: 1000 }
 
-/** etcd sends a watch that catches up the events of at most this many revisions at a time. */
-const revisionsPerBatch = 1000
-
 interface WatchDeps {
   readonly pool: StreamPool
   readonly kv: KvClient
@@ -54,6 +52,7 @@ export class WatchSession implements Watch {
   readonly #options: WatchOptions
   readonly #history: WatchHistory
   readonly #position: WatchPosition
+  #mergeGuard = new MergeGuard()
   #stream: SharedStream | undefined
   #subscription: Subscription | undefined
   /** Whether the current subscription has been created and has passed its checks. */
@@ -183,6 +182,7 @@ export class WatchSession implements Watch {
     this.#stream = undefined
     this.#isHistoryChecked = false
     this.#distrustsCompaction = false
+    this.#mergeGuard = new MergeGuard()
   }
 
   #startSubscription(stream: SharedStream, start: bigint): Subscription {
@@ -309,6 +309,7 @@ export class WatchSession implements Watch {
   #acceptEvents(response: WatchResponse): WatchResponse | undefined {
     // The next batch is as much at risk as the first, so it gets a subscription of its own.
     if (this.#distrustsCompaction && isFullBatch(response)) this.#subscription?.close()
+    if (this.#mayLoseBacklog(response)) this.#subscription?.close()
     response.events = this.#position.acceptEvents(response.events)
     if (!this.#options.decodesLate)
       response.events = response.events.map((event) =>
@@ -318,6 +319,15 @@ export class WatchSession implements Watch {
     if (isKineHeader(response.header))
       response.events = correctKineEvents(response.events, this.#createRequest)
     return response.events.length > 0 ? response : undefined
+  }
+
+  #mayLoseBacklog({ events, header }: WatchResponse): boolean {
+    if (!this.#stream?.knownBugs?.isGrpcProxy) return false
+    return this.#mergeGuard.needsRestart({
+      from: Number(this.#position.nextRevision),
+      last: Number(revisionOf(events.at(-1))),
+      revision: Number(header?.revision),
+    })
   }
 
   #recordResponse(response: WatchResponse): void {

@@ -137,7 +137,7 @@ function fakeOldEtcd(batches: readonly (readonly number[])[], clock = systemCloc
     [Symbol.asyncIterator]: () => responses,
   }
   const version = Buffer.from(
-    StatusResponse.encode(StatusResponse.fromPartial({ version: '3.4.23' })).finish(),
+    StatusResponse.encode(StatusResponse.fromPartial({ header: {}, version: '3.4.23' })).finish(),
   )
   const calls: Partial<Calls> = {
     clock,

@@ -68,6 +68,7 @@ async function* readResponses(
   for await (const { rest, changes } of stream.answers()) {
     yield lanes.accept(Number(rest.watch_id), changes, rest.fragment)
     for (const id of lanes.finishedIds.splice(0)) stream.cancel(id)
+    if (!stream.allowsSeveralWatches) continue
     for (const lane of lanes.addLanes(Number(rest.header?.revision))) {
       stream.watch(lane.id, lane.from)
     }

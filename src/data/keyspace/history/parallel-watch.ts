@@ -50,14 +50,18 @@ export async function* readChangesAdaptively(
   span: PastSpan,
   clock: Clock,
 ): ChangeStream {
-  const firstWatch = readChanges(span)
+  let allowsParallel = true
+  const onGrpcProxy = (): void => {
+    allowsParallel = false
+  }
+  const firstWatch = readChanges({ ...span, onGrpcProxy })
   let revisionCount = 0
   let bytes = 0
   let first: number | undefined
   let last = span.from
   let roundMs = 0
   try {
-    while (roundMs <= pauseMs) {
+    while (roundMs <= pauseMs || !allowsParallel) {
       const startMs = clock.now()
       const { value: changes, done } = await firstWatch.next()
       if (done) return

@@ -48,6 +48,8 @@ export class SourceFeed {
   readonly #lanes: Lane[] = []
   /** The start of the last lane, which may still be opening. */
   #lastLaneRevision = 0
+  /** etcd's gRPC proxy would merge the lanes, and lose changes. */
+  #allowsLanes = false
   #bufferedBytes = 0
   /** All changes up to this revision have been buffered. */
   #revision: number
@@ -62,6 +64,7 @@ export class SourceFeed {
 
   async open(): Promise<void> {
     await this.#openLane(this.#revision)
+    this.#allowsLanes = !(await this.#lanes[0]?.watch.fetchServerBugs?.())?.isGrpcProxy
     this.#scope.start(() => this.#advanceWhileIdle())
   }
 
@@ -84,7 +87,8 @@ export class SourceFeed {
       const before = { revision: this.#revision, bytes: this.#bufferedBytes }
       this.#receive(response)
       const isSmall = this.#bufferedBytes - before.bytes <= maxLaneResponseBytes
-      if (isSmall) await this.#divideBacklog(response, this.#revision - before.revision)
+      if (isSmall && this.#allowsLanes)
+        await this.#divideBacklog(response, this.#revision - before.revision)
     })
     this.#lanes.push({ afterRevision, watch, close: () => controller.abort() })
   }

@@ -59,6 +59,16 @@ async function readRevisions(server: ReturnType<typeof slowServer>, revisions: r
 }
 
 describe('with a server that pauses between batches', () => {
+  test("one watch reads all changes behind etcd's gRPC proxy", async () => {
+    const server = slowServer(everyThird)
+    const past: ReadChanges = (span) => {
+      span.onGrpcProxy?.()
+      return server.past(span)
+    }
+    expect(await readRevisions({ ...server, past }, everyThird)).toEqual(everyThird)
+    expect(server.watchStarts).toEqual([1])
+  })
+
   test('all changes arrive in order, however they are distributed', async () => {
     const gaps = fc.array(fc.nat({ max: 3 }), { minLength: 1, maxLength: 5 })
     await fc.assert(
