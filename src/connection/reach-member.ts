@@ -216,10 +216,10 @@ export function abortOnClosedPort(
 }
 
 /**
- * Returns whether a dial found nothing listening. It also checks the causes of the error, because a
- * diagnosis may already have wrapped the DialError.
+ * Returns whether a dial found nothing listening, directly or through a proxy. It also checks the
+ * causes of the error, because a diagnosis may already have wrapped the DialError.
  */
 const isPortClosed = (error: unknown): boolean =>
   error instanceof DialError
-    ? error.fault === 'refused' || error.fault === 'noSocket'
+    ? ['refused', 'noSocket', 'proxyDown', 'proxyTargetFailed'].includes(error.fault)
     : error instanceof Error && isPortClosed(error.cause)

@@ -151,6 +151,12 @@ test.concurrent.for<[string, ((socket: net.Socket) => void) | undefined, string]
   },
 )
 
+test('doctor does not wait for a target that the proxy has refused', async () => {
+  await using proxy = await startSocksProxy({ closesOnFailure: true })
+  const flags = `--endpoints ${plainUrl} --proxy-url ${proxy.url} --command-timeout 24h`
+  expect((await tsctl(`${flags} doctor`)).shown).toContain(`${proxy.name} does not connect to`)
+})
+
 test('an invalid URL is refused without being quoted', async () => {
   const url = 'me:hunter2@bastion:1080'
   for (const { stderr, code } of [
