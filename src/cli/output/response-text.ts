@@ -1,6 +1,6 @@
 // This module formats the parts of etcd responses that several output formats print in the same
 // way: enum names, permission ranges, watch progress notifications and the roles of a user.
-import { type Permission, Permission_Type } from '../../protocol/etcd/gen/auth.js'
+import type { Permission, Permission_Type } from '../../protocol/etcd/gen/auth.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import type { AuthRoleGetResponse, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { AlarmType } from '../../protocol/etcd/gen/rpc_alarm_type.js'
@@ -27,10 +27,13 @@ export const alarmName = enumNamer({
   [AlarmType.CORRUPT]: 'CORRUPT',
 })
 
+/** Every command loads this module, and importing the generated enum would add its codecs. */
+const permissionTypes: typeof Permission_Type = { READ: 0, WRITE: 1, READWRITE: 2 }
+
 export const permissionName = enumNamer({
-  [Permission_Type.READ]: 'READ',
-  [Permission_Type.WRITE]: 'WRITE',
-  [Permission_Type.READWRITE]: 'READWRITE',
+  [permissionTypes.READ]: 'READ',
+  [permissionTypes.WRITE]: 'WRITE',
+  [permissionTypes.READWRITE]: 'READWRITE',
 })
 
 /** Returns whether a range end is "\0", which in etcd means that the range has no upper bound. */
@@ -67,7 +70,7 @@ export function rolePermissions(
 const openEnd = Buffer.of(0)
 
 const fullAccess: Permission = {
-  permType: Permission_Type.READWRITE,
+  permType: permissionTypes.READWRITE,
   key: Buffer.alloc(0),
   range_end: openEnd,
 }

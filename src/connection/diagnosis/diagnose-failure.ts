@@ -19,7 +19,6 @@ import {
   type DialFault,
   type TlsOptions,
 } from '../../protocol/grpc/client/channel.js'
-import { ProxyError } from '../../protocol/grpc/client/dial-error.js'
 import { RpcError } from '../../protocol/grpc/status.js'
 import { normalizePem, parseCertificates } from '../../protocol/grpc/tls/pem.js'
 import { queueRangeOf } from '../concurrency/lease-queue.js'
@@ -33,6 +32,7 @@ import {
   isTokenInvalid,
   NoAddressError,
 } from '../errors.js'
+import { ProxyError } from '../proxy/proxy-error.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
 import { LoginTimeoutError } from './cluster-view.js'
 import { diagnose, type Observation, type Symptom } from './diagnosis.js'

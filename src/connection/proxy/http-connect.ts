@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import type { Socket } from 'node:net'
 import { formatAddress } from '../../protocol/grpc/address.js'
-import { ProxyError } from '../../protocol/grpc/client/dial-error.js'
+import { ProxyError } from './proxy-error.js'
 import type { TunnelRequest } from './proxy-url.js'
 
 export async function requestTunnel(socket: Socket, { proxy, target }: TunnelRequest) {

@@ -4,7 +4,8 @@ import type { Socket } from 'node:net'
 import { SocksClient } from 'socks'
 import { ERRORS } from 'socks/build/common/constants.js'
 import { errorMessage } from '../../platform/error-message.js'
-import { ProxyError, type ProxyFault } from '../../protocol/grpc/client/dial-error.js'
+import type { ProxyFault } from '../../protocol/grpc/client/dial-error.js'
+import { ProxyError } from './proxy-error.js'
 import { socksFieldBytesMax, type TunnelRequest } from './proxy-url.js'
 
 export async function requestTunnel(socket: Socket, { proxy, target }: TunnelRequest) {

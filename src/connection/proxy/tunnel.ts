@@ -8,7 +8,8 @@ import { Duplex } from 'node:stream'
 import { errorMessage } from '../../platform/error-message.js'
 import type { Address } from '../../protocol/grpc/address.js'
 import { type Route, socketOptions } from '../../protocol/grpc/client/dial.js'
-import { ProxyError, toDialError } from '../../protocol/grpc/client/dial-error.js'
+import { toDialError } from '../../protocol/grpc/client/dial-error.js'
+import { ProxyError } from './proxy-error.js'
 import type { ForwardProxy, TunnelRequest } from './proxy-url.js'
 
 /** Returns the route through `proxy`, or the direct one. `lookup` resolves the proxy's own name. */

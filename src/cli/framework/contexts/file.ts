@@ -32,6 +32,7 @@ import { UserArg } from '../flags/user-arg.js'
 import { formatSuggestedCommand } from '../hints/suggested-command.js'
 import { type ContextsContent, createConfigError } from './content.js'
 import type { ContextsLocation } from './location.js'
+import { overridesForEndpoints } from './own-endpoints.js'
 import { parsePlainYaml } from './plain-yaml.js'
 
 /** The parsed contexts file. Each context is validated only when it is requested. */
@@ -248,6 +249,7 @@ class ContextParser {
     const prefixes = read('protect', parseStringList) ?? []
     return {
       values: withSplitUser(values),
+      overridesFor: (selected) => overridesForEndpoints(values, selected),
       unknownFields,
       passwordCommand: read('passwordCommand', parseString),
       backupLocation: read('backup', (value) => {

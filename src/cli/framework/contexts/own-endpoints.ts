@@ -2,30 +2,32 @@
 // whether the endpoints are the context's own, so that its credentials may be sent to them.
 
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
-import type { ClusterContext } from '../flags/global-flags.js'
+import type { ClusterContext, SelectedEndpoints } from '../flags/global-flags.js'
+
+type Values = ClusterContext['values']
 
 /**
- * Returns whether the context lists every endpoint. An endpoint may omit the scheme, but `http://`
- * does not match `https://`, because the login would then be sent in plain text.
+ * Implements `ClusterContext.overridesFor`. An endpoint may omit the scheme, but `http://` does not
+ * match `https://`, because the login would then be sent in plain text.
  */
-export function areOwnEndpoints(endpoints: readonly string[], context: ClusterContext): boolean {
-  const listed = listedEndpoints(context)
+export function overridesForEndpoints(
+  values: Values,
+  { endpoints, discoverySrv }: SelectedEndpoints,
+): Values | undefined {
+  const listed = Array.isArray(values.endpoints) ? values.endpoints.map(split) : []
+  const given = endpoints.map(split)
   const isListed = ({ scheme, address }: SplitEndpoint): boolean =>
     listed.some((it) => it.address === address && (!scheme || !it.scheme || it.scheme === scheme))
-  return endpoints.length > 0 && endpoints.map(split).every(isListed)
+  if (discoverySrv !== '' || given.length === 0 || !given.every(isListed)) return undefined
+  // The first endpoint decides on TLS, which must not be lost because it has no scheme.
+  const needsTls = listed[0]?.scheme === 'https' && given[0]?.scheme === undefined
+  return needsTls ? { insecureTransport: false } : {}
 }
-
-/** Returns whether the scheme of the context's endpoints selects TLS. The first one decides. */
-export const hasTlsScheme = (context: ClusterContext): boolean =>
-  listedEndpoints(context)[0]?.scheme === 'https'
 
 interface SplitEndpoint {
   readonly scheme: string | undefined
   readonly address: string
 }
-
-const listedEndpoints = ({ values: { endpoints } }: ClusterContext): SplitEndpoint[] =>
-  Array.isArray(endpoints) ? endpoints.map(split) : []
 
 function split(endpoint: string): SplitEndpoint {
   const [, scheme, address = ''] =

@@ -349,11 +349,16 @@ export interface ClusterContext {
   readonly isExplicit: boolean
   /**
    * Set if a flag names the endpoints. They may be another cluster's, so only `guard` applies,
-   * unless `suppliesAccess()` finds that they are the context's own.
+   * unless `overridesFor()` finds that they are the context's own.
    */
   readonly isGuardOnly?: true
   /** The parsed values of the global flags, by key. */
   readonly values: Readonly<Partial<Record<GlobalFlagKey, unknown>>>
+  /**
+   * Returns what to add to `values` for the selected endpoints, or undefined unless the context
+   * lists all of them.
+   */
+  overridesFor(selected: SelectedEndpoints): ClusterContext['values'] | undefined
   /** A shell command that prints the user's password. */
   readonly passwordCommand: string | undefined
   /** The directory or S3 URL in which `backup follow` keeps the backup of this cluster. */
@@ -363,6 +368,8 @@ export interface ClusterContext {
   /** The fields that this version does not recognize, with their line numbers. */
   readonly unknownFields: readonly string[]
 }
+
+export type SelectedEndpoints = Pick<GlobalOptions, 'endpoints' | 'discoverySrv'>
 
 /** Where the value of a global flag came from. */
 export type SettingOrigin = 'flag' | 'context' | 'variable' | 'default'

@@ -28,7 +28,6 @@ import { ValueError } from '../arguments/flag-values.js'
 import type { Flag, ParsedArgs } from '../arguments/parse.js'
 import { type Environment, goQuote, UsageError } from '../command.js'
 import { envSelectsCluster } from '../contexts/location.js'
-import { areOwnEndpoints, hasTlsScheme } from '../contexts/own-endpoints.js'
 import {
   type ClusterContext,
   envVariableName,
@@ -97,9 +96,14 @@ export function resolveSettings(
   }
   if (context === undefined || context.isGuardOnly) {
     const settings = { ...mergeLayers([flags, variables]), guardContext: context }
-    if (context === undefined || !suppliesAccess(context, settings.options)) return settings
-    const layers = [flags, variables, accessLayer(context, settings.options)]
-    return { ...mergeWithContext(layers, context), context: undefined }
+    const overrides = context?.overridesFor(settings.options)
+    if (context === undefined || overrides === undefined) return settings
+    const values = { ...context.values, ...overrides }
+    const access: SettingsLayer = {
+      origin: 'context',
+      value: ({ key }) => (accessKeys.includes(key) ? values[key] : undefined),
+    }
+    return { ...mergeWithContext([flags, variables, access], context), context: undefined }
   }
   const contextValues = contextLayer(context)
   if (!context.isExplicit) return mergeWithContext([flags, variables, contextValues], context)
@@ -107,22 +111,6 @@ export function resolveSettings(
     [flags, contextValues, isEnvForOtherCluster ? withoutClusterKeys(variables) : variables],
     context,
   )
-}
-
-/** Returns whether a named context supplies `accessKeys` to a command that has --endpoints. */
-export const suppliesAccess = (
-  context: ClusterContext,
-  { endpoints, discoverySrv }: Pick<GlobalOptions, 'endpoints' | 'discoverySrv'>,
-): boolean => discoverySrv === '' && areOwnEndpoints(endpoints, context)
-
-function accessLayer(context: ClusterContext, { endpoints }: GlobalOptions): SettingsLayer {
-  // An endpoint without a scheme must not lose the TLS that the context's `https://` selects.
-  const needsTls = hasTlsScheme(context) && !endpoints[0]?.includes('://')
-  const values = { ...context.values, ...(needsTls && { insecureTransport: false }) }
-  return {
-    origin: 'context',
-    value: ({ key }) => (accessKeys.includes(key) ? values[key] : undefined),
-  }
 }
 
 /** A suggested command omits the proxy's password, so it is taken from a saved form of the URL. */

@@ -6,7 +6,7 @@ import { diagnosisTable } from '../../../connection/diagnosis/diagnosis.js'
 import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
 import { parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
 import type { Settings } from '../flags/global-flags.js'
-import { describeOrigin, loginKeys, suppliesAccess, tlsKeys } from '../flags/settings.js'
+import { describeOrigin, loginKeys, tlsKeys } from '../flags/settings.js'
 import type { ClusterSettings } from './suggested-command.js'
 
 export function withRouteNotes(
@@ -33,7 +33,7 @@ const accessGroups = [
 function describeUnusedContext(step: DiagnosisStep, settings: Settings): string | undefined {
   const { all, options, context, guardContext } = settings
   if (context !== undefined || guardContext === undefined) return undefined
-  if (suppliesAccess(guardContext, options)) return undefined
+  if (guardContext.overridesFor(options) !== undefined) return undefined
   const unusedKeys = all
     .filter(({ flag, origin }) => origin === 'default' && flag.key in guardContext.values)
     .map(({ flag }) => flag.key)

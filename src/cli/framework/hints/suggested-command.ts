@@ -16,7 +16,7 @@ import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
 import type { CommandContext } from '../command.js'
 import type { GlobalFlag, GlobalFlagKey, Setting } from '../flags/global-flags.js'
-import { hasValue, parseEnvVariable, suppliesAccess, tlsKeys } from '../flags/settings.js'
+import { hasValue, parseEnvVariable, tlsKeys } from '../flags/settings.js'
 import { UserArg } from '../flags/user-arg.js'
 import { type Shell, shellQuote } from './shell-quote.js'
 
@@ -148,8 +148,7 @@ function clusterArgs(
   const keys = usesDiscovery ? [...discoveryKeys, ...identityKeys] : identityKeys
   const usesContext = target === undefined && context !== undefined
   const isSupplied =
-    guardContext !== undefined &&
-    suppliesAccess(guardContext, target ? { ...target, discoverySrv: '' } : options)
+    guardContext?.overridesFor(target ? { ...target, discoverySrv: '' } : options) !== undefined
   const repeatedValue = ({ flag, value, origin }: Setting): unknown => {
     if (origin === 'flag' || origin === 'variable') return value
     const variable = () => parseEnvVariable(flag, env)

@@ -37,29 +37,11 @@ export type DialFault =
   | 'tlsFailed'
   | 'other'
 
-const proxyProblems = {
-  proxyDown: 'cannot be reached',
-  notProxy: 'does not respond as a proxy',
-  proxyLoginFailed: 'refuses the login',
-  proxyTargetFailed: 'does not connect to it',
-}
+export type ProxyFault = 'proxyDown' | 'notProxy' | 'proxyLoginFailed' | 'proxyTargetFailed'
 
-export type ProxyFault = keyof typeof proxyProblems
-
-/** The error of a tunnel that a forward proxy did not open. */
-export class ProxyError extends OperatingError {
-  readonly code = 'proxyFailed'
-  readonly fault: ProxyFault
-  /** The proxy's URL, without a login. */
-  readonly proxy: string
-  readonly detail: string
-
-  constructor(fault: ProxyFault, proxy: string, detail: string) {
-    super(`the proxy ${proxy} ${proxyProblems[fault]} (${detail})`)
-    this.fault = fault
-    this.proxy = proxy
-    this.detail = detail
-  }
+/** The error with which the stream of `Route.tunnel` fails. Its message is the `reason`. */
+export abstract class TunnelError extends OperatingError {
+  abstract readonly fault: ProxyFault
 }
 
 export class DialError extends OperatingError {
@@ -107,7 +89,7 @@ type FaultAndReason = readonly [DialFault, reason: string]
 
 function classifyError(error: unknown, hint: string): FaultAndReason {
   if (!(error instanceof Error)) return ['hungUp', `closed the connection immediately${hint}`]
-  if (error instanceof ProxyError) return [error.fault, error.message]
+  if (error instanceof TunnelError) return [error.fault, error.message]
   const code = 'code' in error ? String(error.code) : ''
   const alert = parseTlsAlert({ code })
   const knownFault = alert === undefined ? faultsByErrorCode[code] : faultsByAlert[alert]
