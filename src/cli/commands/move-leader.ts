@@ -10,7 +10,8 @@ import {
 } from '../../connection/reach-member.js'
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { connectToMember, listEndpoints, withEndpoint } from '../framework/cluster/endpoints.js'
+import { withEndpoint } from '../framework/cluster/endpoints.js'
+import { connectToMember, listMemberEndpoints } from '../framework/cluster/member-endpoints.js'
 import { type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 
@@ -64,7 +65,7 @@ async function reachLeaderBehindBalancer(
   leaderId: string,
 ): Promise<ReachedMember | undefined> {
   if (leaderId === '0') return undefined
-  const listed = await listEndpoints(ctx, { cluster: true }).catch(() => undefined)
+  const listed = await listMemberEndpoints(ctx).catch(() => undefined)
   const endpoints = (await ctx.endpoints()).filter(
     (endpoint) =>
       listed?.filter((it) => it.target && isSameAddress(it.endpoint, endpoint)).length !== 1,

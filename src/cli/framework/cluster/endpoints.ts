@@ -1,25 +1,12 @@
 // This module supports commands that query each endpoint individually.
 
 import type { Connection } from '../../../connection/connect.js'
-import { ConnectionError } from '../../../connection/errors.js'
-import {
-  isSameAddress,
-  type MemberTarget,
-  NoRouteError,
-  type ReachedMember,
-  reachMember,
-} from '../../../connection/reach-member.js'
-import { errorMessage } from '../../../platform/error-message.js'
-import type { MemberListResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { type CommandContext, CommandError } from '../command.js'
+import type { ReachedMember } from '../../../connection/reach-member.js'
+import type { CommandContext } from '../command.js'
 import { ownExitCodeOf } from '../errors.js'
+import type { EndpointTarget } from './member-endpoints.js'
 
-/** An endpoint to query, and with --cluster the member that must respond. */
-export interface EndpointTarget {
-  readonly endpoint: string
-  readonly target?: MemberTarget
-}
+export type { EndpointTarget }
 
 /** Returns the command's endpoints or, with --cluster, every client URL of every member. */
 export async function listEndpoints(
@@ -27,63 +14,7 @@ export async function listEndpoints(
   { cluster }: { cluster: boolean },
 ): Promise<readonly EndpointTarget[]> {
   if (!cluster) return (await ctx.endpoints()).map((endpoint) => ({ endpoint }))
-  const { members, header } = await fetchMemberList(ctx)
-  const given = await ctx.endpoints()
-  return members.flatMap(({ ID, clientURLs }) =>
-    clientURLs.map((endpoint) => {
-      // An etcd proxy and kine list themselves, without an ID.
-      if (ID === '0') return { endpoint }
-      // Each URL is checked by itself, so another URL of the member does not stand in for it.
-      const endpoints = given.filter((it) => !clientURLs.some((url) => isSameAddress(url, it)))
-      const member = { ID, clientURLs: [endpoint] }
-      return { endpoint, target: { member, members, endpoints, clusterId: header?.cluster_id } }
-    }),
-  )
-}
-
-async function fetchMemberList(ctx: CommandContext): Promise<MemberListResponse> {
-  const connection = await ctx.connect().catch((error) => {
-    if (!(error instanceof ConnectionError)) throw error
-    // etcdctl exits with 1 here, although it exits with 2 for other connection failures.
-    throw new CommandError(error.message, { cause: error })
-  })
-  try {
-    const request = { linearizable: true }
-    return await connection.cluster.memberList(request, ctx.startCommandTimeout()())
-  } catch (error) {
-    const reason = errorMessage(error)
-    const message = `failed to fetch endpoints from etcd cluster member list: ${reason}`
-    throw new CommandError(message, { cause: error })
-  }
-}
-
-/** However little is left of --command-timeout, this is enough to find the port closed again. */
-const lastAttemptMsMin = 100
-
-/** Connects to a member. As in etcdctl, one that may be down has --command-timeout to start. */
-export async function connectToMember(
-  ctx: CommandContext,
-  target: MemberTarget,
-): Promise<ReachedMember> {
-  const { commandTimeoutMs, dialTimeoutMs } = ctx.globals
-  const budget = ctx.startCommandTimeout()
-  // --command-timeout may be many minutes, which is too long to wait before trying another route.
-  const timeoutMs = Math.min(commandTimeoutMs, dialTimeoutMs || 2000)
-  const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
-  try {
-    return await reachMember(target, deps)
-  } catch (error) {
-    if (error instanceof NoRouteError) throw error
-    const { findRouteProblem } = await import('./member-survey.js')
-    const problem = await findRouteProblem(ctx, target.member.ID, { timeoutMs })
-    if (problem !== undefined) throw new NoRouteError(problem)
-    if (isFatalError(error) || error instanceof EtcdError) throw error
-    const timeLeftMs = Math.max(budget().deadlineMs, lastAttemptMsMin)
-    return reachMember(
-      { ...target, endpoints: [] },
-      { ...deps, timeoutMs: timeLeftMs, waitsForPort: true },
-    )
-  }
+  return (await import('./member-endpoints.js')).listMemberEndpoints(ctx)
 }
 
 /** Opens a separate connection. The result names another endpoint if that was used instead. */
@@ -93,8 +24,8 @@ export async function connectToEndpoint(
 ): Promise<ReachedMember> {
   if (target === undefined)
     return { endpoint, connection: await ctx.connect({ endpoints: [endpoint] }) }
-  const reached = await connectToMember(ctx, target)
-  return isSameAddress(reached.endpoint, endpoint) ? { ...reached, endpoint } : reached
+  const reached = await (await import('./member-endpoints.js')).connectToMember(ctx, target)
+  return target.member.clientURLs.includes(reached.endpoint) ? { ...reached, endpoint } : reached
 }
 
 /** Calls `action` with the result of `connectToEndpoint`, and closes the connection afterwards. */

@@ -5,7 +5,7 @@
 
 import type { Connection } from '../../../../connection/connect.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
-import { connectToMember } from '../../../framework/cluster/endpoints.js'
+import { connectToMember } from '../../../framework/cluster/member-endpoints.js'
 import { listMembers } from '../../../framework/cluster/member-survey.js'
 import type { CommandContext } from '../../../framework/command.js'
 import type { DatabaseCopy, MemberHealth } from '../protocol.js'
