@@ -6,10 +6,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { table } from '../../src/cli/commands/table.js'
 import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
 import { connected } from '../connection/connecting.js'
+import { listCommandNames } from '../support/command-names.js'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithKine, startKine } from '../support/real-kine.js'
 import { type Case, cases, setUpLines } from './command-cases.js'
@@ -27,12 +27,7 @@ const otherCommands = [
 ]
 
 test('every command has a case', async () => {
-  const names: string[] = []
-  for (const { name, load } of table) {
-    const node = await load()
-    if (node.kind === 'command') names.push(name)
-    else names.push(...Object.keys(node.commands).map((subcommand) => `${name} ${subcommand}`))
-  }
+  const names = await listCommandNames()
   const hasCase = (name: string) => cases.some(({ line }) => `${line} `.startsWith(`${name} `))
   expect(names.filter((name) => !hasCase(name)).sort()).toEqual([...otherCommands].sort())
 })

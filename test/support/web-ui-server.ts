@@ -31,16 +31,22 @@ export async function startWebUiServer(
     token,
     waitForOutput: running.waitForOutput,
     output: running.output,
-    async call(name, params, source) {
-      const headers = { 'x-tsctl-token': token, 'content-type': 'application/json' }
-      const request = { method: 'POST', headers, body: JSON.stringify(params) }
-      const query = source === undefined ? '' : `?of=${encodeURIComponent(source)}`
-      const response = await fetch(`${origin}/ask/${name}${query}`, request)
-      // JSON.parse() returns `any`, which fits the result type of every method.
-      const result = JSON.parse(await response.text())
-      if (!response.ok) throw Object.assign(new Error(result.error), { status: response.status })
-      return result ?? undefined
-    },
+    call: createWebUiCaller(address),
     [Symbol.asyncDispose]: () => running.end(),
+  }
+}
+
+/** Returns a function that calls the API of the web UI at the URL that `tsctl ui` printed. */
+export function createWebUiCaller(address: string): WebUiServer['call'] {
+  const [origin = '', token = ''] = address.split('/#token=')
+  return async (name, params, source) => {
+    const headers = { 'x-tsctl-token': token, 'content-type': 'application/json' }
+    const request = { method: 'POST', headers, body: JSON.stringify(params) }
+    const query = source === undefined ? '' : `?of=${encodeURIComponent(source)}`
+    const response = await fetch(`${origin}/ask/${name}${query}`, request)
+    // JSON.parse() returns `any`, which fits the result type of every method.
+    const result = JSON.parse(await response.text())
+    if (!response.ok) throw Object.assign(new Error(result.error), { status: response.status })
+    return result ?? undefined
   }
 }

@@ -1,8 +1,9 @@
 // This helper runs a long-lived command in this process on a real connection. While the command
 // runs, a test can send it input, wait for its output and interrupt it.
 import { PassThrough, Writable } from 'node:stream'
+import type { Io } from '../../../src/cli/framework/command-run/io.js'
 import { main } from '../../../src/cli/main.js'
-import { systemClock } from '../../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { systemFiles } from '../../../src/platform/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { longTimeoutEnv } from './run.js'
@@ -24,11 +25,18 @@ export interface LiveRun {
   stderr(): string
 }
 
-/** Starts the command. With `isTerminal`, standard error behaves as an interactive terminal. */
+interface LiveRunOptions {
+  /** Makes standard error behave as an interactive terminal. */
+  readonly isTerminal?: boolean
+  readonly clock?: Clock
+  readonly connect?: Io['connect']
+}
+
+/** Starts the command. */
 export function liveRun(
   argv: readonly string[],
   env: Record<string, string> = {},
-  { isTerminal = false, clock = systemClock } = {},
+  { isTerminal = false, clock = systemClock, connect }: LiveRunOptions = {},
 ): LiveRun {
   const output = { stdout: '', stderr: '' }
   const waiters = new Set<() => void>()
@@ -50,6 +58,7 @@ export function liveRun(
     clock,
     random: systemRandom,
     files: systemFiles,
+    ...(connect !== undefined && { connect }),
     onInterrupt(callback) {
       signalListeners.add(callback)
       return () => signalListeners.delete(callback)

@@ -1,0 +1,127 @@
+// This module lists the routes by which a client reaches a cluster.
+import { type Balancer, startHttp2Proxy, startTcpBalancer } from '../../support/balancers.js'
+import { startConnectProxy, startSocksProxy } from '../../support/forward-proxies.js'
+import { needsHaproxy, needsNginx, startHaproxy, startNginx } from '../../support/real-balancers.js'
+import { needsEtcd, startGrpcProxy } from '../../support/real-etcd.js'
+import type { SkipOptions } from '../../support/skipping.js'
+import type { Member } from './members.js'
+
+/**
+ * What a client can address through a route, which decides whether a command may refuse.
+ *
+ * - `every member`: each member, at its advertised URL or on one of several connections.
+ * - `one member`: only m2, which is a follower.
+ * - `any member`: a member that the route chooses anew for each call.
+ * - `grpc-proxy`: the same, and the proxy lists itself in place of the members.
+ */
+export type Reach = 'every member' | 'one member' | 'any member' | 'grpc-proxy'
+
+export interface Route {
+  readonly name: string
+  readonly reach: Reach
+  /** Whether the members advertise the URLs at which they listen, instead of closed ports. */
+  readonly hasOpenMembers?: true
+  /** Whether HTTP requests, such as those for /metrics, fail at the endpoint. */
+  readonly isGrpcOnly?: boolean
+  readonly needs?: SkipOptions
+  open(members: readonly Member[]): Promise<OpenRoute>
+}
+
+export interface OpenRoute extends AsyncDisposable {
+  /** The global flags that select the route, by name. */
+  readonly flags: { readonly endpoints: string; readonly 'proxy-url'?: string }
+}
+
+const through =
+  (start: (targets: string[]) => Promise<Balancer>): Route['open'] =>
+  async (members) => {
+    const balancer = await start(members.map(({ endpoint }) => endpoint))
+    return {
+      flags: { endpoints: `http://${balancer.endpoint}` },
+      [Symbol.asyncDispose]: () => balancer[Symbol.asyncDispose](),
+    }
+  }
+
+const advertisedUrls = (members: readonly Member[]): string =>
+  members.map(({ advertisedUrl }) => advertisedUrl).join()
+
+/** The proxy reaches each member at its advertised URL, which is closed for the client. */
+const throughForwardProxy =
+  (start: typeof startSocksProxy): Route['open'] =>
+  async (members) => {
+    const hosts = members.map((it) => [new URL(it.advertisedUrl).host, it.endpoint])
+    const proxy = await start({ hosts: Object.fromEntries(hosts) })
+    return {
+      flags: { endpoints: advertisedUrls(members), 'proxy-url': proxy.url },
+      [Symbol.asyncDispose]: () => proxy[Symbol.asyncDispose](),
+    }
+  }
+
+/** The results of this route are the reference for all others. */
+export const direct: Route = {
+  name: 'a direct connection',
+  reach: 'every member',
+  hasOpenMembers: true,
+  open: async (members) => ({
+    flags: { endpoints: advertisedUrls(members) },
+    async [Symbol.asyncDispose]() {},
+  }),
+}
+
+/** `npm test` uses each of these routes. */
+export const basicRoutes: readonly Route[] = [
+  direct,
+  {
+    name: 'a tunnel',
+    reach: 'one member',
+    open: through((targets) => startTcpBalancer(targets.slice(1, 2))),
+  },
+  { name: 'a TCP balancer', reach: 'every member', open: through(startTcpBalancer) },
+  {
+    name: 'a TCP balancer beside open members',
+    reach: 'every member',
+    hasOpenMembers: true,
+    open: through(startTcpBalancer),
+  },
+  {
+    name: 'an HTTP/2 proxy',
+    reach: 'any member',
+    isGrpcOnly: true,
+    open: through(startHttp2Proxy),
+  },
+  {
+    name: 'an HTTP/2 proxy beside open members',
+    reach: 'every member',
+    hasOpenMembers: true,
+    isGrpcOnly: true,
+    open: through(startHttp2Proxy),
+  },
+  {
+    name: 'etcd grpc-proxy',
+    reach: 'grpc-proxy',
+    needs: needsEtcd,
+    open: through((targets) => startGrpcProxy(targets.join())),
+  },
+  { name: 'a SOCKS5 proxy', reach: 'every member', open: throughForwardProxy(startSocksProxy) },
+  { name: 'a CONNECT proxy', reach: 'every member', open: throughForwardProxy(startConnectProxy) },
+]
+
+export const allRoutes: readonly Route[] = [
+  ...basicRoutes,
+  {
+    name: 'nginx',
+    reach: 'any member',
+    isGrpcOnly: true,
+    needs: needsNginx,
+    open: through(startNginx),
+  },
+  ...(['tcp', 'h2'] as const).map(
+    (mode): Route => ({
+      name: `HAProxy in mode ${mode}`,
+      reach: mode === 'tcp' ? 'every member' : 'any member',
+      isGrpcOnly: mode === 'h2',
+      needs: needsHaproxy,
+      open: through((targets) => startHaproxy(targets, mode)),
+    }),
+  ),
+]

@@ -1,0 +1,33 @@
+// This module declares a row of the table of scenarios.
+import { isEtcdSince } from '../../support/etcd-version.js'
+import type { Route } from './routes.js'
+import type { Trial } from './trial.js'
+
+export interface Scenario {
+  readonly name: string
+  /** The commands that the scenario covers. It fails unless it runs each through the route. */
+  readonly commands: readonly string[]
+  /** Set if the scenario takes seconds, which keeps it out of the sample of `npm test`. */
+  readonly isSlow?: true
+  /** Runs the commands. Whatever `trial` records must be the same as on the direct route. */
+  run(trial: Trial): Promise<void>
+  /**
+   * The routes on which the direct result is impossible, and what runs on them instead of `run`.
+   * There, the command must name the route, and either fail or report on fewer members. On any
+   * other route, a refusal fails the test.
+   */
+  readonly refusal?: {
+    readonly on: RouteFilter
+    run(trial: Trial): Promise<void>
+  }
+}
+
+type RouteFilter = (route: Route) => boolean
+
+/** On these routes, a client cannot reach all members. */
+export const withoutMembers: RouteFilter = ({ reach }) => reach !== 'every member'
+
+export const grpcProxy: RouteFilter = ({ reach }) => reach === 'grpc-proxy'
+
+/** The proxy of etcd 3.4 does not forward the requests that 3.5 has added. */
+export const oldGrpcProxy: RouteFilter = (route) => grpcProxy(route) && !isEtcdSince('3.5')

@@ -1,0 +1,31 @@
+// The table of scenarios: every command that contacts a cluster, in the ways that a route can
+// affect. A command gives the result of the direct route, or refuses where its scenario says so.
+import type { Scenario } from './scenario.js'
+import { accessScenarios } from './scenarios/access.js'
+import { agentScenarios } from './scenarios/agents.js'
+import { keyScenarios } from './scenarios/keys.js'
+import { leaseScenarios } from './scenarios/leases.js'
+import { maintenanceScenarios } from './scenarios/maintenance.js'
+import { membershipScenarios } from './scenarios/membership.js'
+import { reportScenarios } from './scenarios/reports.js'
+import { uiScenarios } from './scenarios/uis.js'
+
+export const scenarios: readonly Scenario[] = [
+  ...keyScenarios,
+  ...leaseScenarios,
+  ...accessScenarios,
+  ...agentScenarios,
+  ...maintenanceScenarios,
+  ...membershipScenarios,
+  ...reportScenarios,
+  ...uiScenarios,
+]
+
+export const commandsWithoutCluster = [
+  ...['version', 'options', 'help', 'completion'],
+  // These start a server of their own.
+  ...['server', 'run'],
+  ...['snapshot hashkv', 'snapshot restore', 'snapshot status', 'snapshot verify'],
+  ...['backup prune', 'backup status'],
+  ...['import', 'list', 'remove', 'set', 'show', 'use'].map((name) => `context ${name}`),
+]

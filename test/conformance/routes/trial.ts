@@ -1,0 +1,299 @@
+// A trial is one run of a scenario in one setting, on a cluster of its own. It runs commands
+// through the route, and records their results and the state that they leave on the members.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect } from 'vitest'
+import { type Connection, connect } from '../../../src/connection/connect.js'
+import { type Clock, systemClock } from '../../../src/platform/clock.js'
+import { type LiveRun, liveRun } from '../../cli/framework/live-run.js'
+import { run } from '../../cli/framework/run.js'
+import { type BrowseSession, runOnTerminal } from '../../cli/ui/terminal/terminal.js'
+import { connected } from '../../connection/connecting.js'
+import type { Program } from '../../support/cluster.js'
+import { startEmbedded } from '../../support/embedded.js'
+import { isEtcdSince } from '../../support/etcd-version.js'
+import { type Members, readKeys, readState, startMembers } from './members.js'
+import type { OpenRoute, Reach, Route } from './routes.js'
+
+/** Everything about a trial that must not change its result. */
+export interface Setting {
+  readonly server: Program
+  readonly route: Route
+}
+
+export interface CommandOptions {
+  readonly stdin?: string
+  readonly env?: Record<string, string>
+  readonly clock?: Clock
+  /** The expected exit code. The default is 0. */
+  readonly code?: number
+  /** Matches the parts of the output that differ between runs, such as durations. */
+  readonly varying?: RegExp
+  /** Set if standard output has measurements, which the scenario must then check itself. */
+  readonly hasOwnOutput?: true
+  /** Set if the order of the lines depends on the IDs of the members or on their speed. */
+  readonly isUnordered?: true
+  /** Passes only the first endpoint of a route that has several. */
+  readonly hasOneEndpoint?: true
+}
+
+export interface Output {
+  readonly code: number
+  readonly stdout: string
+  readonly stderr: string
+}
+
+export interface RunningCommand extends LiveRun {
+  /** Closes the input and the connections of the command, and waits for its end. */
+  end(): Promise<void>
+}
+
+/** How a message names each route. A client cannot always tell a tunnel from a balancer. */
+const routePatterns: Readonly<Record<Reach, RegExp>> = {
+  'every member': /proxy that forwards only gRPC/,
+  'one member': /tunnel|port forward/,
+  'any member': /proxy that (chooses|forwards only gRPC)|load balancer/,
+  'grpc-proxy': /grpc-proxy|is a proxy/,
+}
+
+/** Matches the IDs of leases, of clusters and of new members, which differ between trials. */
+const randomIdPattern = /\b[0-9a-f]{12,16}\b/g
+
+export class Trial implements AsyncDisposable {
+  /** What must be equal in all settings. */
+  readonly transcript: unknown[] = []
+  /** The command lines that have been run through the route. */
+  readonly lines: string[] = []
+  readonly setting: Setting
+  readonly members: Members
+  /** A temporary folder, for which DIR stands in a command line. */
+  readonly dir: string
+  readonly #route: OpenRoute
+  readonly #cleanUps: (() => PromiseLike<unknown>)[] = []
+  #other: { readonly url: string; readonly connection: Connection } | undefined
+
+  static async open(setting: Setting): Promise<Trial> {
+    const { server, route } = setting
+    const members = await startMembers({ server, isOpen: route.hasOpenMembers === true })
+    try {
+      const openRoute = await route.open(members.all)
+      return new Trial(setting, members, openRoute, await mkdtemp(path.join(tmpdir(), 'routes-')))
+    } catch (error) {
+      await members[Symbol.asyncDispose]()
+      throw error
+    }
+  }
+
+  private constructor(setting: Setting, members: Members, route: OpenRoute, dir: string) {
+    this.setting = setting
+    this.members = members
+    this.dir = dir
+    this.#route = route
+    this.#cleanUps.push(
+      () => rm(dir, { recursive: true, force: true }),
+      () => members[Symbol.asyncDispose](),
+      () => route[Symbol.asyncDispose](),
+    )
+  }
+
+  /** A connection to m1 that bypasses the route, as that of another client would. */
+  get direct(): Connection {
+    return this.members.all[0].connection
+  }
+
+  /** Returns the options of a command that the members reject if they are older than `release`. */
+  needsRelease(release: string): CommandOptions {
+    if (this.setting.server === 'tsctl' || isEtcdSince(release)) return {}
+    return { code: 1, varying: /^.*(?= does not implement)/gm }
+  }
+
+  /** Writes a key without the route. */
+  async put(key: string, value: string, lease = '0'): Promise<void> {
+    await this.direct.kv.put({ key: Buffer.from(key), value: Buffer.from(value), lease })
+  }
+
+  /** Runs a command to its end, and records its output and the state of the members. */
+  async tsctl(line: string, options: CommandOptions = {}): Promise<Output> {
+    const output = await this.attempt(line, options)
+    expect(output.code, `${line}\n${output.stdout}${output.stderr}`).toBe(options.code ?? 0)
+    await this.#recordResult(output, options)
+    return output
+  }
+
+  /** Runs a command that must name the route and change nothing. Its default exit code is 1. */
+  async refused(line: string, options: CommandOptions = {}): Promise<Output> {
+    const before = await this.state()
+    const output = await this.attempt(line, options)
+    const text = `${output.stdout}${output.stderr}`
+    expect(output.code, `${line}\n${text}`).toBe(options.code ?? 1)
+    this.expectRouteNamed(text)
+    expect(await this.state(), line).toEqual(before)
+    return output
+  }
+
+  /** Checks that a text blames the route, and not the members, which are all running. */
+  expectRouteNamed(text: string): void {
+    expect(text, text).toMatch(routePatterns[this.setting.route.reach])
+    expect(text, text).not.toMatch(/member (replace|remove)|restart|start (it|them)|no answer/)
+  }
+
+  /** Runs a command to its end, without checking or recording anything. */
+  async attempt(line: string, options: CommandOptions = {}): Promise<Output> {
+    const { stdin = '', clock = systemClock } = options
+    const env = { ...this.#env, ...options.env }
+    const argv = this.#argv(line, options)
+    const { code, stdout, stderr } = await run(argv, { stdin, env, clock, connection: 'real' })
+    return { code, stdout: `${stdout}`, stderr }
+  }
+
+  /** Starts a command that keeps running. The end of the trial interrupts it. */
+  start(line: string): RunningCommand {
+    const connections: Connection[] = []
+    const command = liveRun(this.#argv(line), this.#env, {
+      async connect(options, deps) {
+        const connection = await connect(options, deps)
+        connections.push(connection)
+        return connection
+      },
+    })
+    async function end(): Promise<void> {
+      command.interrupt()
+      command.endInput()
+      await Promise.all(connections.map((connection) => connection.close()))
+      await command.code
+    }
+    this.#cleanUps.push(end)
+    return { ...command, end }
+  }
+
+  /** Interrupts a command that handles Ctrl-C, and records its exit code and its result. */
+  async stop(command: RunningCommand, options: CommandOptions = {}): Promise<void> {
+    command.interrupt()
+    this.record('exit code', await command.code)
+    await this.#recordResult({ stdout: command.stdout(), stderr: command.stderr() }, options)
+  }
+
+  /** Ends a command that Ctrl-C would end with its process, and records its result until then. */
+  async kill(command: RunningCommand): Promise<void> {
+    const output = { stdout: command.stdout(), stderr: command.stderr() }
+    await command.end()
+    await this.#recordResult(output, {})
+  }
+
+  startOnTerminal(line: string): BrowseSession {
+    const size = { columns: 120, rows: 30 }
+    const session = runOnTerminal(this.#argv(line), { size, env: this.#env })
+    this.#cleanUps.push(() => {
+      session.interrupt()
+      return session.ended
+    })
+    return session
+  }
+
+  /**
+   * Starts a second cluster, which is reached directly. Command lines can then name it as the
+   * context `other`, and the cluster behind the route as the context `routed`.
+   */
+  async startOther(): Promise<Connection> {
+    const server = await startEmbedded({ storage: 'memory' })
+    const connection = await connected(server.endpoint)
+    this.#cleanUps.push(
+      () => server[Symbol.asyncDispose](),
+      () => connection.close(),
+    )
+    this.#other = { url: `http://${server.endpoint}`, connection }
+    const contexts = { other: [`--endpoints=${this.#other.url}`], routed: this.#flags() }
+    for (const [name, flags] of Object.entries(contexts)) {
+      const result = await run(['context', 'set', name, ...flags], { env: this.#env })
+      expect(result.code, result.stderr).toBe(0)
+    }
+    return connection
+  }
+
+  record(label: string, value: unknown): void {
+    this.transcript.push({ [label]: value })
+  }
+
+  async recordState(): Promise<void> {
+    this.record('state', JSON.parse(this.#replaceNames(JSON.stringify(await this.state()))))
+    if (this.#other !== undefined) this.record('other', await readKeys(this.#other.connection))
+  }
+
+  /** Returns the state of the members, which must all have the same. */
+  async state(): Promise<Awaited<ReturnType<typeof readState>>> {
+    const [m1, ...others] = this.members.all
+    const state = await readState(m1)
+    for (const member of others.filter(({ name }) => state.members.includes(name))) {
+      expect(await readState(member), member.name).toEqual(state)
+    }
+    return state
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const cleanUp of this.#cleanUps.reverse()) await cleanUp()
+  }
+
+  async #recordResult(output: Omit<Output, 'code'>, options: CommandOptions): Promise<void> {
+    const { varying, isUnordered } = options
+    const normalize = (text: string): string[] => {
+      const masked = varying === undefined ? text : text.replace(varying, '')
+      const lines = this.#replaceNames(masked).split('\n')
+      return isUnordered ? lines.sort() : lines
+    }
+    this.record('stdout', options.hasOwnOutput ? undefined : normalize(output.stdout))
+    this.record('stderr', normalize(output.stderr))
+    await this.recordState()
+  }
+
+  /** The flags and `#env` are all that a command is told about the setting. */
+  #flags({ hasOneEndpoint }: CommandOptions = {}): string[] {
+    const { flags } = this.#route
+    const endpoints = hasOneEndpoint ? flags.endpoints.split(',')[0] : flags.endpoints
+    return Object.entries({ ...flags, endpoints }).map(([name, value]) => `--${name}=${value}`)
+  }
+
+  get #env(): Record<string, string> {
+    const { dir } = this
+    return { PATH: process.env.PATH ?? '', XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir }
+  }
+
+  /** Arguments are separated by single spaces. A line that names a context gets no flags. */
+  #argv(line: string, options: CommandOptions = {}): string[] {
+    const hasContext = line.includes('--context ')
+    if (!hasContext || line.includes('routed')) this.lines.push(line)
+    const args = line.split(' ').map((arg) => arg.replace('DIR', this.dir))
+    return hasContext ? args : [...this.#flags(options), ...args]
+  }
+
+  /** Replaces the addresses, IDs and paths of this trial with names that all trials share. */
+  #replaceNames(text: string): string {
+    const names = new Map([[this.dir, 'DIR']])
+    if (this.#other !== undefined) names.set(this.#other.url, 'OTHER')
+    for (const { name, id, advertisedUrl } of this.members.all) {
+      const hexId = BigInt(id).toString(16)
+      names.set(advertisedUrl, `URL of ${name}`).set(id, `ID of ${name}`)
+      names.set(hexId.padStart(16, '0'), `ID of ${name}`).set(hexId, `ID of ${name}`)
+    }
+    for (const { name, peerUrl } of this.members.cluster.members) {
+      names.set(peerUrl, `peer URL of ${name}`)
+    }
+    let result = this.#replaceFlags(text)
+    for (const [from, to] of names) result = result.replaceAll(from, to)
+    return result.replace(randomIdPattern, 'ID').replace(/ +ID\b/g, ' ID')
+  }
+
+  /** Replaces the connection flags of printed commands, but only if they work from here. */
+  #replaceFlags(text: string): string {
+    const { endpoints, 'proxy-url': proxyUrl } = this.#route.flags
+    const openMembers = this.setting.route.hasOpenMembers ? this.members.all : []
+    const working = [...endpoints.split(','), ...openMembers.map((it) => it.advertisedUrl)]
+    return text.replace(
+      /--endpoints (\S+)(?: --proxy-url (\S+))?/g,
+      (flags, urls: string, proxy) => {
+        const areWorking = urls.split(',').every((url) => working.includes(url))
+        return areWorking && proxy === proxyUrl ? 'FLAGS' : flags
+      },
+    )
+  }
+}

@@ -1,0 +1,93 @@
+// This module runs load balancers inside the test process. Each takes the members in turn: one for
+// every network connection, or one for every call.
+import { once } from 'node:events'
+import http2 from 'node:http2'
+import net from 'node:net'
+
+export interface Balancer extends AsyncDisposable {
+  /** 127.0.0.1:PORT */
+  readonly endpoint: string
+}
+
+/** Either side may break a connection at any time, and its `close` event then ends the other. */
+const ignore = (): void => {}
+
+function inTurn<T>(items: readonly T[]): () => T {
+  let count = 0
+  return () => {
+    const item = items[count++ % items.length]
+    if (item === undefined) throw new Error('a balancer needs a target')
+    return item
+  }
+}
+
+/** Forwards bytes. With a single target, this is a tunnel. */
+export function startTcpBalancer(targets: readonly string[]): Promise<Balancer> {
+  const nextTarget = inTurn(targets.map((endpoint) => new URL(`http://${endpoint}`)))
+  const server = net.createServer({ noDelay: true }, (client) => {
+    const { hostname, port } = nextTarget()
+    const member = net.connect({ host: hostname, port: Number(port), noDelay: true })
+    client.on('error', ignore).on('close', () => member.destroy())
+    member.on('error', () => client.destroy())
+    client.pipe(member).pipe(client)
+  })
+  return listen(server)
+}
+
+/** Forwards each call of a connection to the next member, as nginx's `grpc_pass` does. */
+export async function startHttp2Proxy(targets: readonly string[]): Promise<Balancer> {
+  const sessions = targets.map((endpoint) =>
+    http2.connect(`http://${endpoint}`).on('error', ignore),
+  )
+  const nextSession = inTurn(sessions)
+  const server = http2.createServer().on('stream', (call, headers) => {
+    call.on('error', ignore)
+    const session = nextSession()
+    if (session.closed || session.destroyed) call.respond({ ':status': 502 }, { endStream: true })
+    else forwardCall(call, session.request(headers))
+  })
+  const listener = await listen(server)
+  return {
+    endpoint: listener.endpoint,
+    async [Symbol.asyncDispose]() {
+      for (const session of sessions) session.destroy()
+      await listener[Symbol.asyncDispose]()
+    },
+  }
+}
+
+function forwardCall(call: http2.ServerHttp2Stream, upstream: http2.ClientHttp2Stream): void {
+  let trailers: http2.IncomingHttpHeaders = {}
+  call.on('wantTrailers', () => call.sendTrailers(trailers))
+  call.on('close', () => upstream.close(http2.constants.NGHTTP2_CANCEL))
+  upstream.on('error', () => call.close(http2.constants.NGHTTP2_INTERNAL_ERROR))
+  upstream.on('trailers', (received) => {
+    trailers = received
+  })
+  upstream.on('response', (headers) => {
+    if (call.closed) return
+    // An error without messages has its status in the headers, and no trailers.
+    if ('grpc-status' in headers) return call.respond(headers, { endStream: true })
+    call.respond(headers, { waitForTrailers: true })
+    upstream.pipe(call)
+  })
+  call.pipe(upstream)
+}
+
+async function listen(server: net.Server): Promise<Balancer> {
+  const clients = new Set<net.Socket>()
+  server.on('connection', (client) => {
+    clients.add(client)
+    client.on('close', () => clients.delete(client))
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  // A server that listens on a port has an address of this type.
+  const { port } = server.address() as net.AddressInfo
+  return {
+    endpoint: `127.0.0.1:${port}`,
+    async [Symbol.asyncDispose]() {
+      for (const client of clients) client.destroy()
+      await new Promise((resolve) => server.close(resolve))
+    },
+  }
+}
