@@ -109,6 +109,7 @@ describeWithEtcd('behind etcd grpc-proxy', () => {
         if (revisions.length >= count) break
       }
       feed.close()
+      expect(feed.describeSender()).toContain('proxy')
       expect(revisions).toEqual(expected())
     })
   })

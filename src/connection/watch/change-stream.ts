@@ -30,11 +30,8 @@ export interface ChangeStream {
   /** Starts a watch at revision `from`. Its responses have `id` as their `watch_id`. */
   watch(id: number, from: number): void
   cancel(id: number): void
-  /**
-   * Whether a backlog may be divided among several watches, which etcd's gRPC proxy would merge. It
-   * is false until a response has shown a backlog.
-   */
-  readonly allowsSeveralWatches: boolean
+  /** Whether the endpoint is etcd's gRPC proxy. It is undefined until a watch has to catch up. */
+  readonly isGrpcProxy: boolean | undefined
   /**
    * Yields the responses of all watches. Throws if the stream breaks or a watch is rejected, with a
    * CompactedError if its start revision has been compacted.
@@ -63,8 +60,8 @@ export async function openChangeStream(
   return {
     watch: (id, from) => watches.add(id, from),
     cancel: (id) => watches.remove(id),
-    get allowsSeveralWatches() {
-      return watches.isGrpcProxy === false
+    get isGrpcProxy() {
+      return watches.isGrpcProxy
     },
     async *answers() {
       try {
@@ -131,7 +128,6 @@ class ChangeWatches {
     this.#requests.setStream(stream)
   }
 
-  /** Undefined until a watch has had to catch up. */
   get isGrpcProxy(): boolean | undefined {
     return this.#bugs && this.#bugs.isGrpcProxy === true
   }

@@ -126,7 +126,7 @@ function openStream(
       next = from
     },
     cancel() {},
-    allowsSeveralWatches: true,
+    isGrpcProxy: false,
     async *answers() {
       yield { rest: WatchResponse.create({ watch_id: '1', created: true }), changes: [] }
       for (;;) {

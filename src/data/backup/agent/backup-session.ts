@@ -111,7 +111,7 @@ export class BackupSession {
     if (chain === undefined) leases.reset()
     const tasks = [
       this.#receiveChanges(feed),
-      this.#pollRevision(compactRevision),
+      this.#pollRevision(feed, compactRevision),
       this.#pollAuth(),
       this.#syncPeriodically(),
       leases.run(this.#signal),
@@ -176,7 +176,7 @@ export class BackupSession {
    * Polls the cluster's revision every second and records it with the time, so that times can be
    * mapped to revisions. It also detects a stalled watch, and periodically checks for compactions.
    */
-  async #pollRevision(initialCompactRevision: number): Promise<void> {
+  async #pollRevision(feed: ChangeFeed, initialCompactRevision: number): Promise<void> {
     const { connection, clock, isFragmented } = this.#deps
     let compactRevision = initialCompactRevision
     let stall = { last: 0, polls: 0 }
@@ -191,7 +191,8 @@ export class BackupSession {
       await this.#journal.writeSample({ sentAt, revision, compactRevision })
       const isStalled = revision > lastRevision && stall.last === lastRevision
       stall = { last: lastRevision, polls: isStalled ? stall.polls + 1 : 0 }
-      if (stall.polls > maxStalledPolls) throw new Error('the member has stopped sending changes')
+      if (stall.polls > maxStalledPolls)
+        throw new Error(`${feed.describeSender()} has stopped sending changes`)
       if (isFragmented && revision === lastRevision) throw new RestartSession()
       if (pollCount % pollsPerCompactionCheck === 0) {
         compactRevision = await fetchCompactRevision(connection, compactRevision, this.#signal)

@@ -25,6 +25,8 @@ export interface ChangeFeedDeps {
 export interface ChangeFeed {
   /** Yields the changes until the stream fails. It can be iterated only once. */
   batches(): AsyncGenerator<ChangeBatch, void, undefined>
+  /** Names the server that sends the changes, for a message. */
+  describeSender(): string
   close(): void
 }
 
@@ -41,7 +43,8 @@ export async function openChangeFeed(deps: ChangeFeedDeps, from: number): Promis
   const { signal } = controller
   try {
     const options = { signal, isFragmented, answerMaxBytes: maxResponseBytes }
-    const responses = readResponses(await connection.changeStream(options), from)
+    const stream = await connection.changeStream(options)
+    const responses = readResponses(stream, from)
     const first = await waitAtMost(responses.next(), { clock, ms: acceptTimeoutMs, signal })
     if (first?.value === undefined) throw new Error('the member did not accept the watch')
     const firstBatches = first.value
@@ -50,6 +53,7 @@ export async function openChangeFeed(deps: ChangeFeedDeps, from: number): Promis
         yield* firstBatches
         for await (const batches of responses) yield* batches
       },
+      describeSender: () => (stream.isGrpcProxy ? "etcd's gRPC proxy" : 'the member'),
       close: () => controller.abort(),
     }
   } catch (error) {
@@ -68,7 +72,8 @@ async function* readResponses(
   for await (const { rest, changes } of stream.answers()) {
     yield lanes.accept(Number(rest.watch_id), changes, rest.fragment)
     for (const id of lanes.finishedIds.splice(0)) stream.cancel(id)
-    if (!stream.allowsSeveralWatches) continue
+    // The proxy would merge the lanes, and lose changes.
+    if (stream.isGrpcProxy !== false) continue
     for (const lane of lanes.addLanes(Number(rest.header?.revision))) {
       stream.watch(lane.id, lane.from)
     }
