@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 // The entry point of the command on Node: it tries the fast path, and then runs the full CLI.
 'use strict'
-const fs = require('node:fs')
 const path = require('node:path')
 const { chooseLoader, setV8Flag } = require('./chunk-loader.js')
 
@@ -13,10 +12,8 @@ const load = chooseLoader(path.join(packageFolder, 'dist', 'cli')) ?? exitUnbuil
  */
 const heapLimitDelayMs = 100
 
-// Through a link named `etcd`, the command is `tsctl server`.
-const programName = path.basename(process.argv[1], '.js')
-const impliedArgs = programName === 'etcd' ? ['server'] : []
-const startsServer = impliedArgs.length > 0 || /^(server|run)$/.test(process.argv[2])
+const isEtcd = path.basename(process.argv[1], '.js') === 'etcd'
+const startsServer = isEtcd || /^(server|run)$/.test(process.argv[2])
 const mayBeFast = ['get', 'put', 'del', 'member'].some((name) => process.argv.includes(name))
 
 if (mayBeFast && !startsServer) load('./fast-path.cjs').startFastPath(runFullCli)
@@ -31,13 +28,8 @@ without --trust). Allow them, or install the tarball from \`npm pack --ignore-sc
 }
 
 function runFullCli(fastPathResult) {
-  const cli = load('./main.cjs')
-  const args = cli.processArgs()
-  setProcessName()
   if (!startsServer) setTimeout(limitHeapGrowth, heapLimitDelayMs).unref()
-  cli
-    .main([...impliedArgs, ...args], cli.processIo({ fastPathResult, setV8Flag }))
-    .then(cli.endProcess)
+  load('./main.cjs').runProcess({ fastPathResult, setV8Flag })
 }
 
 /**
@@ -47,15 +39,4 @@ function runFullCli(fastPathResult) {
  */
 function limitHeapGrowth() {
   setV8Flag({ flag: '--heap-growing-percent=100', defaultFlag: '--heap-growing-percent=0' })
-}
-
-/** Lets `pkill etcdctl` and `pgrep -f '^etcd'` find this process among the other Node processes. */
-function setProcessName() {
-  if (programName === 'etcd') process.title = ['etcd', ...process.argv.slice(2)].join(' ')
-  if (process.platform !== 'linux') return
-  try {
-    fs.writeFileSync('/proc/self/comm', programName) // Setting the title overwrites this name.
-  } catch {
-    // The process keeps the name `node`.
-  }
 }

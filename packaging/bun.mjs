@@ -55,6 +55,8 @@ export function compile(target, { entryPoint, outfile, orders = [] }) {
     // A short command exits before JIT compilation pays off. The executable changes this policy for
     // long-running commands.
     '--compile-jit-policy=100',
+    // Bun starts in a deleted working directory only if the executable has built-in options.
+    '--compile-exec-argv=--no-deprecation',
     // Ignore .env and bunfig.toml in the user's working directory, since they belong to other
     // programs.
     ...['--no-compile-autoload-dotenv', '--no-compile-autoload-bunfig'],

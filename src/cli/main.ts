@@ -3,16 +3,28 @@
 
 import { fstatSync } from 'node:fs'
 import { constants } from 'node:os'
-import { Readable, Writable } from 'node:stream'
 import { isatty } from 'node:tty'
 import { systemClock } from '../platform/clock.js'
-import { DescriptorOutput, type OutputStream } from '../platform/descriptor-output.js'
+import type { OutputStream } from '../platform/descriptor-output.js'
 import { errorMessage } from '../platform/error-message.js'
 import { ExitCode } from '../platform/exit-codes.js'
 import { blockingFiles } from '../platform/files.js'
+import { ignoreSignalsAsGoDoes } from '../platform/ignored-signals.js'
+import { recordInheritance } from '../platform/inheritance.js'
+import { setLocalZone } from '../platform/local-time.js'
 import { causeChain, hasErrorCode, OperatingError } from '../platform/operating-error.js'
+import { setProcessTitle } from '../platform/process-title.js'
 import { systemRandom } from '../platform/random.js'
+import { openStdin, readStdinChunks } from '../platform/standard-input.js'
+import {
+  exitWaitsForWrites,
+  interceptRuntimeStderr,
+  openStderr,
+  openStdout,
+} from '../platform/standard-streams.js'
 import { formatFileError, originalError } from '../platform/system-error.js'
+import { terminalColumns } from '../platform/terminal-size.js'
+import { loadTimeZone } from '../platform/time-zone.js'
 import { table } from './commands/table.js'
 import { recoverRawArgs } from './framework/arguments/argument.js'
 import { ParseError, parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
@@ -34,7 +46,7 @@ import type { Io, OutputState } from './framework/command-run/io.js'
 import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
 import { exitCodeOf } from './framework/errors.js'
-import { isLongRunning } from './framework/process/long-running.js'
+import { isLongRunning, startsChildren } from './framework/process/command-needs.js'
 import { type ProgramName, programName } from './framework/process/program.js'
 import {
   createOutputWriter,
@@ -71,6 +83,8 @@ const flushTimeout = ({ clock }: Io): Promise<void> =>
 export interface ProcessIo extends Io {
   /** Replaces `stdout` and `stderr`, before their first use, with streams that never block. */
   useNonBlockingOutput?(): Promise<void>
+  /** Records what child processes must inherit. It takes too long to do for every command. */
+  recordInheritance?(): void
 }
 
 /** Runs one command line and returns the exit code, after flushing standard output. */
@@ -85,8 +99,7 @@ export async function main(argv: readonly string[], io: ProcessIo): Promise<numb
   const writeStderr = (text: string): void => writeStyledStderr([text], noPaint)
   const notify = (notice: Notice): void => {
     const isLabeled = io.stderr.isTTY === true && isTsctl(io)
-    // A terminal of unknown size reports 0 columns.
-    if (isLabeled) writeToStderr(formatTerminalNotice(notice, io.stderr.columns || undefined))
+    if (isLabeled) writeToStderr(formatTerminalNotice(notice, terminalColumns(io.stderr)))
     else writeStderr(formatPlainNotice(notice))
   }
   let writer: OutputWriter | undefined
@@ -126,7 +139,7 @@ export async function main(argv: readonly string[], io: ProcessIo): Promise<numb
     await flush().catch(() => undefined)
     if (error instanceof OutputError && output.outcome !== undefined)
       notify({ kind: 'warning', text: `${output.outcome}, but the result could not be printed` })
-    const isInteractive = io.stderr.isTTY === true && program.name === 'tsctl'
+    const isInteractive = io.stderr.isTTY === true && isTsctl(io)
     const message = await formatError(error, argv, program, { ...output, isInteractive })
     const variables = Object.entries(io.env).filter(([name]) => /^(ETCD|TSCTL)/.test(name))
     const text = hideSecretArguments(message, [...argv, ...variables.map(([, it]) => it ?? '')])
@@ -137,7 +150,8 @@ export async function main(argv: readonly string[], io: ProcessIo): Promise<numb
 }
 
 async function loadProgram(name: ProgramName): Promise<Program> {
-  if (name !== 'etcdutl') return { name, table }
+  // As etcd, the program runs `tsctl server`, and has its flags and its help.
+  if (name !== 'etcdutl') return { name: name === 'etcd' ? 'tsctl' : name, table }
   return { name, table: (await import('./commands/etcdutl-table.js')).etcdutlTable }
 }
 
@@ -171,6 +185,7 @@ async function runCommandLine(
     const { formatHelp } = await import('./framework/manual/help.js')
     return output.writer.write(await formatHelp(resolved, table))
   }
+  if (startsChildren(resolved.path, parsed)) io.recordInheritance?.()
   if (isLongRunning(resolved.path, parsed.values)) await io.useNonBlockingOutput?.()
   const { explicitFlags, values, positionalsBeforeSeparator, positionals } = parsed
   const { env, program = 'tsctl' } = io
@@ -288,34 +303,34 @@ const findGuardError = (error: unknown): Error | undefined =>
 const formatHint = (error: unknown): string =>
   error instanceof OperatingError && error.hint !== undefined ? `${error.hint}\n` : ''
 
-/**
- * Returns the arguments of this process with their exact bytes. If they may contain a password,
- * calls `replaceTitle` to hide them from the process list.
- */
-export function processArgs(replaceTitle = setTitle): readonly string[] {
+/** Runs the command line of this process, and exits. Both entry points call it. */
+export async function runProcess(fromEntryPoint: EntryPointIo): Promise<void> {
+  const io = processIo(fromEntryPoint)
+  const args = processArgs()
+  setLocalZone(() => loadTimeZone(process.env))
+  endProcess(await main(io.program === 'etcd' ? ['server', ...args] : args, io))
+}
+
+/** Returns the exact bytes of the arguments, and hides a password from the process list. */
+export function processArgs(): readonly string[] {
   const args = recoverRawArgs(process.argv.slice(2))
-  const title = titleWithoutSecrets(args)
-  if (title !== undefined) replaceTitle(title)
+  setProcessTitle(titleWithoutSecrets(args))
   return args
 }
 
-function setTitle(title: string): void {
-  process.title = title
-}
-
-/** Exits the process once standard error is flushed. Call it after `main()`. */
-export function endProcess(code: number): void {
+/** Exits the process once standard error is flushed. */
+function endProcess(code: number): void {
   const exit = (): void => process.exit(code)
   if (nonBlockingOutput !== undefined) void nonBlockingOutput.flushNonBlockingOutputs().then(exit)
-  else if (runtimeStderr?.writableLength) runtimeStderr.write('', exit)
+  else if (shortCommandStderr?.writableLength) shortCommandStderr.write('', exit)
   else exit()
   if (interruptSignal !== undefined)
     setTimeout(exitWithoutFlush, flushTimeoutMs, code, interruptSignal)
 }
 
-/** Node's exit waits for a thread that is blocked in a write, so only a signal can end it then. */
+/** If the exit would wait for a blocked write, only a signal can end the process. */
 function exitWithoutFlush(code: number, signal: NodeJS.Signals): void {
-  if (process.versions.bun === undefined && nonBlockingOutput?.isWritingInBackground())
+  if (exitWaitsForWrites && nonBlockingOutput?.isWritingInBackground())
     process.removeAllListeners(signal).kill(process.pid, signal)
   process.exit(code)
 }
@@ -378,89 +393,12 @@ function onInterrupt(
   }
 }
 
-let runtimeStderr: NodeJS.WriteStream | undefined
-
-/** Node's own getter of `process.stderr`, once `interceptRuntimeStderr` has replaced it. */
-let getRuntimeStderr: (() => NodeJS.WriteStream) | undefined
-
-/** Opens standard error lazily, so that commands that do not write to it avoid the startup cost. */
-function openStderr(): NodeJS.WriteStream {
-  // If standard error is closed, there is nowhere to report that.
-  runtimeStderr ??= (getRuntimeStderr?.() ?? process.stderr).on('error', ignore)
-  return setNonBlocking(runtimeStderr)
-}
-
-/**
- * Keeps Node from opening standard error for itself, as it does when it loads some modules or
- * closes a socket. That would set O_NONBLOCK on a pipe, and make other programs' writes to it fail.
- * What Node itself prints goes to the stream of `io`.
- */
-function interceptRuntimeStderr(io: Io): void {
-  // Bun does not have this fault, and would open the stream as soon as the property is inspected.
-  if (process.versions.bun !== undefined) return
-  const getOriginal = Object.getOwnPropertyDescriptor(process, 'stderr')?.get
-  if (getOriginal === undefined || getRuntimeStderr !== undefined) return
-  getRuntimeStderr = getOriginal
-  let stream: Writable | undefined
-  const write = (chunk: Buffer, _encoding: string, done: () => void): void =>
-    void io.stderr.write(chunk, () => done())
-  const get = (): Writable => {
-    stream ??= isatty(2) ? openStderr() : new Writable({ write })
-    return stream
-  }
-  Object.defineProperty(process, 'stderr', { get })
-}
-
-/**
- * Makes writes to a terminal non-blocking. By default, Node blocks the whole process during such a
- * write, so pausing the terminal with Ctrl-S would delay signals. `_handle` is private to Node; if
- * it is missing, the stream is left unchanged.
- */
-function setNonBlocking<T extends NodeJS.WriteStream>(stream: T): T {
-  const { _handle: handle } = stream as { _handle?: { setBlocking?(isBlocking: boolean): void } }
-  if (stream.isTTY) handle?.setBlocking?.(false)
-  return stream
-}
-
-/**
- * Returns whether standard input is a directory. Neither Node nor Bun can read one, and Node treats
- * it as empty input.
- */
-export const isStdinDirectory = (): boolean => fstatSync(0).isDirectory()
-
-function openStdin(): Io['stdin'] {
-  if (!isStdinDirectory()) return process.stdin
-  const error = Object.assign(new Error('read /dev/stdin: is a directory'), { code: 'EISDIR' })
-  return new Readable({
-    read() {
-      this.destroy(error)
-    },
-  })
-}
-
-let stdout: OutputStream | undefined
-
-/**
- * Opens standard output. A regular file is written directly, because Node's stream reports a
- * partial write to a full disk as a success. A pipe is not, although that would start faster: if
- * another program has filled it, a direct write would block signals.
- */
-function openStdout(): OutputStream {
-  stdout ??= fstatSync(1).isFile()
-    ? new DescriptorOutput(1, { isTTY: false, immediateBytesMax: Number.POSITIVE_INFINITY })
-    : setNonBlocking(process.stdout)
-  return stdout
-}
+let shortCommandStderr: OutputStream | undefined
 
 /** It is loaded only for a long-running command. */
 let nonBlockingOutput: typeof import('../platform/non-blocking-output.js') | undefined
 
-interface OutputStreams {
-  stdout?: OutputStream
-  stderr?: OutputStream | undefined
-}
-
-const nonBlockingStreams: OutputStreams = {}
+const nonBlockingStreams: { stdout?: OutputStream; stderr?: OutputStream } = {}
 
 async function useNonBlockingOutput(): Promise<void> {
   nonBlockingOutput = await import('../platform/non-blocking-output.js')
@@ -496,38 +434,30 @@ function exitOnSignals(): void {
   }
 }
 
-/** Ignores the signals that would not end etcdctl, until the process exits. */
-function ignoreSignalsAsGoDoes(): void {
-  if (process.listeners('SIGUSR1').includes(ignore)) return
-  // nohup starts a process with SIGHUP ignored, but Node restores the default action. Ignore it
-  // again if no stream is a terminal, as is the case under nohup.
-  const hasTerminal = [0, 1, 2].some((stream) => isatty(stream))
-  const hangup = hasTerminal ? [] : (['SIGHUP'] as const)
-  // Go programs ignore SIGUSR1 and SIGUSR2. Node would open its debugger, or exit.
-  for (const signal of ['SIGUSR1', 'SIGUSR2', ...hangup] as const) process.on(signal, ignore)
+function currentStderr(): OutputStream {
+  if (nonBlockingStreams.stderr !== undefined) return nonBlockingStreams.stderr
+  shortCommandStderr = openStderr()
+  return shortCommandStderr
 }
 
-/**
- * Returns the `Io` of the current process. Its streams are opened lazily. `shortCommandOutput` has
- * the streams that an entry point prefers for commands that are not long-running.
- */
-export function processIo(
-  fromEntryPoint: Pick<Io, 'fastPathResult' | 'setV8Flag'> = {},
-  shortCommandOutput: OutputStreams = {},
-): ProcessIo {
+type EntryPointIo = Pick<Io, 'fastPathResult' | 'setV8Flag'>
+
+/** Returns the `Io` of the current process. Its streams are opened lazily. */
+export function processIo(fromEntryPoint: EntryPointIo = {}): ProcessIo {
   if (process.pid === 1) exitOnSignals()
-  const io: ProcessIo = {
+  interceptRuntimeStderr(currentStderr)
+  return {
     ...fromEntryPoint,
     get stdin() {
       return openStdin()
     },
+    input: readStdinChunks,
     get stdout() {
-      return nonBlockingStreams.stdout ?? shortCommandOutput.stdout ?? openStdout()
+      return nonBlockingStreams.stdout ?? openStdout()
     },
     get stderr() {
-      const stream = nonBlockingStreams.stderr ?? shortCommandOutput.stderr ?? openStderr()
       // Only `browse` needs more of the stream than an `OutputStream` has, and only of a terminal.
-      return stream as Io['stderr']
+      return currentStderr() as Io['stderr']
     },
     get isOneOutput() {
       return isOneOutput()
@@ -540,12 +470,11 @@ export function processIo(
     files: blockingFiles,
     onInterrupt,
     useNonBlockingOutput,
+    recordInheritance,
     stayAwake() {
       const timer = setInterval(() => undefined, 2 ** 30)
       ignoreSignalsAsGoDoes()
       return () => clearInterval(timer)
     },
   }
-  interceptRuntimeStderr(io)
-  return io
 }

@@ -1,8 +1,7 @@
-// This module starts child processes. It uses cross-spawn, because on Windows Node cannot run a
-// batch file such as npm.cmd.
+// This module runs child processes, and reports how they end.
 import type { ChildProcess, StdioOptions } from 'node:child_process'
-import { fstatSync, type Stats } from 'node:fs'
-import spawn from 'cross-spawn'
+import { inheritance } from './inheritance.js'
+import { spawn } from './spawn.js'
 
 /** How a child process ended, or why it could not be started. */
 export type ChildExit =
@@ -82,39 +81,11 @@ export function startChild(
   }
 }
 
-/**
- * The number of file descriptors to inspect. All descriptors that are open at startup, including
- * Node's own, have lower numbers than this.
- */
-const startupDescriptorsMax = 32
-
-/**
- * Returns the `stdio` entries for descriptors 3 to 9, so that the child inherits those that the
- * shell opened for us (`3>&1`, `9<file`). Node does not pass them on by default.
- *
- * Node's own descriptors must not be inherited. They are recognized by having no file type, or by
- * being pipes with both ends in this process. Files that tsctl opens never get a number from 3 to
- * 9, because Node's own descriptors take the unused ones at startup. The single-executable build of
- * tsctl reserves those numbers too.
- */
+/** Returns the `stdio` entries from descriptor 3 on. */
 function inheritedDescriptors(): (number | 'ignore')[] {
-  if (process.platform === 'win32') return []
-  const descriptorStats = Array.from({ length: startupDescriptorsMax }, (_, descriptor) => {
-    try {
-      return fstatSync(descriptor)
-    } catch {
-      return undefined
-    }
-  })
-  return descriptorStats.slice(3, 10).map((stats, index) => {
-    if (stats === undefined) return 'ignore'
-    const isSameFile = (other: Stats | undefined) =>
-      other?.ino === stats.ino && other.dev === stats.dev
-    const isInheritedPipe =
-      stats.isFIFO() &&
-      (descriptorStats.findIndex(isSameFile) < 3 || descriptorStats.filter(isSameFile).length === 1)
-    const isInherited =
-      isInheritedPipe || stats.isFile() || stats.isCharacterDevice() || stats.isSocket()
-    return isInherited ? index + 3 : 'ignore'
-  })
+  const { descriptors } = inheritance()
+  const length = Math.max(2, ...descriptors) - 2
+  return Array.from({ length }, (_, index) =>
+    descriptors.includes(index + 3) ? index + 3 : 'ignore',
+  )
 }

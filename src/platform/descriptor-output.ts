@@ -13,6 +13,8 @@ export interface OutputStream {
   readonly isTTY?: boolean
   /** The width of the terminal, if the output is one. */
   readonly columns?: number
+  /** The number of bytes that have not been written yet. */
+  readonly writableLength?: number
   write(data: Uint8Array | string, done?: (error?: Error | null) => void): boolean
   on(event: 'error', listener: (error: Error) => void): unknown
   on(event: 'drain', listener: () => void): unknown
@@ -84,7 +86,6 @@ export class DescriptorOutput implements OutputStream {
     return this.isTTY ? process.stdout.columns : 0
   }
 
-  /** The number of bytes that have not been written yet. */
   get writableLength(): number {
     return this.#queuedBytes
   }

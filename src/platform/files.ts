@@ -4,6 +4,7 @@
 import { constants } from 'node:fs'
 import fs from 'node:fs/promises'
 import path from 'node:path'
+import { requireWorkingDirectory } from './absolute-path.js'
 import { systemClock } from './clock.js'
 import type { FileHandle, OpenMode } from './file-handle.js'
 import type { FileLocks } from './file-locks.js'
@@ -111,7 +112,10 @@ export const systemFiles: Files = {
         : rethrowWithPath(file)(error)
     }
   },
-  realPath: (file) => fs.realpath(file),
+  async realPath(file) {
+    requireWorkingDirectory(file)
+    return fs.realpath(file)
+  },
   makeDir,
   async rename(from, to) {
     // Refuse to replace a device. Otherwise, saving a snapshot to /dev/null as root would replace

@@ -2,7 +2,7 @@
 // Ctrl-C, from one that `kill` sent to this process alone. Node does not report the sender of a
 // signal, so an idle shell waits in our process group. Its exit status shows whether it received
 // the signal too.
-import { spawn } from 'node:child_process'
+import { spawn } from './spawn.js'
 
 /** The signals that a terminal sends to its foreground process group. */
 export const terminalSignals: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGINT', 'SIGQUIT']

@@ -15,7 +15,9 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
+import { absolutePath } from './absolute-path.js'
 import type { DescriptorOutput } from './descriptor-output.js'
+import { localIsoTime } from './local-time.js'
 import { openNonBlockingOutput } from './non-blocking-output.js'
 
 export interface LogRotation {
@@ -59,7 +61,8 @@ export class LogFile {
   constructor(file: string, options: LogFileOptions) {
     this.#file = file
     this.#options = options
-    if (options.rotation !== undefined) fs.mkdirSync(path.dirname(file), { recursive: true })
+    if (options.rotation !== undefined)
+      fs.mkdirSync(path.dirname(absolutePath(file)), { recursive: true })
     this.#fd = this.#open()
     const stats = fs.fstatSync(this.#fd)
     this.#size = stats.size
@@ -160,8 +163,8 @@ interface Backup {
 
 /** Formats a time for a file name, such as 2026-12-18T17-16-41.123. */
 function formatTimestamp(ms: number, { isLocalTime }: LogRotation): string {
-  const zoneOffsetMs = isLocalTime ? new Date(ms).getTimezoneOffset() * 60_000 : 0
-  return new Date(ms - zoneOffsetMs).toISOString().slice(0, -1).replaceAll(':', '-')
+  const time = isLocalTime ? localIsoTime(ms) : new Date(ms).toISOString().slice(0, -1)
+  return time.replaceAll(':', '-')
 }
 
 /**

@@ -9,13 +9,13 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { withMember } from '../support/cluster.js'
 import { startEmbedded } from '../support/embedded.js'
-import { programArgv } from '../support/program.js'
+import { binary, programArgv, programCommand } from '../support/program.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { repetitions } from '../support/repetitions.js'
 import { needsLinux } from '../support/skipping.js'
 
 const root = path.join(import.meta.dirname, '../..')
-const cliPath = path.join(root, 'bin', 'tsctl.js')
+const [program = '', ...programArgs] = programArgv()
 
 interface ProcessResult {
   code: number | null
@@ -35,13 +35,9 @@ async function waitForExit(child: ChildProcess): Promise<ProcessResult> {
 
 const runShell = (script: string, endpoint = ''): Promise<ProcessResult> =>
   waitForExit(
-    spawn(
-      'bash',
-      ['--norc', '-c', `tsctl() { '${process.execPath}' '${cliPath}' "$@"; }\n${script}`],
-      {
-        env: { PATH: process.env.PATH, ETCDCTL_ENDPOINTS: endpoint },
-      },
-    ),
+    spawn('bash', ['--norc', '-c', `tsctl() { ${programCommand()} "$@"; }\n${script}`], {
+      env: { PATH: process.env.PATH, ETCDCTL_ENDPOINTS: endpoint },
+    }),
   )
 
 const put = (server: { endpoint: string }, key: string, value: string) =>
@@ -55,7 +51,7 @@ test('exits with the exit code of the command', async () => {
 
 test('hides passwords from the process list', needsLinux, async () => {
   const args = ['user', 'passwd', 'ann', '--user=root:sesame', '--password', 'sesame']
-  const child = spawn(process.execPath, [cliPath, ...args], { stdio: ['pipe', 'pipe', 'ignore'] })
+  const child = spawn(program, [...programArgs, ...args], { stdio: ['pipe', 'pipe', 'ignore'] })
   await once(child.stdout, 'data') // The prompt shows that the command has started.
   const title = readFileSync(`/proc/${child.pid}/cmdline`, 'latin1')
   child.stdin.end()
@@ -77,11 +73,8 @@ test('reports "no space left on device" when the output device is full', needsLi
 test('the built program appends to a file without changing what it held', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   await put(server, 'k', 'v'.repeat(3000))
-  const program = programArgv()
-    .map((arg) => `'${arg}'`)
-    .join(' ')
   const script = `f=$(mktemp); echo first >"$f"
-    ${program} get k >>"$f"; ${program} get k --prefix >>"$f"; cat "$f"; rm "$f"`
+    tsctl get k >>"$f"; tsctl get k --prefix >>"$f"; cat "$f"; rm "$f"`
   const { stdout } = await runShell(script, server.endpoint)
   expect(String(stdout)).toBe(`first\n${`k\n${'v'.repeat(3000)}\n`.repeat(2)}`)
 })
@@ -94,7 +87,7 @@ test(
     // Descriptor 3 keeps the pipe open, and nothing reads from it.
     const script = `d=$(mktemp -d); mkfifo "$d/pipe"; exec 3<>"$d/pipe"; rm -r "$d"
       head -c 65536 /dev/zero >&3
-      '${process.execPath}' '${cliPath}' lock job --ttl=600 >&3 2>&- &
+      ${programCommand()} lock job --ttl=600 >&3 2>&- &
       trap "kill -KILL $!" EXIT
       tsctl watch job/ --prefix --rev=1 --count=1 >/dev/null
       kill -TERM $!
@@ -173,20 +166,21 @@ describeWithEtcd('against a real etcd', () => {
   })
 
   test('exits even if standard input stays open', async () => {
-    const child = spawn(process.execPath, [cliPath, 'put', 'k', 'v', '--endpoints', etcd.endpoint])
+    const child = spawn(program, [...programArgs, 'put', 'k', 'v', '--endpoints', etcd.endpoint])
     const { code, stdout } = await waitForExit(child)
     expect({ code, stdout: `${stdout}` }).toEqual({ code: 0, stdout: 'OK\n' })
   })
 
   // The first process of a container has PID 1, for which signals have no default action.
   const fakePid1Module = 'data:text/javascript,Object.defineProperty(process,"pid",{value:1})'
-  test.each([
+  test.for<[string, string[], object]>([
     ['through the default signal action', [], { code: null, signal: 'SIGINT', stderr: '' }],
     ['in a container', ['--import', fakePid1Module], { code: 130, signal: null, stderr: '' }],
-  ])('exits on Ctrl-C %s', async (_when, flags, expected) => {
+  ])('exits on Ctrl-C %s', async ([, flags, expected], { skip }) => {
+    skip(binary !== undefined && flags.length > 0, 'only Node can import a module that fakes PID 1')
     await put(etcd, 'sig', 'v')
-    const args = [...flags, cliPath, 'watch', 'sig', '--rev=1', '--endpoints', etcd.endpoint]
-    const child = spawn(process.execPath, args)
+    const args = [...flags, ...programArgs, 'watch', 'sig', '--rev=1', '--endpoints', etcd.endpoint]
+    const child = spawn(program, args)
     const end = waitForExit(child)
     // The first event shows that the watch is running.
     await once(child.stdout, 'data')

@@ -14,16 +14,13 @@ import { run } from '../cli/framework/run.js'
 import { eventually, type Program } from '../support/cluster.js'
 import { startCluster } from '../support/embedded-cluster.js'
 import { isEtcdSince } from '../support/etcd-version.js'
-import { binary, programArgv } from '../support/program.js'
+import { programArgv, programFile } from '../support/program.js'
 import { describeWithEtcd, freePorts } from '../support/real-etcd.js'
 import { repetitions } from '../support/repetitions.js'
 import { runTsctl, startServerProcess } from '../support/server-process.js'
-import { skipWhen } from '../support/skipping.js'
 import { allowSlowTests } from '../support/timeouts.js'
 
 allowSlowTests()
-
-const tsctl = binary ?? path.join(import.meta.dirname, '../../bin/tsctl.js')
 
 interface StartupConfig {
   args: readonly string[]
@@ -181,11 +178,7 @@ test('notifies systemd when it is ready to serve clients', async () => {
   }
 })
 
-// Node resets the ignored SIGHUP that nohup sets up. In the single executable it stays ignored
-// without any code.
-const onNode = skipWhen(binary !== undefined, 'the single executable inherits an ignored SIGHUP')
-
-test('SIGHUP does not stop a server without a terminal, as under nohup', onNode, async () => {
+test('SIGHUP does not stop a server without a terminal, as under nohup', async () => {
   await using server = await startServerProcess(['--data-dir='])
   process.kill(server.pid, 'SIGHUP')
   const health = await fetch(`http://${server.endpoint}/health`)
@@ -209,7 +202,7 @@ async function memberStartedBy(
   let child: ChildProcess | undefined
   try {
     const link = path.join(dir, 'etcd')
-    if (program === 'tsctl') await symlink(tsctl, link)
+    if (program === 'tsctl') await symlink(programFile, link)
     if (file !== undefined) await writeFile(path.join(dir, 'etcd.yml'), file)
     const PATH = process.env.PATH ?? ''
     const options = { cwd: dir, env: { ...env, PATH }, stdio: 'ignore' } as const

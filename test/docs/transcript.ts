@@ -8,8 +8,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { run } from '../cli/framework/run.js'
 import { startEmbedded } from '../support/embedded.js'
-
-const cliPath = path.join(import.meta.dirname, '../../bin/tsctl.js')
+import { programFile } from '../support/program.js'
 
 /**
  * Matches a tsctl command that needs no shell expansion and has no child command after ` -- `,
@@ -34,7 +33,7 @@ export async function recordTranscripts(
   const originalDir = process.cwd()
   const dir = await mkdtemp(path.join(tmpdir(), 'manual-'))
   try {
-    await symlink(cliPath, path.join(dir, 'tsctl'))
+    await symlink(programFile, path.join(dir, 'tsctl'))
     const env: Record<string, string> = {
       ...(process.env as Record<string, string>),
       // Hashing a password is slow on a busy machine.

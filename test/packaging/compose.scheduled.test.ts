@@ -10,6 +10,7 @@ import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { longTimeoutEnv } from '../cli/framework/run.js'
+import { programFile } from '../support/program.js'
 import { describeWithEtcd, freePorts } from '../support/real-etcd.js'
 import { checkout, type Service, services } from './compose-file.js'
 
@@ -90,7 +91,7 @@ describeWithEtcd('with a real etcd', () => {
   beforeAll(async () => {
     folder = await mkdtemp(path.join(tmpdir(), 'tsctl-compose-'))
     await mkdir(path.join(folder, 'bin'))
-    await symlink(path.join(checkout, 'bin/tsctl.js'), path.join(folder, 'bin/tsctl'))
+    await symlink(programFile, path.join(folder, 'bin/tsctl'))
     const names = Object.keys(services).filter((name) => isEtcd(serviceOf(name)))
     const free = await freePorts(2 * names.length)
     const addresses = names.flatMap((name) => [`${name}:2379`, `${name}:2380`])

@@ -35,6 +35,22 @@ const bans: readonly Ban[] = [
     appliesTo: (file) =>
       isSource(file) && !/^src\/cli\/(main|fast-path\/start)\.ts$/.test(file.name),
   },
+  {
+    pattern:
+      /\.(get(Date|Day|FullYear|Hours|Minutes|Month|TimezoneOffset)|setHours|to(Date|Time)String)\(/,
+    advice: 'the runtimes misread TZ, so use src/platform/local-time.ts',
+    appliesTo: (file) => isSource(file) && file.name !== 'src/platform/local-time.ts',
+  },
+  {
+    pattern: /\bstd(out|err)\.(columns|rows)\b/,
+    advice: 'a terminal may report 0, so use src/platform/terminal-size.ts',
+    appliesTo: inInnerSource,
+  },
+  {
+    pattern: /\bpath\.resolve\(/,
+    advice: 'it is wrong in a deleted working directory, so use src/platform/absolute-path.ts',
+    appliesTo: (file) => isSource(file) && file.name !== 'src/platform/absolute-path.ts',
+  },
   { pattern: /\bconsole\./, advice: 'write through the command context', appliesTo: isSource },
   {
     pattern: /\bprocess\.(env|argv|std\w+)\b/,

@@ -12,13 +12,18 @@ export const checkout = process.env.TSCTL_CHECKOUT ?? path.join(import.meta.dirn
 /** The path of the single executable, or undefined when tsctl runs on Node. */
 export const binary = process.env.TSCTL_BINARY
 
+export const nodeScript = path.join(checkout, 'bin/tsctl.js')
+
+/** The one file that starts tsctl, as the target of a link. */
+export const programFile = binary ?? nodeScript
+
 /** Returns the arguments that launch tsctl. The build must exist; `npm test` creates it first. */
 export function programArgv(): readonly string[] {
   if (binary !== undefined) return [binary]
   if (!existsSync(path.join(checkout, 'dist/index.js'))) {
     throw new Error('dist/ is missing: run `npm run build` first')
   }
-  return [process.execPath, path.join(checkout, 'bin/tsctl.js')]
+  return [process.execPath, nodeScript]
 }
 
 /** Returns `programArgv()` as the start of a command line for a POSIX shell. */

@@ -74,6 +74,10 @@ export const costlyFiles = [
   // These run a matrix of commands, tools or releases.
   'cli/secrets/commands.test.ts',
   'conformance/golden-etcdctl.test.ts',
+  'conformance/runtimes/certificates.test.ts',
+  'conformance/runtimes/environment.test.ts',
+  'conformance/runtimes/signals.test.ts',
+  'conformance/runtimes/streams.test.ts',
   'conformance/snapshot-matrix.test.ts',
   'released/backup.test.ts',
 ]
@@ -85,6 +89,8 @@ const tiers: Readonly<Record<string, (name: string) => boolean>> = {
   /** These start no process or server, open no socket, need no build and are not slow. */
   unit: (name) => !exhaustiveFiles.includes(name) && !someModule(name, isSlow),
   etcd: (name) => someModule(name, (text) => imports(text, /\/(real-etcd|etcd-version)\.js$/)),
+  /** These start the built program, or the single executable if TSCTL_BINARY names one. */
+  program: (name) => someModule(name, (text) => imports(text, /\/program\.js$/)),
   kine: (name) => someModule(name, (text) => imports(text, /\/real-kine\.js$/)),
 }
 

@@ -1,8 +1,8 @@
 // `context set|use|list|show|remove|import` manages contexts, which are cluster configurations
 // saved under a name.
 
-import path from 'node:path'
 import { parseS3Location } from '../../data/s3/location.js'
+import { absolutePath } from '../../platform/absolute-path.js'
 import { listWithoutUserInfo } from '../../platform/user-info.js'
 import type { ArgsDeclaration } from '../framework/arguments/parse.js'
 import {
@@ -74,7 +74,7 @@ function toStoredFields({
 }
 
 const absoluteLocation = (location: string): string =>
-  parseS3Location(location) === undefined ? path.resolve(location) : location
+  parseS3Location(location) === undefined ? absolutePath(location) : location
 
 /**
  * Validates the name of a new context. `--from` accepts context names, so a name must not look like

@@ -14,6 +14,8 @@ export interface FastPathIo extends FastPathEnvironment {
   /** Returns true if standard error is a terminal on which the full CLI would print hints. */
   isInteractive(): boolean
   openStdout(): OutputStream
+  /** Ignores the signals that the full CLI ignores while it runs a command. */
+  ignoreSignals?(): void
 }
 
 /**

@@ -7,9 +7,10 @@
 // to the full CLI, which reports it.
 
 import { systemClock } from '../../platform/clock.js'
+import { ignoreSignalsAsGoDoes } from '../../platform/ignored-signals.js'
 import { createStdoutStream, isTerminal } from '../../platform/own-output.js'
 import type { FastPathResult } from '../framework/fast-path-result.js'
-import { isEtcd, programName } from '../framework/process/program.js'
+import { programName } from '../framework/process/program.js'
 import { parseFastCommand } from './commands.js'
 import type { FastPathIo, FastPathOutcome } from './run.js'
 
@@ -17,13 +18,14 @@ import type { FastPathIo, FastPathOutcome } from './run.js'
 export async function startFastPath(runFullCli: (result?: FastPathResult) => void): Promise<void> {
   const { argv, argv0, env } = process
   const program = programName([argv[1], argv0])
-  if (program === 'etcdutl' || isEtcd(argv0)) return runFullCli()
+  if (program === 'etcdutl' || program === 'etcd') return runFullCli()
   const outcome = await tryFastPath(argv.slice(2), {
     env,
     program,
     clock: systemClock,
     isInteractive: () => program === 'tsctl' && isTerminal(2),
     openStdout: createStdoutStream,
+    ignoreSignals: ignoreSignalsAsGoDoes,
   })
   if (outcome.isComplete) process.exit(0)
   runFullCli(outcome.result)
@@ -36,5 +38,6 @@ export async function tryFastPath(
 ): Promise<FastPathOutcome> {
   const command = await parseFastCommand(args, io)
   if (command === undefined) return { isComplete: false, result: undefined }
+  io.ignoreSignals?.()
   return (await import('./run.js')).runFastCommand(command, io)
 }

@@ -1,5 +1,5 @@
 // This module reads the passwords that an access file refers to with `passwordFrom`.
-import path from 'node:path'
+import { absolutePath } from '../../platform/absolute-path.js'
 import type { Files } from '../../platform/files.js'
 import { systemErrorText } from '../../platform/system-error.js'
 import { passwordBytesMax } from '../../storage/auth/bcrypt.js'
@@ -63,6 +63,6 @@ async function readSource(
   { env, files, folder }: PasswordDeps,
 ): Promise<string | undefined> {
   if (kind === 'env') return Object.hasOwn(env, name) ? env[name] : undefined
-  const content = await files.readFile(path.resolve(folder, name))
+  const content = await files.readFile(absolutePath(folder, name))
   return decodeTextFile(content, name).replace(/\r?\n$/, '')
 }

@@ -1,6 +1,7 @@
 // This module finds the files of a member that etcd's user cannot use. A directory does not record
 // that user. It is taken to be an owner of the files other than root, which can use them all.
 import path from 'node:path'
+import { absolutePath } from '../../platform/absolute-path.js'
 import type { Files } from '../../platform/files.js'
 import { parseSegmentName } from '../../storage/wal/segment.js'
 
@@ -79,7 +80,7 @@ async function listParents(dirs: readonly string[], files: Files): Promise<strin
     if (!(await files.exists(dir))) continue
     const real = await files.realPath(dir)
     own.add(real)
-    await addParents(path.resolve(dir))
+    await addParents(absolutePath(dir))
     await addParents(real)
   }
   return [...parents].filter((dir) => !own.has(dir))

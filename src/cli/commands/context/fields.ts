@@ -1,7 +1,7 @@
 // This module converts the global flags, or the environment variables that are set, to the context
 // fields that `context set` saves.
 
-import path from 'node:path'
+import { absolutePath } from '../../../platform/absolute-path.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { Secret } from '../../../platform/secret.js'
 import { parseLocalPath } from '../../framework/arguments/flag-values.js'
@@ -54,7 +54,7 @@ function toFieldValue(flag: GlobalFlag, value: unknown): string | readonly strin
   const text = value instanceof Secret ? value.reveal() : formatFlagValue(flag, value)
   if (text === '') return undefined
   const isFile = flag.key === 'cert' || flag.key === 'key' || flag.key === 'cacert'
-  return isFile && !isPemText(text) ? path.resolve(parseLocalPath(text)) : text
+  return isFile && !isPemText(text) ? absolutePath(parseLocalPath(text)) : text
 }
 
 /**

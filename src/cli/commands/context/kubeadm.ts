@@ -12,6 +12,7 @@
 
 import path from 'node:path'
 import { parse } from 'yaml'
+import { absolutePath } from '../../../platform/absolute-path.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { Files } from '../../../platform/files.js'
 import { systemErrorText } from '../../../platform/system-error.js'
@@ -29,13 +30,13 @@ const defaultEndpoint = 'https://127.0.0.1:2379'
  * directory, the manifest directory, or a manifest file.
  */
 export async function readKubeadmFields(location: string, files: Files): Promise<ContextFields> {
-  const absolutePath = path.resolve(parseLocalPath(location))
-  const stat = await files.stat(absolutePath)
-  if (stat !== undefined && !stat.isDirectory) return readManifestFields(absolutePath, files)
+  const absoluteLocation = absolutePath(parseLocalPath(location))
+  const stat = await files.stat(absoluteLocation)
+  if (stat !== undefined && !stat.isDirectory) return readManifestFields(absoluteLocation, files)
   for (const folder of [
-    absolutePath,
-    path.join(absolutePath, 'pki', 'etcd'),
-    path.join(absolutePath, 'etcd'),
+    absoluteLocation,
+    path.join(absoluteLocation, 'pki', 'etcd'),
+    path.join(absoluteLocation, 'etcd'),
   ]) {
     if (!(await files.exists(path.join(folder, 'ca.crt')))) continue
     const keyPair = await findClientKeyPair(folder, files)
@@ -50,7 +51,7 @@ export async function readKubeadmFields(location: string, files: Files): Promise
   }
   const folders = ['.', 'manifests', '../manifests', '../../manifests']
   const manifest = await findManifest(
-    folders.map((folder) => path.join(absolutePath, folder)),
+    folders.map((folder) => path.join(absoluteLocation, folder)),
     files,
   )
   if (manifest !== undefined) return readManifestFields(manifest, files)

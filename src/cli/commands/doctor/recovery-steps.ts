@@ -12,6 +12,7 @@ import {
 import type { QueriedCluster } from '../../../data/recovery/query-members.js'
 import type { BackupSource, RankedSource, RecoverySource } from '../../../data/recovery/sources.js'
 import { isExact } from '../../../data/salvage/report.js'
+import { absolutePath } from '../../../platform/absolute-path.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import {
@@ -73,7 +74,7 @@ export const replaceArgs = (
   { path: dataDir, walDir }: CheckedPaths,
 ): SuggestedArg[] => [
   ...['member', 'replace', member?.id.toString(16) ?? { variable: 'NAME' }],
-  ...dirArgs(path.resolve(dataDir), walDir && path.resolve(walDir)),
+  ...dirArgs(absolutePath(dataDir), walDir && absolutePath(walDir)),
 ]
 
 function formatQuery({ problem }: PlanOf<'queryAgain'>, facts: PlanFacts): string[] {
@@ -91,8 +92,8 @@ export const doctorArgs = ({
   copies = [],
   lost = [],
 }: CheckedPaths): string[] => [
-  ...['doctor', '--from', path.resolve(dataDir)],
-  ...(walDir === undefined ? [] : ['--wal-dir', path.resolve(walDir)]),
+  ...['doctor', '--from', absolutePath(dataDir)],
+  ...(walDir === undefined ? [] : ['--wal-dir', absolutePath(walDir)]),
   ...copies.flatMap((copy) => ['--member-dir', `${copy.name}=${copy.path}`]),
   ...lost.flatMap((name) => ['--lost', name]),
 ]
@@ -264,8 +265,8 @@ function formatSave(source: RecoverySource, target: string, ctx: ClusterSettings
     return ['save that state to a file:', `  ${formatSuggestedCommand(args, settings)}`]
   }
   const args = [
-    ...[...save, path.resolve(source.path)],
-    ...(source.walDir && hasSeparateWal(source) ? ['--wal-dir', path.resolve(source.walDir)] : []),
+    ...[...save, absolutePath(source.path)],
+    ...(source.walDir && hasSeparateWal(source) ? ['--wal-dir', absolutePath(source.walDir)] : []),
     '--salvage',
     ...(source.uncommittedCount > 0 ? ['--include-uncommitted'] : []),
   ]

@@ -14,6 +14,7 @@ import {
   readMembers,
 } from '../../../data/recovery/read-members.js'
 import type { BackupSource } from '../../../data/recovery/sources.js'
+import { absolutePath } from '../../../platform/absolute-path.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
@@ -87,7 +88,7 @@ export async function chooseOutputDir(
 ): Promise<string> {
   const workDir = await files.realPath('.')
   for (const dir of [source, walDir, ...copies.map((copy) => copy.path)]) {
-    const real = await files.realPath(dir).catch(() => path.resolve(dir))
+    const real = await files.realPath(dir).catch(() => absolutePath(dir))
     if (`${workDir}${path.sep}`.startsWith(real + path.sep)) return path.dirname(real)
   }
   return '.'

@@ -3,12 +3,12 @@
 // which it might not reach. Conditions that would make the cluster reject the new member are
 // checked before anything changes.
 
-import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
 import { assessCluster } from '../../../connection/diagnosis/cluster-health.js'
 import { targetOf } from '../../../connection/diagnosis/cluster-view.js'
 import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { pause } from '../../../connection/retry.js'
+import { absolutePath } from '../../../platform/absolute-path.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { isLeaderStatus } from '../../../protocol/etcd/leader-status.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
@@ -136,7 +136,7 @@ function checkOwner(directory: OldDirectory | undefined, member: OldMember): voi
 }
 
 const absoluteDirArgs = ({ dataDir, walDir }: OldDirectory) =>
-  dirArgs(path.resolve(dataDir), walDir && path.resolve(walDir))
+  dirArgs(absolutePath(dataDir), walDir && absolutePath(walDir))
 
 /**
  * Handles a second run, and returns whether this is one. The new member has no name until it

@@ -1,6 +1,7 @@
 // This module formats the commands that restore every member of a cluster from one snapshot file.
 import path from 'node:path'
 import type { NewCluster } from '../../../data/recovery/plan.js'
+import { absolutePath } from '../../../platform/absolute-path.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import {
   type ClusterSettings,
@@ -59,15 +60,15 @@ export function formatRestores(restore: Restore, ctx: ClusterSettings): string[]
       const lostWal = ['--wal-dir', { variable: 'DATA_DIR', between: ['', '/member/wal'] }]
       return [where, format(copy, [...otherDirs, ...(confirmsLoss ? lostWal : []), ...args])]
     }
-    const walDir = local.walDir && path.resolve(local.walDir)
-    const command = format(file, [...dirArgs(path.resolve(local.path), walDir), ...args])
+    const walDir = local.walDir && absolutePath(local.walDir)
+    const command = format(file, [...dirArgs(absolutePath(local.path), walDir), ...args])
     return members.length === 1 ? [command] : [`on ${member.name}, this machine:`, command]
   })
 }
 
 /** A --wal-dir that names the default folder only confirms that the WAL is lost. */
 export const hasSeparateWal = ({ path: dataDir, walDir }: Omit<LocalMember, 'id'>): boolean =>
-  walDir !== undefined && path.resolve(walDir) !== path.resolve(dataDir, 'member', 'wal')
+  walDir !== undefined && absolutePath(walDir) !== absolutePath(dataDir, 'member', 'wal')
 
 export const dirArgs = (
   dataDir: SuggestedArg,

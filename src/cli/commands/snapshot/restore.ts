@@ -1,7 +1,6 @@
 // `tsctl snapshot restore` creates the data directory of a new member from a snapshot file, without
 // contacting a server. Both `tsctl server` and etcd can start from the result.
 
-import path from 'node:path'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
 import {
@@ -16,6 +15,7 @@ import {
   adviseStartRevision,
   clockRevisionAt,
 } from '../../../data/snapshot/member/start-revision.js'
+import { absolutePath } from '../../../platform/absolute-path.js'
 import { parseLocalPath, parseUint64, ValueError } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
@@ -213,7 +213,7 @@ async function withSnapshotFile<T>(
 ): Promise<T> {
   const { parseBackupSpec } = await import('../../../data/keyspace/sources/save-source.js')
   const backupSpec = await parseBackupSpec(file, ctx)
-  const target = path.resolve(dataDirOf(restore))
+  const target = absolutePath(dataDirOf(restore))
   const existingEntries = await ctx.files.list(target).catch(() => [])
   // The restore will reject a non-empty data directory, so do not write a temporary file first.
   if (existingEntries.length > 0) return work(file, restore)

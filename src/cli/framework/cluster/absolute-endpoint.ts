@@ -1,8 +1,8 @@
 // This module rewrites an endpoint that is stored or printed, so that it works in any directory.
-import path from 'node:path'
+import { absolutePath } from '../../../platform/absolute-path.js'
 
 /** Makes the path of a Unix socket absolute. */
 export function absoluteEndpoint(text: string): string {
   const [, scheme, socket] = /^(unixs?):(?:\/\/)?([^/].*)$/i.exec(text.trim()) ?? []
-  return socket === undefined ? text.trim() : `${scheme}://${path.resolve(socket)}`
+  return socket === undefined ? text.trim() : `${scheme}://${absolutePath(socket)}`
 }

@@ -1,6 +1,7 @@
 // This module decides whether the output of a run has colors, and to which width it is fitted.
 
 import { isDumbTerminal } from '../../../platform/environment.js'
+import { terminalColumns } from '../../../platform/terminal-size.js'
 import { loadPaint } from '../../output/colors.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
 import type { Io, OutputState } from './io.js'
@@ -11,8 +12,7 @@ import type { Io, OutputState } from './io.js'
  */
 export function terminalWidth(io: Io): number | undefined {
   if (io.stdout.isTTY !== true || !isTsctl(io)) return undefined
-  // A terminal of unknown size reports 0 columns.
-  return io.stdout.columns || io.stderr.columns || undefined
+  return terminalColumns(io.stdout) ?? terminalColumns(io.stderr)
 }
 
 /**

@@ -1,9 +1,9 @@
 // This module declares what one run of a command receives from `main`: the parts of the process,
 // and the state of the output.
 
-import type { Readable } from 'node:stream'
 import type { connect } from '../../../connection/connect.js'
 import type { OutputStream } from '../../../platform/descriptor-output.js'
+import type { InputStream } from '../../../platform/standard-input.js'
 import type { Paint, StyledText } from '../../output/colors.js'
 import type { Notice } from '../../output/notice.js'
 import type { SrvRecord } from '../cluster/discovery.js'
@@ -15,11 +15,8 @@ import type { OutputWriter } from '../terminal/output-writer.js'
 
 /** The parts of the process that a command may use. Tests supply in-memory streams. */
 export interface Io extends HostDeps {
-  readonly stdin: Readable & { readonly isTTY?: boolean; setRawMode?(isRaw: boolean): unknown }
-  /**
-   * Returns standard input as plain chunks on platforms where that is faster than opening `stdin`,
-   * and undefined elsewhere.
-   */
+  readonly stdin: InputStream
+  /** Returns standard input as plain chunks, or undefined if that is no faster than `stdin`. */
   input?(): AsyncIterable<Uint8Array> | undefined
   readonly stdout: OutputStream
   readonly stderr: NodeJS.WritableStream & {

@@ -19,6 +19,7 @@ import path from 'node:path'
 import { decodeTextFile, InputError } from '../../../data/documents/file-text.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
+import { absolutePath } from '../../../platform/absolute-path.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { readSmallFile } from '../../../platform/small-file.js'
 import { systemErrorText } from '../../../platform/system-error.js'
@@ -298,7 +299,7 @@ class ContextParser {
     const isHomeRelative = this.#home !== undefined && /^~[/\\]/.test(text)
     return isHomeRelative
       ? path.join(this.#home ?? '', text.slice(2))
-      : path.resolve(path.dirname(this.#file), text)
+      : absolutePath(path.dirname(this.#file), text)
   }
 
   #fieldError(field: string, message: string): UsageError {

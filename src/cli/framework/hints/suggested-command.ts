@@ -8,8 +8,8 @@
 // If a context is in use, the command names it instead of its endpoints, so that the context's
 // write restrictions still apply. A suggested command never contains a password.
 
-import path from 'node:path'
 import { ProxyUrl, parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
+import { absolutePath } from '../../../platform/absolute-path.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { noSecret } from '../../../platform/secret.js'
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
@@ -211,7 +211,7 @@ function flagArgs({ name, key, isBoolean }: GlobalFlag, value: unknown): readonl
   // The text of a key is a secret, and that of a certificate is too long to repeat.
   if (isPemText(text)) return []
   // Make paths absolute, because the command may be pasted in another directory.
-  return [`--${name}`, fileKeys.includes(key) ? path.resolve(text) : text]
+  return [`--${name}`, fileKeys.includes(key) ? absolutePath(text) : text]
 }
 
 /** Returns the kind of shell that this machine has. */

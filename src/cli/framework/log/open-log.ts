@@ -4,6 +4,7 @@
 import { createLineLog, type ProcessLog } from '../../../platform/log.js'
 import { LogFile, type LogFileOptions, pendingLogBytesMax } from '../../../platform/log-file.js'
 import { formatSystemError } from '../../../platform/system-error.js'
+import { terminalColumns } from '../../../platform/terminal-size.js'
 import { type CommandContext, CommandError } from '../command.js'
 import type { LogConfig } from './log-settings.js'
 
@@ -30,7 +31,7 @@ export async function openLog(ctx: CommandContext, config: LogConfig): Promise<O
   const writeToStdout = createStdoutWriter(ctx)
   const write = (line: string): void => {
     if (isToStderr)
-      ctx.writeStderr(terminalLog?.formatTerminalLogLine(line, ctx.stderr.columns) ?? line)
+      ctx.writeStderr(terminalLog?.formatTerminalLogLine(line, terminalColumns(ctx.stderr)) ?? line)
     if (isToStdout) writeToStdout(line)
     for (const file of files) file.write(line)
   }

@@ -1,5 +1,6 @@
 // This module formats a log for a terminal. It is loaded lazily because it needs the
 // code that measures text width.
+import { localIsoTime } from '../../../platform/local-time.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
 import { textWidth, truncateText } from '../../output/text-width.js'
 
@@ -9,7 +10,7 @@ import { textWidth, truncateText } from '../../output/text-width.js'
  */
 export function formatTerminalLogLine(line: string, columns = Infinity): string {
   const { level, ts, caller: _, msg, ...fields } = JSON.parse(line) as Record<string, unknown>
-  const time = new Date(String(ts)).toTimeString().slice(0, 8)
+  const time = localIsoTime(Date.parse(String(ts))).slice(11, 19)
   const fieldTexts = Object.entries(fields).map(([name, value]) => {
     return `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`
   })

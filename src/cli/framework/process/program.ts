@@ -1,23 +1,21 @@
 // This module determines the name under which the CLI was invoked. When the CLI is run through a
 // link named etcdctl or etcdutl, it acts as that program: help, errors, version and completion use
-// that name. As etcdutl, it also has different commands and an extra flag.
+// that name. As etcdutl, it also has different commands and an extra flag. As etcd, it runs the
+// server.
 
-export type ProgramName = 'tsctl' | 'etcdctl' | 'etcdutl'
+export type ProgramName = 'tsctl' | 'etcdctl' | 'etcdutl' | 'etcd'
 
 /**
  * Returns the program name. `paths` are the script path and argv0 of the process, either of which
- * may be the link named etcdctl or etcdutl.
+ * may be such a link.
  */
 export function programName(paths: readonly (string | undefined)[]): ProgramName {
   for (const path of paths) {
     const name = executableName(path)
-    if (name === 'etcdctl' || name === 'etcdutl') return name
+    if (name === 'etcdctl' || name === 'etcdutl' || name === 'etcd') return name
   }
   return 'tsctl'
 }
-
-/** Returns whether `path` invokes the program under the name `etcd`. */
-export const isEtcd = (path: string | undefined): boolean => executableName(path) === 'etcd'
 
 /**
  * Returns the file name without .js or .exe. It avoids a regular expression, which would add about

@@ -22,6 +22,7 @@ import {
   startGroupSignalDetector,
   terminalSignals,
 } from '../../../platform/group-signals.js'
+import { inheritance } from '../../../platform/inheritance.js'
 import { ProcessTree } from '../../../platform/process-tree.js'
 import type { CommandContext, Environment } from '../command.js'
 
@@ -45,6 +46,10 @@ const stopSignals: readonly NodeJS.Signals[] = [...terminalSignals, 'SIGTERM', '
 
 const forwardedSignals: readonly NodeJS.Signals[] = [...stopSignals, 'SIGUSR1', 'SIGUSR2']
 
+/** Under nohup, a hangup concerns neither this process nor the job. */
+const isNotIgnored = (signal: NodeJS.Signals): boolean =>
+  signal !== 'SIGHUP' || !inheritance().ignoresHangup
+
 /** Runs a command, and returns how it ended. */
 export async function supervise(
   ctx: SupervisorContext,
@@ -65,7 +70,7 @@ export async function supervise(
       onSignal?.(signal)
       if (!isWindows) job?.forward(signal)
     },
-    isWindows ? ['SIGINT', 'SIGBREAK'] : forwardedSignals,
+    isWindows ? ['SIGINT', 'SIGBREAK'] : forwardedSignals.filter(isNotIgnored),
   )
   try {
     const marker = ctx.random.bytes(8).toString('hex')

@@ -2,10 +2,11 @@
 // LESS=FRX, which exits if the output fits on one screen. The pager starts at the first byte of
 // output, so earlier prompts and errors appear before it. While the pager runs, messages for
 // standard error are held back until it exits.
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { Writable } from 'node:stream'
 import type { OutputStream } from '../../../platform/descriptor-output.js'
 import { isDumbTerminal } from '../../../platform/environment.js'
+import { spawn } from '../../../platform/spawn.js'
 import type { Environment } from '../command.js'
 import type { Io, OutputState } from '../command-run/io.js'
 import { createOutputWriter, type OutputWriter } from './output-writer.js'
@@ -33,12 +34,16 @@ function redirectToPager(command: string, io: Io, output: OutputState): void {
     const env = { LESS: 'FRX', LV: '-c', ...io.env }
     // On Windows, only the shell finds `more`, which is more.com, or a batch file.
     const needsShell = process.platform === 'win32' || /[^\w./+-]/.test(command)
-    const pager = spawn(command, { env, shell: needsShell, stdio: ['pipe', 'inherit', 'inherit'] })
+    const pager = spawn(command, [], {
+      env,
+      shell: needsShell,
+      stdio: ['pipe', 'inherit', 'inherit'],
+    })
     const hasSpawned = await new Promise<boolean>((resolve) => {
       pager.on('spawn', () => resolve(true))
       pager.on('error', () => resolve(false))
     })
-    if (!hasSpawned) return io.stdout
+    if (!hasSpawned || pager.stdin === null) return io.stdout
     child = pager
     // Ctrl-C reaches both the pager and this process. This process responds only by closing the
     // pipe to the pager, which stops the command. The process stays alive until the user closes the

@@ -11,6 +11,8 @@
 //
 // The spinner library ora draws and erases the line. ora's `start()` is not used, because it
 // replaces `process.stdout.write` and runs a timer that ignores the injected clock.
+
+import { terminalColumns } from '../../../platform/terminal-size.js'
 import { humanSize } from '../../output/numbers.js'
 import type { CommandContext } from '../command.js'
 
@@ -87,7 +89,7 @@ export async function startProgressLine(
   let isShown = false
   const showAtMs = clock.now() + showDelayMs
   const draw = (): void => {
-    const { columns = 0 } = stderr
+    const columns = terminalColumns(stderr) ?? 0
     if (!isFrameWritten || columns < columnsMin || clock.now() < showAtMs) return
     isFrameWritten = false
     isShown = true

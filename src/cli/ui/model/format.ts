@@ -1,6 +1,7 @@
 // This module formats sizes, numbers, times and keys for display in both UIs. It is pure and uses
 // no Node APIs, because the web UI also runs it in the browser.
 
+import { localIsoTime } from '../../../platform/local-time.js'
 import { formatNumber } from '../../../platform/plural.js'
 
 const units = ['B', 'kB', 'MB', 'GB', 'TB']
@@ -27,14 +28,20 @@ export const formatKeyCount = (count: { keys: number; isKeyCountExact: boolean }
     ? formatNumber(count.keys)
     : `~${formatNumber(Number(count.keys.toPrecision(2)))}`
 
-const twoDigits = (value: number): string => String(value).padStart(2, '0')
+/** Returns the local date of a time, as `2026-12-22`. */
+export const localDay = (time: number): string => localIsoTime(time).slice(0, 10)
+
+const monthNames = 'Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec'.split(' ')
+
+function formatDay(time: number): string {
+  const date = new Date(localDay(time))
+  return `${date.getUTCDate()} ${monthNames[date.getUTCMonth()]}`
+}
 
 /** Formats a time as `14:05`, or as `22 Dec 14:05` if it is not on the same day as `now`. */
 export function formatTime(time: number, now: number): string {
-  const date = new Date(time)
-  const isToday = date.toDateString() === new Date(now).toDateString()
-  const day = isToday ? '' : `${date.getDate()} ${date.toLocaleString('en', { month: 'short' })} `
-  return `${day}${twoDigits(date.getHours())}:${twoDigits(date.getMinutes())}`
+  const day = localDay(time) === localDay(now) ? '' : `${formatDay(time)} `
+  return day + localIsoTime(time).slice(11, 16)
 }
 
 /** Formats a time as an age such as `3 h ago`, or as a date if it is more than a day old. */
@@ -43,8 +50,7 @@ export function formatAge(time: number, now: number): string {
   if (minutes < 1) return 'just now'
   if (minutes < 90) return `${minutes} min ago`
   if (minutes < 24 * 60) return `${Math.round(minutes / 60)} h ago`
-  const date = new Date(time)
-  return `${date.getDate()} ${date.toLocaleString('en', { month: 'short' })}`
+  return formatDay(time)
 }
 
 /**

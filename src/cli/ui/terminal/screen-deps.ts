@@ -2,6 +2,7 @@
 // and screen.
 import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
+import { screenSize } from '../../../platform/terminal-size.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { Paint } from '../../output/colors.js'
 import type { TerminalSize } from './state.js'
@@ -29,7 +30,7 @@ export async function screenDeps(ctx: CommandContext): Promise<ScreenDeps> {
     paint: await ctx.loadScreenPaint(),
     keyboard: stdin,
     write: (text) => stderr.write(text),
-    size: () => ({ columns: stderr.columns || 80, rows: stderr.rows || 24 }),
+    size: () => screenSize(stderr),
     onResize(callback) {
       stderr.on('resize', callback)
       return () => stderr.off('resize', callback)

@@ -3,6 +3,7 @@
 // A time without a zone is in this machine's time zone. When daylight saving time ends, one hour
 // occurs twice; a time in that hour is rejected as ambiguous instead of guessed.
 import { dayMs } from '../../../platform/durations.js'
+import { localIsoTime, localOffsetMs, localZone } from '../../../platform/local-time.js'
 import { SourceError } from './source.js'
 import { matchTime } from './time-syntax.js'
 
@@ -22,7 +23,7 @@ export function parseTime(text: string, now: number): number {
   }
   if (year !== undefined) return timeOn([year, month, day])
   const daysAgo = (days: number): number => {
-    const date = new Date(now + (offsetMs ?? zoneOffsetAt(now)) - days * dayMs)
+    const date = new Date(now + (offsetMs ?? localOffsetMs(now)) - days * dayMs)
     return timeOn([date.getUTCFullYear(), date.getUTCMonth() + 1, date.getUTCDate()])
   }
   if (dayName !== undefined) return daysAgo(dayName.toLowerCase() === 'today' ? 0 : 1)
@@ -53,9 +54,16 @@ function utcTimestamp(text: string, numbers: readonly number[]): number {
 
 function localTimestamp(text: string, numbers: readonly number[]): number {
   const wallTime = utcTimestamp(text, numbers)
-  const offsets = [-dayMs, dayMs].map((deltaMs) => zoneOffsetAt(wallTime + deltaMs))
+  const { invalidName } = localZone()
+  if (invalidName !== undefined) {
+    const remedy = 'correct TZ, or end the time with a zone such as Z or +02:00'
+    throw new SourceError(
+      `the time ${text} is local, but TZ=${invalidName} names no time zone: ${remedy}`,
+    )
+  }
+  const offsets = [-dayMs, dayMs].map((deltaMs) => localOffsetMs(wallTime + deltaMs))
   const times = [...new Set(offsets.map((offset) => wallTime - offset))]
-    .filter((time) => time + zoneOffsetAt(time) === wallTime)
+    .filter((time) => time + localOffsetMs(time) === wallTime)
     .sort((a, b) => a - b)
   const [time, secondTime] = times
   if (time === undefined) {
@@ -68,14 +76,12 @@ function localTimestamp(text: string, numbers: readonly number[]): number {
   )
 }
 
-const zoneOffsetAt = (time: number): number => -new Date(time).getTimezoneOffset() * 60_000
-
 /**
  * Formats a time with its zone offset, in a form that `parseTime` accepts:
  * `2026-10-25T02:30:00+02:00`.
  */
 export function formatZonedTime(time: number): string {
-  const offset = zoneOffsetAt(time)
+  const offset = localOffsetMs(time)
   const minutes = Math.abs(offset) / 60_000
   const twoDigits = (number: number): string => String(Math.floor(number)).padStart(2, '0')
   const zone = `${offset < 0 ? '-' : '+'}${twoDigits(minutes / 60)}:${twoDigits(minutes % 60)}`
@@ -87,7 +93,7 @@ export function formatZonedTime(time: number): string {
  * 14:05:01`.
  */
 export const formatLocalTime = (time: number): string =>
-  new Date(time + zoneOffsetAt(time)).toISOString().slice(0, 19).replace('T', ' ')
+  localIsoTime(time).slice(0, 19).replace('T', ' ')
 
 /** The time of a change is shown as exact if it is known to within this interval. */
 const exactTimeToleranceMs = 10_000

@@ -11,6 +11,7 @@
 // removed.
 
 import path from 'node:path'
+import { absolutePath } from '../../../platform/absolute-path.js'
 import { type Clock, systemClock } from '../../../platform/clock.js'
 import type { FileHandle, Files } from '../../../platform/files.js'
 import { type Log, silentLog } from '../../../platform/log.js'
@@ -300,7 +301,7 @@ async function writeDataDir(
   }
   if (hadDataDir) await inheritOwner({ dataDir, snapDir, walDir }, files)
   const dirs = [snapDir, walDir, path.dirname(walDir), path.join(dataDir, 'member'), dataDir]
-  for (const dir of [...dirs, path.dirname(path.resolve(dataDir))]) await files.syncDir(dir)
+  for (const dir of [...dirs, path.dirname(absolutePath(dataDir))]) await files.syncDir(dir)
 }
 
 /** Gives the new files to the owner of the data directory, as whom the member will run. */

@@ -8,6 +8,7 @@
 // The steps are `setAside`, `install` and `finish`. From the first to the last, the WAL directory
 // has the marker of replacement-marker.ts. The journal counts only while that marker exists.
 import path from 'node:path'
+import { absolutePath } from '../../../platform/absolute-path.js'
 import type { FileOwner, Files } from '../../../platform/files.js'
 import {
   hasReplacementMarker,
@@ -68,7 +69,7 @@ export class Replacement {
     if (!(await files.exists(this.#journalFile))) return
     // Only `#writeJournal` creates this file, and it does so atomically.
     const journal = JSON.parse(`${await files.readFile(this.#journalFile)}`) as JournalJson
-    const walDir = path.resolve(await files.realPath(this.#dataDir), journal.walDir)
+    const walDir = absolutePath(await files.realPath(this.#dataDir), journal.walDir)
     if (!(await hasReplacementMarker(walDir, files))) return
     if (!(await isSameDirectory(walDir, this.walDir, files))) {
       const problem = `an interrupted command has partly replaced data-dir "${this.#dataDir}"`
@@ -178,7 +179,7 @@ export class Replacement {
     const files = this.#files
     const parent = path.dirname(dir)
     const isOwnDir = [this.memberDir, this.snapDir, this.#defaultWalDir].some(
-      (own) => path.resolve(own) === path.resolve(dir),
+      (own) => absolutePath(own) === absolutePath(dir),
     )
     if (!(await files.stat(dir))?.isDirectory) {
       const isTaken = isOwnDir && (await files.list(parent)).includes(path.basename(dir))

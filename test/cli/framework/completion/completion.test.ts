@@ -17,6 +17,7 @@ import {
 } from '../../../../src/cli/framework/completion/completion-candidates.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { programFile } from '../../../support/program.js'
 import { repetitions } from '../../../support/repetitions.js'
 import { needsInstalled, skipWhen } from '../../../support/skipping.js'
 import { run } from '../run.js'
@@ -67,7 +68,7 @@ afterAll(async () => {
 // The completion scripts run tsctl from this directory, for example to complete a context name.
 const binDir = path.join(dir, 'bin')
 mkdirSync(binDir)
-symlinkSync(path.join(import.meta.dirname, '../../../../bin/tsctl.js'), path.join(binDir, 'tsctl'))
+symlinkSync(programFile, path.join(binDir, 'tsctl'))
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }

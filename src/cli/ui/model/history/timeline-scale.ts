@@ -3,8 +3,9 @@
 // targets of keyboard navigation. A position is a pixel or a terminal column. The module is pure
 // and uses no Node APIs, because the web UI also runs it in the browser.
 
+import { localOffsetMs } from '../../../../platform/local-time.js'
 import { formatNumber } from '../../../../platform/plural.js'
-import { formatTime } from '../format.js'
+import { formatTime, localDay } from '../format.js'
 import type { Timeline } from '../protocol.js'
 import {
   type Interval,
@@ -127,14 +128,14 @@ export function chooseTimelineLabels(
     )
       addLabel(candidate, formatNumber(candidate))
   }
-  let day = new Date(now).toDateString()
+  let day = localDay(now)
   for (const [index, { revision, from }] of observations.entries()) {
     const isNewHour = hourOf(from) !== hourOf(observations[index - 1]?.from ?? 0)
     if (!isNewHour && labels.length > 0) continue
     const count = labels.length
-    const isOtherDay = new Date(from).toDateString() !== day
+    const isOtherDay = localDay(from) !== day
     addLabel(revision, formatTime(from, isOtherDay ? now : from))
-    if (labels.length > count) day = new Date(from).toDateString()
+    if (labels.length > count) day = localDay(from)
   }
   return labels
 }
@@ -189,7 +190,8 @@ export function listMomentShortcuts(
   { oldest, newest, observations }: Pick<Timeline, 'oldest' | 'newest' | 'observations'>,
   now: number,
 ): readonly MomentShortcut[] {
-  const midnight = new Date(now).setHours(0, 0, 0, 0)
+  const midnightAsUtc = Date.parse(localDay(now))
+  const midnight = midnightAsUtc - localOffsetMs(midnightAsUtc - localOffsetMs(now))
   const times: readonly [name: string, time: number, age?: string][] = [
     ['20 minutes ago', now - 20 * 60_000, '20m'],
     ['An hour ago', now - 3_600_000, '1h'],

@@ -1,10 +1,10 @@
 // This module formats the exports that the notes suggest. Each names the revision that was read,
 // so that it selects the same objects after the restore has begun, and after time has passed.
 
-import path from 'node:path'
 import type { Source } from '../../../../../data/keyspace/sources/source.js'
 import { formatMoment } from '../../../../../data/keyspace/sources/source-spec.js'
 import { parseS3Location } from '../../../../../data/s3/location.js'
+import { absolutePath } from '../../../../../platform/absolute-path.js'
 import { bytesToArg } from '../../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import { formatSuggestedCommand } from '../../../../framework/hints/suggested-command.js'
@@ -42,7 +42,7 @@ export async function suggestExports(
     return formatSuggestedCommand(
       [
         ...['export', '--manifest', ...args, '--from', formatSource(source, from, moment)],
-        ...flag('--encryption-provider-config', encryptionConfig && path.resolve(encryptionConfig)),
+        ...flag('--encryption-provider-config', encryptionConfig && absolutePath(encryptionConfig)),
       ],
       isLocal ? undefined : ctx,
     )
@@ -94,7 +94,7 @@ function formatSource(source: Source, from: Location, revision?: number): string
     from.kind !== 'path'
       ? from.selector
       : parseS3Location(source.name) === undefined
-        ? path.resolve(source.name)
+        ? absolutePath(source.name)
         : source.name
   if (moment === undefined) return location
   return location === '' && history === undefined ? moment : `${location}@${moment}`

@@ -1,0 +1,83 @@
+// These tests start both runtimes in unusual surroundings, and give them unusual commands to run.
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { needsLinux } from '../../support/skipping.js'
+import { onEachRuntime, runScript } from './runtimes.js'
+
+let server: EmbeddedServer
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+})
+afterAll(() => server.stop())
+
+const run = (script: string, env = {}) =>
+  onEachRuntime((runtime) =>
+    runScript(runtime, script, { ETCDCTL_ENDPOINTS: server.endpoint, ...env }),
+  )
+
+describe('the built program, in a deleted working directory,', needsLinux, () => {
+  const runInDeleted = (script: string) => run(`mkdir gone; cd gone; rmdir ../gone; ${script}`)
+
+  test('runs commands and their children', async () => {
+    const script = 'tsctl put k v; tsctl get k --prefix; tsctl lock job -- echo job'
+    expect(await runInDeleted(script)).toEqual({ code: 0, stdout: 'OK\nk\nv\njob\n', stderr: '' })
+  })
+
+  test.each([
+    'context set a --endpoints=127.0.0.1:1 --backup=backups',
+    'snapshot save file.db',
+    'server --data-dir=data --listen-peer-urls= --listen-client-urls=http://127.0.0.1:0',
+    'server --data-dir= --log-outputs=logs/a.log --enable-log-rotation --listen-peer-urls= --listen-client-urls=http://127.0.0.1:0',
+  ])('refuses the relative path in %s', async (line) => {
+    const { stdout } = await runInDeleted(`tsctl ${line} 2>&1 |
+      grep -Eom1 'working directory was deleted|no such file or directory'; echo $PIPESTATUS`)
+    expect(stdout).toMatch(/^\D+\n[1-9]\n$/)
+  })
+})
+
+describe.each(['', 'nohup'])('the built program, started by "%s",', needsLinux, (launcher) => {
+  const lock = `${launcher} tsctl lock job --`
+
+  test('runs a script without #!, by its path and from PATH', async () => {
+    const script = `echo 'echo "$#: $1"; exit 3' >job; chmod +x job
+      ${lock} ./job 'a b'; echo $?; PATH=$PWD:$PATH ${lock} job '$x' y; echo $?`
+    expect((await run(script)).stdout).toBe('1: a b\n3\n2: $x\n3\n')
+  })
+
+  test('names a program that is missing or not executable', async () => {
+    const { stderr } = await run(`touch plain; ${lock} no-such-program; ${lock} ./plain; ${lock} /`)
+    expect(stderr.split('\n')).toEqual([
+      'Error: exec: "no-such-program": executable file not found in $PATH',
+      'Error: fork/exec ./plain: permission denied',
+      'Error: fork/exec /: permission denied',
+      '',
+    ])
+  })
+
+  test("gives a job the shell's descriptors, and none of its own", async () => {
+    const job = `sh -c 'ls /proc/$$/fd; cat $0' <(echo text) 7>file 12</dev/null 200>lock | cat`
+    const expected = (await run(job)).stdout
+    expect(expected).toMatch(/^200\n.*^7\ntext\n$/ms)
+    expect((await run(`${lock} ${job}`)).stdout).toBe(expected)
+  })
+})
+
+describe('the built program', needsLinux, () => {
+  test.each(['UTC-3', '<+0530>-5:30', ':/usr/share/zoneinfo/America/St_Johns'])(
+    'agrees with date about the local time with TZ=%s',
+    async (TZ) => {
+      const script = `minute() { date +%H:%M; }
+        before=$(minute)
+        logged=$(script -qfc 'echo $$ >pid; exec tsctl server --data-dir= --listen-peer-urls= \\
+          --listen-client-urls=http://127.0.0.1:0' /dev/null </dev/null |
+          { grep -aom1 '^[0-9][0-9]:[0-9][0-9]'; kill $(cat pid); cat >/dev/null; })
+        [[ $logged == $before || $logged == $(minute) ]] && echo equal || echo $logged $before`
+      expect((await run(script, { TZ })).stdout).toBe('equal\n')
+    },
+  )
+
+  test('hides a password from the process list', async () => {
+    const script = `tsctl --user=a:secret lock job -- sh -c 'tr -d "\\0" </proc/$PPID/cmdline'`
+    expect((await run(script)).stdout).toBe('tsctl (arguments hidden)')
+  })
+})
