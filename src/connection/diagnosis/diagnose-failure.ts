@@ -94,6 +94,8 @@ const symptomsByFault: Readonly<Partial<Record<DialFault, Symptom>>> = {
   silent: 'silent',
   noHttp2OverTls: 'noHttp2OverTls',
   certificateMissing: 'certificateMissing',
+  noSignatureUsage: 'noSignatureUsage',
+  unsupportedConstraint: 'unsupportedConstraint',
 }
 
 /** Diagnoses a dial error, probing the port if the error is ambiguous. */
@@ -266,12 +268,20 @@ function diagnoseCertificate(
   { facts, deps: { tls, clock } }: { facts: Observation['facts']; deps: DiagnoseDeps },
 ): Observation {
   const dayOf = (date: string): string => new Date(date).toISOString().slice(0, 10)
+  const hasExpired = ({ validTo }: { validTo: string }): boolean =>
+    Date.parse(validTo) < clock.wall()
   switch (fault) {
     case 'unknownAuthority': {
+      // On Node, a trusted intermediate CA is left out once it has expired.
+      const authorities = parseCertificates(normalizePem(Buffer.from(tls?.ca ?? '')))
+      const issuers = authorities.filter((it) => certificate?.checkIssued(it))
+      if (issuers.length > 0 && issuers.every(hasExpired))
+        return { symptom: 'authorityExpired', facts }
       const issuer = certificate?.issuer?.replace(/\n/g, ', ') ?? '(name unavailable)'
       return { symptom: 'unknownAuthority', facts: { ...facts, issuer } }
     }
     case 'expired': {
+      if (certificate && !hasExpired(certificate)) return { symptom: 'authorityExpired', facts }
       const date = certificate === undefined ? 'an unknown date' : dayOf(certificate.validTo)
       return { symptom: 'expired', facts: { ...facts, date } }
     }
@@ -295,9 +305,7 @@ function diagnoseCertificate(
     case 'hungUp': {
       if (tls?.cert === undefined) return { symptom: 'certificateMissing', facts }
       const [clientCertificate] = parseCertificates(normalizePem(Buffer.from(tls.cert)))
-      const isExpired =
-        clientCertificate !== undefined && Date.parse(clientCertificate.validTo) < clock.wall()
-      if (isExpired)
+      if (clientCertificate !== undefined && hasExpired(clientCertificate))
         return {
           symptom: 'ownExpired',
           facts: { ...facts, date: dayOf(clientCertificate.validTo) },

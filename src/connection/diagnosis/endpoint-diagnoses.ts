@@ -83,6 +83,13 @@ export const endpointDiagnoses = {
       'the certificate of {where} expired on {date}',
       'renew it on the server; with kubeadm: kubeadm certs renew etcd-server',
     ),
+    authorityExpired: variant(
+      'expired',
+      permanent(
+        'the certificate of {where} is signed by an authority whose own certificate has expired',
+        "renew that certificate, in the server's chain or here: {cacertFlag}FILE",
+      ),
+    ),
     notYetValid: permanent(
       'the certificate of {where} is valid only from {date}, but the date on this machine is {now}',
       'set the clock: sudo timedatectl set-ntp true',
@@ -106,6 +113,22 @@ export const endpointDiagnoses = {
     wrongPurpose: permanent(
       'the certificate of {where} is for clients, not for servers',
       'create a certificate with the extension extendedKeyUsage=serverAuth',
+    ),
+    noSignatureUsage: variant(
+      'tlsFailed',
+      permanent(
+        'the certificate of {where} lacks the key usage digitalSignature, which the single ' +
+          'executable requires',
+        'add digitalSignature to its keyUsage extension, or use the npm package of tsctl',
+      ),
+    ),
+    unsupportedConstraint: variant(
+      'tlsFailed',
+      permanent(
+        'the authority of {where} has a name constraint that cannot be checked here; the single ' +
+          'executable supports none for IP addresses',
+        "trust the server's own certificate with {cacertFlag}FILE, or use the npm package of tsctl",
+      ),
     ),
     certificateMissing: permanent(
       '{where} requires a client certificate',

@@ -30,6 +30,9 @@ export type DialFault =
   | 'notYetValid'
   | 'wrongPurpose'
   | 'wrongName'
+  // The server's certificate may be valid, but the TLS library of the single executable rejects it.
+  | 'noSignatureUsage'
+  | 'unsupportedConstraint'
   // The next two are problems with the client's certificate. The last two are fallbacks:
   // `tlsFailed` for any other TLS error, and `other` for everything else.
   | 'certificateMissing'
@@ -97,6 +100,11 @@ function classifyError(error: unknown, hint: string): FaultAndReason {
   if (code === 'ECONNRESET' || code === 'EPIPE') return ['hungUp', `connection reset${hint}`]
   if (error instanceof Http2ConnectionError) return ['noHttp2', `does not support HTTP/2${hint}`]
   if (code === hostnameMismatchCode) return ['wrongName', error.message]
+  // The runtimes have no codes for the rarer faults of a chain, only the TLS library's texts.
+  if (code === 'UNSPECIFIED') {
+    const isConstraint = error.message === 'unsupported name constraint type'
+    return [isConstraint ? 'unsupportedConstraint' : 'tlsFailed', `TLS failed: ${error.message}`]
+  }
   if (code === 'EPROTO' || code.startsWith('ERR_SSL_')) {
     return ['tlsFailed', `TLS failed: ${sslReason(error)}`]
   }
@@ -132,6 +140,10 @@ const faultsByErrorCode: Readonly<Record<string, FaultAndReason>> = {
   CERT_NOT_YET_VALID: ['notYetValid', 'certificate is not yet valid'],
   INVALID_PURPOSE: ['wrongPurpose', 'certificate specifies an incompatible key usage'],
   INVALID_CA: ['unknownAuthority', 'certificate signed by an issuer that is not a CA'],
+  ERR_SSL_KEY_USAGE_BIT_INCORRECT: [
+    'noSignatureUsage',
+    'certificate lacks the key usage digitalSignature',
+  ],
   ERR_SSL_WRONG_VERSION_NUMBER: noTls,
   ERR_SSL_PACKET_LENGTH_TOO_LONG: noTls,
 }

@@ -85,12 +85,14 @@ export class BunSocket implements ClientSocket {
     }
     if (tls !== undefined) {
       socket.handshake = (native, isVerified, verifyError) => {
+        // The handshake itself has failed, which no option can override.
+        if (verifyError?.code === 'EPROTO') return this.#close(verifyError)
         const fallbackError = isVerified
           ? undefined
           : new Error('the certificate cannot be verified')
         this.handshake = {
           native,
-          verifyError: verifyError === null ? fallbackError : toNodeTlsError(verifyError),
+          verifyError: verifyError ?? fallbackError,
         }
         this.#emit('secureConnect')
       }

@@ -97,11 +97,14 @@ class NodeSecureDialer {
     if (this.#cachedContext?.intermediateCount === intermediateCount)
       return this.#cachedContext.secureContext
     const { cert, key } = this.#options
+    const trusted = validIntermediates.map(toTrustedPem)
     const secureContext = tls.createSecureContext({
       minVersion: 'TLSv1.2',
       // Pass an array, because Node treats an empty string as unset and then trusts its default
       // CAs.
-      ...(this.#roots && { ca: [...this.#roots, ...validIntermediates.map(toTrustedPem)] }),
+      ...(this.#roots && { ca: [...this.#roots, ...trusted, ...validIntermediates.map(String)] }),
+      // Bun skips certificates with a trust attribute. It needs the plain ones, and this option.
+      ...{ allowPartialTrustChain: true },
       ...(cert !== undefined && { cert }),
       ...(key !== undefined && { key }),
     })

@@ -1,0 +1,231 @@
+// These tests show both runtimes a table of certificates. The executable checks them with BoringSSL
+// instead of OpenSSL, and through a proxy with other sockets than otherwise.
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, describe, expect, test } from 'vitest'
+import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { serve } from '../../protocol/grpc/harness.js'
+import { findProgram } from '../../support/find-program.js'
+import { startSocksProxy } from '../../support/forward-proxies.js'
+import { repetitions } from '../../support/repetitions.js'
+import { needsInstalled } from '../../support/skipping.js'
+import { onEachRuntime, type Runtime, runScript, runtimes } from './runtimes.js'
+
+const folder = mkdtempSync(path.join(tmpdir(), 'certificates-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+const keyTypes = {
+  ec: ['ec', '-pkeyopt', 'ec_paramgen_curve:P-256'],
+  p384: ['ec', '-pkeyopt', 'ec_paramgen_curve:P-384'],
+  p521: ['ec', '-pkeyopt', 'ec_paramgen_curve:P-521'],
+  rsa: ['rsa:2048'],
+  ed25519: ['ed25519'],
+}
+
+interface Template {
+  extensions?: readonly string[]
+  key?: keyof typeof keyTypes
+  days?: number
+}
+
+let count = 0
+
+/** Returns the path of a new certificate, whose key is in the same path with `.key` appended. */
+function issue({ extensions = [], key = 'ec', days = 2 }: Template, issuer?: string): string {
+  const file = path.join(folder, `c${count++}`)
+  const openssl = (args: string[], input = '') =>
+    execFileSync('openssl', args, { input, encoding: 'utf8', stdio: 'pipe' })
+  const newKey = ['-newkey', ...keyTypes[key], '-nodes', '-keyout', `${file}.key`]
+  const request = openssl(['req', '-new', '-subj', `/CN=${path.basename(file)}`, ...newKey])
+  writeFileSync(`${file}.ext`, extensions.join('\n'))
+  const signer = issuer ? ['-CA', issuer, '-CAkey', `${issuer}.key`] : ['-signkey', `${file}.key`]
+  const rest = ['-set_serial', `${count}`, '-days', `${days}`, '-extfile', `${file}.ext`]
+  openssl(['x509', '-req', ...signer, ...rest, '-out', file], request)
+  return file
+}
+
+const issueAuthority = ({ extensions = [], ...rest }: Template = {}, issuer?: string): string =>
+  issue({ ...rest, extensions: ['basicConstraints=critical,CA:TRUE', ...extensions] }, issuer)
+
+interface Case {
+  names?: string
+  server?: Template | 'self-signed'
+  root?: Template
+  intermediate?: Template
+  /** The server requires a client certificate, and the client has this one. */
+  client?: Template | 'none'
+  trusted?: 'root' | 'intermediate' | 'server' | 'another root'
+  flags?: string
+  /** A part of the error. Without it, the read must succeed. */
+  error?: string
+  /** A part of the error of a read that fails only with the executable. */
+  executableError?: string
+}
+
+const unknown = 'unknown authority'
+const withoutSignature = { key: 'rsa', extensions: ['keyUsage=keyEncipherment'] } as const
+const constraint = (rule: string) => ({ extensions: [`nameConstraints=critical,${rule}`] })
+const byName = { names: 'DNS:etcd.corp.test', flags: '--tls-server-name=etcd.corp.test' }
+
+const cases: Record<string, Case> = {
+  'its address': {},
+  'another address': { names: 'IP:10.0.0.1', error: 'is for 10.0.0.1, not for 127.0.0.1' },
+  'the IP address of --tls-server-name': {
+    names: 'IP:10.0.0.1',
+    flags: '--tls-server-name=10.0.0.1',
+  },
+  'the IPv6 address of --tls-server-name': {
+    names: 'IP:fd00::1',
+    flags: '--tls-server-name=fd00::1',
+  },
+  'its address, but not that of --tls-server-name': {
+    flags: '--tls-server-name=10.0.0.2',
+    error: 'expected server name 10.0.0.2',
+  },
+  'the address of --tls-server-name from an unknown CA': {
+    names: 'IP:10.0.0.1',
+    flags: '--tls-server-name=10.0.0.1',
+    trusted: 'another root',
+    error: unknown,
+  },
+  'the address of --tls-server-name, expired': {
+    names: 'IP:10.0.0.1',
+    flags: '--tls-server-name=10.0.0.1',
+    server: { days: -1 },
+    error: 'expired',
+  },
+  'the name of --tls-server-name': byName,
+  'a name without the final dot': { ...byName, flags: '--tls-server-name=ETCD.corp.test.' },
+  'a wildcard below a top-level domain': {
+    names: 'DNS:*.test',
+    flags: '--tls-server-name=etcd.test',
+  },
+  'a partial wildcard': { ...byName, names: 'DNS:et*.corp.test', error: 'expected server name' },
+  'an unknown CA': { trusted: 'another root', error: unknown },
+  'an unknown CA that is not checked': {
+    trusted: 'another root',
+    flags: '--insecure-skip-tls-verify',
+  },
+  'a trusted intermediate CA': { intermediate: {}, trusted: 'intermediate' },
+  'a trusted intermediate CA that has expired': {
+    intermediate: { days: -1 },
+    trusted: 'intermediate',
+    error: 'whose own certificate has expired',
+  },
+  'an expired root CA': { root: { days: -1 }, error: 'whose own certificate has expired' },
+  'a certificate that is trusted itself': { trusted: 'server' },
+  'a trusted self-signed certificate': { server: 'self-signed', trusted: 'server' },
+  'a certificate for clients': {
+    server: { extensions: ['extendedKeyUsage=clientAuth'] },
+    error: 'is for clients',
+  },
+  'an unknown critical extension': {
+    server: { extensions: ['1.2.3.4=critical,ASN1:NULL'] },
+    error: 'critical extension',
+  },
+  'a CA that may not sign certificates': {
+    root: { extensions: ['keyUsage=digitalSignature'] },
+    error: 'certificate signing',
+    executableError: unknown,
+  },
+  'an RSA key': { server: { key: 'rsa' } },
+  'a P-384 key': { server: { key: 'p384' } },
+  'a P-521 key': { server: { key: 'p521' } },
+  'an Ed25519 key': { server: { key: 'ed25519' } },
+  'a CA with an Ed25519 key': { root: { key: 'ed25519' } },
+  'no key usage digitalSignature': {
+    server: withoutSignature,
+    executableError: 'digitalSignature',
+  },
+  'no key usage digitalSignature, unchecked': {
+    server: withoutSignature,
+    flags: '--insecure-skip-tls-verify',
+    executableError: 'digitalSignature',
+  },
+  'a name that its CA permits': { ...byName, root: constraint('permitted;DNS:corp.test') },
+  'a name that its CA forbids': {
+    ...byName,
+    root: constraint('permitted;DNS:other.test'),
+    error: 'subtree violation',
+  },
+  'an address that its CA permits': {
+    root: constraint('permitted;IP:127.0.0.0/255.0.0.0'),
+    executableError: 'name constraint',
+  },
+  'an address that its CA forbids': {
+    root: constraint('permitted;IP:10.0.0.0/255.0.0.0'),
+    error: 'subtree violation',
+    executableError: 'name constraint',
+  },
+  'a trusted certificate from a CA for an IP range': {
+    root: constraint('permitted;IP:127.0.0.0/255.0.0.0'),
+    trusted: 'server',
+  },
+  'a demand for a client certificate': { client: {} },
+  'a demand for a missing client certificate': {
+    client: 'none',
+    error: 'requires a client certificate',
+  },
+  'a demand for an Ed25519 client certificate': { client: { key: 'ed25519' } },
+  'a demand for a P-521 client certificate': { client: { key: 'p521' } },
+}
+
+const kv = { key: Buffer.from('k'), value: Buffer.from('v') }
+const response = RangeResponse.encode(RangeResponse.fromPartial({ kvs: [kv] })).finish()
+
+async function startServer({ names = 'IP:127.0.0.1', server = {}, client, ...it }: Case) {
+  const root = issueAuthority(it.root)
+  const intermediate = it.intermediate && issueAuthority(it.intermediate, root)
+  const template = server === 'self-signed' ? {} : server
+  const extensions = [`subjectAltName=${names}`, ...(template.extensions ?? [])]
+  const issuer = server === 'self-signed' ? undefined : (intermediate ?? root)
+  const cert = issue({ ...template, extensions }, issuer)
+  const read = (file?: string): string => (file === undefined ? '' : readFileSync(file, 'latin1'))
+  const tls = {
+    cert: read(cert) + read(intermediate),
+    key: read(`${cert}.key`),
+    ...(client && { ca: read(root), requireClientCert: true }),
+  }
+  const requests: Buffer[] = []
+  const handle = async (request: Buffer) => {
+    requests.push(request)
+    return response
+  }
+  const handlers = { '/etcdserverpb.KV/Range': { kind: 'unary', handle } } as const
+  const { port } = await serve(handlers, { at: { host: '127.0.0.1', port: 0, tls } })
+  const files = { root, intermediate, server: cert }
+  const ca = it.trusted === 'another root' ? issueAuthority() : files[it.trusted ?? 'root']
+  const own = typeof client === 'object' ? issue(client, root) : undefined
+  const login = own === undefined ? '' : `--cert='${own}' --key='${own}.key'`
+  return { requests, flags: `--endpoints=https://127.0.0.1:${port} --cacert='${ca}' ${login}` }
+}
+
+const routes = repetitions({ always: ['directly'], all: ['directly', 'through a proxy'] })
+
+describe.each(routes)(
+  'the built program connects %s to a server with',
+  needsInstalled(findProgram('openssl') !== undefined, 'openssl'),
+  (route) => {
+    test.each(Object.entries(cases))('%s', async (_name, it) => {
+      const { requests, flags } = await startServer(it)
+      await using proxy = route === 'directly' ? undefined : await startSocksProxy()
+      const line = `tsctl get k ${flags} ${it.flags ?? ''} ${proxy ? `--proxy-url=${proxy.url}` : ''}`
+      const get = async (runtime: Runtime) => {
+        requests.length = 0
+        const result = await runScript(runtime, line)
+        const error = (runtime === 'executable' && it.executableError) || it.error
+        const expected =
+          error === undefined
+            ? { code: 0, stdout: 'k\nv\n', stderr: '' }
+            : { code: 1, stdout: '', stderr: expect.stringContaining(error) }
+        expect(result, runtime).toEqual(expected)
+        if (error !== undefined) expect(requests).toEqual([])
+        return result
+      }
+      if (it.executableError === undefined) await onEachRuntime(get)
+      else for (const runtime of runtimes) await get(runtime)
+    })
+  },
+)
