@@ -20,6 +20,7 @@ jobs:
           - etcd-3.5
           - etcd-3.6
           - etcd-3.7
+          - executable
           - kine
           - drills
           - simulations

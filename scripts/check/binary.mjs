@@ -87,6 +87,8 @@ export function checkBinary() {
     'conformance/tutorial',
     'conformance/golden',
     'conformance/mixed-cluster',
+    'conformance/runtimes/environment',
+    'conformance/runtimes/streams',
     'server/recovery/crash',
     'server/full-memory',
     'cli/fast-path/trust',

@@ -1,5 +1,6 @@
 // This module defines the steps of the scheduled run. docs/internals/scripts.md describes them.
 import path from 'node:path'
+import { builtExecutable, hostTarget } from '../../packaging/targets.mjs'
 import { ensureEtcd, ensureKine, etcdReleases } from './servers.mjs'
 
 const npmRun = (script, ...args) => ['npm', 'run', '--silent', script, '--', ...args.map(String)]
@@ -56,6 +57,15 @@ export function defineSteps({ seed, isShort, serversDir }) {
           vitest(['--mode', 'etcd', ...sized(['test/conformance/', 'test/simulation/'], [])]),
         ]),
     })),
+    {
+      name: 'executable',
+      prepare: () => [
+        { argv: npmRun('build:binary') },
+        vitest(['--mode', 'program', ...sized(['test/conformance/runtimes/'], [])], {
+          TSCTL_BINARY: builtExecutable(hostTarget()),
+        }),
+      ],
+    },
     {
       name: 'kine',
       prepare: () => [
