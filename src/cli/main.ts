@@ -10,7 +10,6 @@ import { errorMessage } from '../platform/error-message.js'
 import { ExitCode } from '../platform/exit-codes.js'
 import { blockingFiles } from '../platform/files.js'
 import { ignoreSignalsAsGoDoes } from '../platform/ignored-signals.js'
-import { recordInheritance } from '../platform/inheritance.js'
 import { setLocalZone } from '../platform/local-time.js'
 import { causeChain, hasErrorCode, OperatingError } from '../platform/operating-error.js'
 import { setProcessTitle } from '../platform/process-title.js'
@@ -84,7 +83,7 @@ export interface ProcessIo extends Io {
   /** Replaces `stdout` and `stderr`, before their first use, with streams that never block. */
   useNonBlockingOutput?(): Promise<void>
   /** Records what child processes must inherit. It takes too long to do for every command. */
-  recordInheritance?(): void
+  recordInheritance?(): Promise<void>
 }
 
 /** Runs one command line and returns the exit code, after flushing standard output. */
@@ -185,7 +184,7 @@ async function runCommandLine(
     const { formatHelp } = await import('./framework/manual/help.js')
     return output.writer.write(await formatHelp(resolved, table))
   }
-  if (startsChildren(resolved.path, parsed)) io.recordInheritance?.()
+  if (startsChildren(resolved.path, parsed)) await io.recordInheritance?.()
   if (isLongRunning(resolved.path, parsed.values)) await io.useNonBlockingOutput?.()
   const { explicitFlags, values, positionalsBeforeSeparator, positionals } = parsed
   const { env, program = 'tsctl' } = io
@@ -470,7 +469,7 @@ export function processIo(fromEntryPoint: EntryPointIo = {}): ProcessIo {
     files: blockingFiles,
     onInterrupt,
     useNonBlockingOutput,
-    recordInheritance,
+    recordInheritance: async () => (await import('../platform/inheritance.js')).recordInheritance(),
     stayAwake() {
       const timer = setInterval(() => undefined, 2 ** 30)
       ignoreSignalsAsGoDoes()

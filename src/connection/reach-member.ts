@@ -3,8 +3,8 @@
 // call. An advertised URL may lead nowhere from here, or to another server. The member's ID is
 // therefore checked on the connection that is returned, and that connection never reconnects.
 
+import { setMaxListeners } from 'node:events'
 import type { Clock, Timer } from '../platform/clock.js'
-import { allowManyListeners } from '../platform/listener-limit.js'
 import { OperatingError } from '../platform/operating-error.js'
 import type { Member, ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../protocol/etcd/rpc-errors.js'
@@ -161,7 +161,7 @@ async function attempt(
     header?.member_id === member.ID && header.cluster_id === (clusterId ?? header.cluster_id)
   let connection: Connection | undefined
   const { signal, timer } = abortOnClosedPort(clock, () => (waitsForPort ? undefined : connection))
-  allowManyListeners(signal)
+  setMaxListeners(0, signal)
   let result: Attempt
   try {
     const opened = await open({ endpoints: [endpoint], isPinned: true })

@@ -7,9 +7,9 @@
 // passes the call metrics, `EmbedOptions.wrap`, the check that its bytes are well formed, and the
 // check of the caller.
 
+import { setMaxListeners } from 'node:events'
 import type { Clock } from '../platform/clock.js'
 import { errorMessage } from '../platform/error-message.js'
-import { allowManyListeners } from '../platform/listener-limit.js'
 import {
   type HttpListener,
   type HttpListenerOptions,
@@ -112,7 +112,7 @@ export class ClientPort {
     this.#isBackground = options.isBackground ?? false
     this.#stopGraceMs = options.stopGraceMs ?? stopGraceMsDefault
     // Each call through the JSON gateway listens to this signal.
-    allowManyListeners(this.#stopping.signal)
+    setMaxListeners(0, this.#stopping.signal)
     const httpDeps = {
       service,
       handlers,

@@ -2,27 +2,31 @@
 // loading the full CLI. It is loaded lazily, together with the TLS code.
 
 import type { Clock } from '../../platform/clock.js'
+import { isRegularFile, readSmallFile } from '../../platform/small-file.js'
 import type { Address } from '../../protocol/grpc/address.js'
 import type { SecureSocket } from '../../protocol/grpc/client/client-socket.js'
 import { SecureDialer } from '../../protocol/grpc/tls/secure-dial.js'
-import { readPemFile } from './pem-file.js'
 import type { TlsFiles } from './target.js'
 
 /**
- * Starts a TLS connection to `address`. Throws if a certificate or key file cannot be read or is
+ * Starts a TLS connection to `address`. Rejects if a certificate or key file cannot be read or is
  * obviously not a PEM file.
  */
-export function dialTls(
+export async function dialTls(
   address: Address,
-  { cacert, cert, key }: TlsFiles,
+  files: TlsFiles,
   clock: Clock,
-): SecureSocket {
-  const dialer = new SecureDialer({
-    ca: readPemFile(cacert),
-    // If `cacert` holds an intermediate authority, the handshake fails and the full CLI takes over.
-    trustsOnlyRoots: true,
-    ...(cert !== undefined && { cert: readPemFile(cert) }),
-    ...(key !== undefined && { key: readPemFile(key) }),
-  })
+): Promise<SecureSocket> {
+  const [ca = '', cert, key] = await Promise.all(
+    [files.cacert, files.cert, files.key].map(readPemFile),
+  )
+  const dialer = new SecureDialer({ ca, ...(cert && { cert }), ...(key && { key }) })
   return dialer.connect(address, clock.wall())
+}
+
+/** Rejects a file that can be read only once, such as a pipe, because the full CLI may need it. */
+async function readPemFile(name: string | undefined): Promise<Buffer | undefined> {
+  if (name === undefined) return undefined
+  if (!isRegularFile(name)) throw new Error(`${name} is not a file`)
+  return readSmallFile(name)
 }

@@ -85,7 +85,8 @@ export async function callOnce(
   const { address, tls, path, isRead } = request
   let secure: SecureSocket | undefined
   try {
-    if (tls !== undefined) secure = (await import('./dial-tls.js')).dialTls(address, tls, clock)
+    if (tls !== undefined)
+      secure = await (await import('./dial-tls.js')).dialTls(address, tls, clock)
   } catch {
     return undefined // The full CLI reports what is wrong with the certificate files.
   }

@@ -1,7 +1,7 @@
 // This module composes the `CommandContext` for one run of a command from the parts in
 // `command-run/`. The process is passed in as `Io`, so tests can run any command in-process.
 
-import { allowManyListeners } from '../../platform/listener-limit.js'
+import { setMaxListeners } from 'node:events'
 import type { ParsedArgs } from './arguments/parse.js'
 import type { ResolvedCommand } from './arguments/resolve-command.js'
 import type { CommandContext } from './command.js'
@@ -47,7 +47,7 @@ export function createCommandRun(
   const abortController = new AbortController()
   const { signal } = abortController
   // Every in-flight RPC adds a listener to this signal, and their number has no limit.
-  allowManyListeners(signal)
+  setMaxListeners(0, signal)
   const { writer, writeStderr, notify } = output
   writer.closedSignal.addEventListener('abort', () => abortController.abort())
   let stopCatchingInterrupts: (() => void) | undefined

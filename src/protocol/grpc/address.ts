@@ -19,12 +19,6 @@ export interface TlsOptions {
   readonly serverName?: string
   /** Accepts any server certificate without verifying it. */
   readonly insecureSkipVerify?: boolean
-  /**
-   * If true, a certificate chain may end only at a self-signed root, instead of at any certificate
-   * in `ca`. The option saves a millisecond in tsctl's standalone executable, which runs on Bun. It
-   * has no effect on Node.
-   */
-  readonly trustsOnlyRoots?: boolean
 }
 
 /**

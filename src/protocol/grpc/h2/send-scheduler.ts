@@ -9,7 +9,9 @@ import { FrameWriter, minZeroCopyBytes } from './frame-writer.js'
 import { defaultWindowBytes, flag, frameType, maxFramePayloadBytes, maxUint31 } from './frames.js'
 import { HpackEncoder } from './hpack-encoder.js'
 import { grpcResponseHeaders, type HeaderFields, okTrailers, type Stream } from './stream.js'
-import { afterTurn } from './turn.js'
+
+// It is captured at load time, so that the fake timers of a test affect only the test's own code.
+const { nextTick: afterTurn } = process
 
 /** The destination of outgoing frames. */
 export interface FrameSink {

@@ -22,13 +22,13 @@ export function dialSecureNatively(
   hostname: string,
   options: TlsOptions,
 ): SecureSocket {
-  const { ca, cert, key, trustsOnlyRoots } = options
+  const { ca, cert, key } = options
   const socket = new BunSocket(address, {
     ALPNProtocols: alpnHttp2,
     // Bun would close the connection if its own check of the name fails, whose rules differ from
     // Go's. It still verifies the chain, and `verifyServer` acts on the result.
     rejectUnauthorized: false,
-    ...(trustsOnlyRoots !== true && { allowPartialTrustChain: true }),
+    allowPartialTrustChain: true,
     ...(ca && { ca }),
     ...(cert !== undefined && { cert }),
     ...(key !== undefined && { key }),
