@@ -109,8 +109,8 @@ function startOfDay(day: string, year: number): number {
 
 /** Returns a zone from the runtime's own database, for a system without zone files. */
 function findBuiltInZone(timeZone: string): TimeZone | undefined {
-  // The runtimes also accept offsets and abbreviations such as `IST`, whose meaning is ambiguous.
-  if (!/^[a-z]+\/|^(UTC|GMT)$/i.test(timeZone)) return undefined
+  // Unlike the C library, the runtimes also accept lower case, offsets and abbreviations.
+  if (!/^[A-Z]\w+\/[A-Z]|^(UTC|GMT)$/.test(timeZone)) return undefined
   try {
     const format = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' })
     return { offsetMsAt: (time) => parseDurationMs(format.format(time).replace(/.*GMT/, '')) }
