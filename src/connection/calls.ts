@@ -12,7 +12,6 @@ import {
   ContextError,
   convertCallError,
   isAuthOldRevision,
-  isTokenRejected,
   isUnavailable,
   NoAddressError,
   withFailedCall,
@@ -21,7 +20,7 @@ import {
 import { chooseRecovery, classifyFailure, mayHaveBeenApplied, statusOf } from './failure-rules.js'
 import { pendingConfirmation, toCallSignal } from './lease-signal.js'
 import { LinkedAbortController } from './linked-abort.js'
-import type { AttemptOptions, Login, LoginDeps, Token } from './login.js'
+import type { AttemptOptions, Login, LoginDeps, LoginOptions, Token } from './login.js'
 import { attemptTimeoutMs, waitAtMost, withRetry } from './retry.js'
 
 /** Options for one RPC on a `Connection`. */
@@ -119,7 +118,7 @@ export interface Calls {
    */
   stream(path: string, options: StreamOptions): Promise<CallStream>
   /** Logs in before any call needs it. Does nothing if there is no user, or already a token. */
-  login(options: Pick<CallOptions, 'deadlineMs'>): Promise<void>
+  login(options: LoginOptions): Promise<void>
   /** Returns the token that calls send, if there is one. */
   getToken(): Secret | undefined
   /**
@@ -320,22 +319,25 @@ class Caller implements Calls {
     return Object.assign(stream, {
       hasToken: token.text !== undefined,
       reportFailure: (error: unknown): boolean => {
-        this.#login?.reportFailure(token, error)
+        this.#login?.reportFailure(token, error, { isWatch: path.endsWith('/Watch') })
         return this.isTokenRenewable(error)
       },
     })
   }
 
-  async login({ deadlineMs }: Pick<CallOptions, 'deadlineMs'>): Promise<void> {
+  async login({ deadlineMs, signal, isLongLived }: LoginOptions): Promise<void> {
     const login = this.#login
     if (login?.state.name !== 'loggedOut') return
     const deadline = this.#deadline(deadlineMs)
     // Each attempt has all of the remaining time and waits for a leader, as etcdctl's does.
-    const attempt = () =>
-      login.attempt({ timeoutMs: this.#timeLeft(deadline).deadlineMs, needsLeader: false })
+    const attempt = () => {
+      const options = { timeoutMs: this.#timeLeft(deadline).deadlineMs, needsLeader: false }
+      return waitAtMost(login.attempt(options), { clock: this.clock, ms: undefined, signal })
+    }
     try {
-      const signals = [this.#closeController.signal]
-      await withRetry(attempt, this.#retryDeps(), { isRepeatable: true, deadline, signals })
+      const signals = [signal, this.#closeController.signal]
+      const options = { isRepeatable: true, isLongLived, deadline, signals }
+      await withRetry(attempt, this.#retryDeps(), options)
     } catch (error) {
       throw this.convertError(error)
     }
@@ -423,7 +425,7 @@ class Caller implements Calls {
   }
 
   readonly isTokenRenewable = (error: unknown): boolean => {
-    if (this.#login !== undefined) return isTokenRejected(error)
+    if (this.#login !== undefined) return this.#login.isRenewable(error)
     // A client that authenticates by certificate can still retry `authOldRevision`, which means
     // that users or roles changed after the server checked the certificate and before it applied
     // the request. The call had no effect, and the retry is checked against the new users and

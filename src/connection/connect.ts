@@ -70,13 +70,13 @@ function normalizeToken(token: Secret): Secret {
 }
 
 async function loadLogin(
-  { user, token }: ConnectOptions,
+  { user, token, endpoints, isPinned = false }: ConnectOptions,
   { clock, sharedLogin: shared = {} }: ConnectDeps,
 ): Promise<CallDeps['createLogin']> {
   // An empty password counts as none: etcdctl then continues unauthenticated.
   if (token || !user?.name || user.password.isEmpty) return undefined
   const { Login } = await import('./login.js')
-  return (transport) => new Login({ ...transport, user, clock, shared })
+  return (transport) => new Login({ ...transport, user, clock, shared, endpoints, isPinned })
 }
 
 async function applyGuard(

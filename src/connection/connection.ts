@@ -113,7 +113,7 @@ export interface ConnectDeps {
   env?: Environment | undefined
   /** Replaces the system's DNS lookup. */
   lookup?: LookupFunction | undefined
-  /** Shared by all connections to one cluster as the same user, so that they log in only once. */
+  /** Shared by the connections of one user, so that they log in only once for each cluster. */
   sharedLogin?: SharedLogin | undefined
   /** Leaves the first login to the first call, instead of logging in while connecting. */
   logsInLazily?: boolean
@@ -199,7 +199,7 @@ export interface Connection {
    * Logs in now, unless there is no user or already a token. Calls do this by themselves. Throws a
    * ConnectionError if it fails.
    */
-  login(options?: Pick<CallOptions, 'deadlineMs'>): Promise<void>
+  login(options?: Pick<CallOptions, 'deadlineMs' | 'signal' | 'isLongLived'>): Promise<void>
   /**
    * The token that calls send. It is undefined before the login, and if authentication is disabled.
    * @internal
@@ -309,6 +309,6 @@ export interface KeepAliveOptions {
    * @internal
    */
   confirmationTimeoutMs?: number | undefined
-  /** Called with the error of each renewal that failed and will be retried. */
+  /** Called with the error of each renewal that will be retried, unless a new login cures it. */
   onError?: ((error: unknown) => void) | undefined
 }

@@ -49,6 +49,9 @@ const firstConfirmation = { minTimeoutMs: 300, roundTrips: 4 }
 /** The timeout of the first response if neither `ttlSeconds` nor `dialTimeoutMs` sets one. */
 const defaultFirstResponseMs = 5000
 
+/** A token can be outdated again at once if several roles change, so one new login is too few. */
+const maxSilentRejections = 2
+
 /** The limit on the keep-alive streams of a connection, if the server allows many more. */
 const maxStreams = 16
 
@@ -103,6 +106,7 @@ export class LeaseKeeper {
     let queue = this.#queue
     let earliestRetryAtMs = clock.now() + retryIntervalMs(ttlMs)
     let tokenError: unknown
+    let rejectionCount = 0
     /** The timeout of the next renewal if the lease is unconfirmed. Each response sets it anew. */
     let confirmationAttemptMs = Number.POSITIVE_INFINITY
     const jumps = ClockJumps.of(clock)
@@ -141,6 +145,7 @@ export class LeaseKeeper {
             pendingSince = undefined
           })
           tokenError = undefined
+          rejectionCount = 0
           confirmationAttemptMs = firstConfirmationTimeoutMs(clock.now() - sentAt.now)
           ttlMs = Number(response.TTL) * 1000
           if (ttlMs <= 0) return
@@ -158,8 +163,9 @@ export class LeaseKeeper {
           if (!(error instanceof RpcError)) throw error
           if (isRenewalDenied(error)) queue = this.#deniedQueue
           const converted = calls.convertError(error)
-          if (isTokenInvalid(error) && !calls.isTokenRenewable(error)) tokenError = converted
-          onError?.(converted)
+          const isRenewable = calls.isTokenRenewable(error)
+          if (isTokenInvalid(error) && !isRenewable) tokenError = converted
+          if (!isRenewable || ++rejectionCount > maxSilentRejections) onError?.(converted)
           nextAtMs = Math.max(earliestRetryAtMs, clock.now())
           earliestRetryAtMs = nextAtMs + retryIntervalMs(ttlMs)
         }

@@ -1,9 +1,15 @@
-// `Login` is the state machine that provides the auth token of a connection. It is loaded only when
-// there is a user.
+// This module has the rules of logging in with a password:
+//
+//   when           while connecting, or at the first call if the connection logs in lazily
+//   for how long   for the dial timeout, or for as long as the command waits: `waitForLogin`
+//   when again     after a rejected or suspect token, and after a denial that a login may cure
+//   giving up      when the password is rejected, or the new login is denied too: `isAccessRefused`
+//
+// `Login` is the state machine that provides the auth token of a connection.
 //
 //   state       meaning                           changes to
 //   loggedOut   there is no token                 loggedIn: an attempt succeeds
-//   loggedIn    calls send the token              loggedOut: a server rejects the token
+//   loggedIn    calls send the token              loggedOut: a failure is renewable
 //                                                 suspect: a network connection is lost, or a call
 //                                                 with the token gets no response
 //   suspect     the token may be from before a    loggedIn: an attempt succeeds
@@ -18,11 +24,12 @@
 import type { Clock } from '../platform/clock.js'
 import { Secret } from '../platform/secret.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../protocol/etcd/gen/rpc.js'
-import { etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
+import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import { isTokenRejected, isUnavailable, UnsupportedError } from './errors.js'
-import { classifyFailure } from './failure-rules.js'
+import { classifyFailure, statusOf } from './failure-rules.js'
 import { attemptTimeoutMs, waitAtMost } from './retry.js'
+import { unnamedErrorCode } from './unnamed-errors.js'
 
 export interface User {
   name: string
@@ -46,11 +53,14 @@ interface Attempt {
 }
 
 /**
- * Lets connections to one cluster as the same user share a login. Checking a password is slow, and
- * all members accept the same token.
+ * Lets connections of one user share a login, because checking a password is slow. Two endpoints
+ * may belong to two clusters, and a member does not respond to a simple token of a cluster with a
+ * longer log. A login is therefore shared only for the same endpoints, and with pinned connections,
+ * which lead to the members that a cluster has listed.
  */
 export interface SharedLogin {
-  lastAttempt?: Attempt
+  /** The last attempt for each list of endpoints. */
+  attempts?: Map<string, Attempt>
 }
 
 export interface AttemptOptions {
@@ -61,6 +71,8 @@ export interface AttemptOptions {
 }
 
 export interface LoginDeps {
+  endpoints: readonly string[]
+  isPinned: boolean
   user: User
   clock: Clock
   shared: SharedLogin
@@ -81,6 +93,82 @@ const maxSharedAgeMs = 10_000
  */
 const sharedWaitMs = 500
 
+/** For this long, the denials of a token that has replaced a denied one are final. */
+const finalDenialMs = 5000
+
+const renewableFailures = new WeakSet<RpcError>()
+
+/**
+ * Returns whether a call or stream has failed only because of its token, and the next one will have
+ * another. That is routine, so it is reported only if it persists. `error` may be converted.
+ */
+export function isRenewable(error: unknown): boolean {
+  const status = statusOf(error)
+  return status !== undefined && renewableFailures.has(status)
+}
+
+/**
+ * Returns whether the cluster has refused the password, the token or a permission. If a unary call
+ * ends in this way, its connection has already tried a new login, so waiting does not help.
+ */
+export const isAccessRefused = (error: unknown): boolean =>
+  refusalCodes.has(codeOf(error)) || isTokenRejected(error)
+
+export const isPermissionDenied = (error: unknown): boolean => codeOf(error) === 'permissionDenied'
+
+const refusalCodes: ReadonlySet<string | undefined> = new Set([
+  'authFailed',
+  'authOldRevision',
+  'invalidAuthToken',
+  'noPasswordUser',
+  'permissionDenied',
+  'userEmpty',
+])
+
+function codeOf(error: unknown): string | undefined {
+  if (error instanceof RpcError) return etcdErrorCode(error.details) ?? unnamedErrorCode(error)
+  return error instanceof EtcdError ? error.code : undefined
+}
+
+/** The options of a login that precedes the calls. They have the meaning that a call's have. */
+export interface LoginOptions {
+  deadlineMs?: number | undefined
+  signal?: AbortSignal | undefined
+  isLongLived?: boolean | undefined
+}
+
+interface LazyConnection {
+  readonly clock: Clock
+  readonly userName?: string | undefined
+  login(options: LoginOptions): Promise<void>
+}
+
+interface WaitOptions {
+  /** How long the command waits for its cluster. It may be infinite. */
+  waitMs: number
+  dialTimeoutMs: number
+  signal?: AbortSignal | undefined
+}
+
+/**
+ * Logs in on a connection that logs in lazily, for a command that waits for its cluster. Returns
+ * what is left of `waitMs`. The dial timeout is not deducted, so a short wait survives its login.
+ * @throws ConnectionError if the time has passed, and at once if the password is rejected
+ */
+export async function waitForLogin(
+  connection: LazyConnection,
+  { waitMs, dialTimeoutMs, signal }: WaitOptions,
+): Promise<number> {
+  if (connection.userName === undefined) return waitMs
+  const { clock } = connection
+  const startMs = clock.now()
+  const dialMs = dialTimeoutMs > 0 ? dialTimeoutMs : Number.POSITIVE_INFINITY
+  const limitMs = Math.max(waitMs, dialMs)
+  const deadlineMs = Number.isFinite(limitMs) ? limitMs : undefined
+  await connection.login({ deadlineMs, signal, isLongLived: true })
+  return Math.max(0, waitMs - Math.max(0, clock.now() - startMs - dialMs))
+}
+
 type State =
   | { readonly name: 'loggedOut'; readonly token?: undefined }
   | { readonly name: 'loggedIn'; readonly token: Token; readonly disconnectCount: number }
@@ -95,6 +183,8 @@ export class Login {
   #failureCount = 0
   /** The last password that was accepted, also if another connection logged in with it. */
   #password: Secret | undefined
+  #isAfterDenial = false
+  #denialIsFinalUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(deps: LoginDeps) {
     this.#deps = deps
@@ -124,13 +214,29 @@ export class Login {
     return this.#pending
   }
 
-  /** Updates the state after a call with `token` has failed. */
-  reportFailure(token: Token, error: unknown): void {
+  /**
+   * Updates the state after a call with `token` has failed, and decides whether the failure is
+   * renewable. A denial is so in two cases. A call without a token may have been denied as the user
+   * of the client certificate, after authentication was enabled. And etcd 3.4 denies a watch whose
+   * token has expired.
+   */
+  reportFailure(token: Token, error: unknown, { isWatch = false } = {}): void {
+    if (!(error instanceof RpcError)) return
     // The failure says nothing about a newer token.
-    if (token !== this.#state.token) return
-    if (isTokenRejected(error)) this.#state = { name: 'loggedOut' }
-    else if (gotNoResponse(error)) this.#suspect(token)
+    const isCurrent = token === this.#state.token
+    const isDoubtfulDenial =
+      isPermissionDenied(error) &&
+      (token.text === undefined || isWatch) &&
+      !(isCurrent && this.#deps.clock.now() < this.#denialIsFinalUntilMs)
+    if (isTokenRejected(error) || isDoubtfulDenial) {
+      renewableFailures.add(error)
+      if (!isCurrent) return
+      this.#state = { name: 'loggedOut' }
+      this.#isAfterDenial = isDoubtfulDenial
+    } else if (isCurrent && gotNoResponse(error)) this.#suspect(token)
   }
+
+  readonly isRenewable = isRenewable
 
   #suspect(token: Token): void {
     if (token.text !== undefined) this.#state = { name: 'suspect', token }
@@ -141,6 +247,10 @@ export class Login {
       const token = await this.#obtainToken(options)
       this.#state = { name: 'loggedIn', token, disconnectCount: this.#deps.getDisconnectCount() }
       this.#failureCount = 0
+      this.#denialIsFinalUntilMs = this.#isAfterDenial
+        ? this.#deps.clock.now() + finalDenialMs
+        : Number.NEGATIVE_INFINITY
+      this.#isAfterDenial = false
       this.#password ??= this.#deps.user.password
       return token
     } catch (error) {
@@ -156,8 +266,11 @@ export class Login {
 
   /** Reuses a recent login of another connection if there is one, and otherwise authenticates. */
   async #obtainToken(options: AttemptOptions): Promise<Token> {
-    const { shared, clock } = this.#deps
-    const other = shared.lastAttempt
+    const { shared, clock, endpoints, isPinned } = this.#deps
+    shared.attempts ??= new Map()
+    const { attempts } = shared
+    const key = endpoints.join()
+    const other = attempts.get(key) ?? (isPinned ? newestOf(attempts.values()) : undefined)
     const startedAtMs = clock.now()
     const isRecent = other !== undefined && startedAtMs - other.startedAtMs < maxSharedAgeMs
     if (isRecent && other !== this.#lastAttempt) {
@@ -166,7 +279,7 @@ export class Login {
       if (token?.text !== undefined) return token
     }
     this.#lastAttempt = { token: this.#authenticateOrRefresh(options), startedAtMs }
-    shared.lastAttempt = this.#lastAttempt
+    attempts.set(key, this.#lastAttempt)
     return this.#lastAttempt.token
   }
 
@@ -201,6 +314,9 @@ export class Login {
     }
   }
 }
+
+const newestOf = (attempts: Iterable<Attempt>): Attempt | undefined =>
+  [...attempts].sort((a, b) => b.startedAtMs - a.startedAtMs)[0]
 
 /**
  * Returns a transient failure of a login as a failure of the call that waited for it.

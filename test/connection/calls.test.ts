@@ -266,7 +266,7 @@ test('concurrent calls with an expired token share one renewal', async () => {
   expect(logins).toHaveLength(2)
 })
 
-test('connections of one user share a login, and log in again only where the token is rejected', async () => {
+test('connections to members share a login, and log in again only where the token is rejected', async () => {
   const member = (token: string) =>
     startFakeServer({
       unary: {
@@ -283,7 +283,7 @@ test('connections of one user share a login, and log in again only where the tok
   const user = { name: 'root', password: new Secret('secret') }
   const deps = { ...withoutTimeouts, sharedLogin: {} }
   const putAt = async ({ endpoint }: typeof first): Promise<void> => {
-    await using connection = await connected(endpoint, { user }, deps)
+    await using connection = await connected(endpoint, { user, isPinned: true }, deps)
     await connection.kv.put({ key })
   }
   await Promise.all([first, second].map(putAt))
@@ -368,7 +368,7 @@ test('a login that hangs on one member does not block other connections', async 
   const clock = createManualClock()
   const open = ({ endpoint }: typeof healthy) =>
     connect(
-      { ...defaults, endpoints: [endpoint], user },
+      { ...defaults, endpoints: [endpoint], user, isPinned: true },
       { clock, random: systemRandom, signal: controller.signal, sharedLogin },
     )
   const stalledLogin = failure(open(silent))

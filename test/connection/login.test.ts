@@ -2,7 +2,8 @@
 // needs it, and that a token which may be from before a restore is replaced.
 
 import { expect, test } from 'vitest'
-import type { ConnectDeps } from '../../src/connection/connect.js'
+import type { ConnectDeps, Connection } from '../../src/connection/connect.js'
+import { waitForLogin } from '../../src/connection/login.js'
 import { AuthenticateResponse, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { startCuttingProxy } from '../support/cutting-proxy.js'
@@ -186,4 +187,68 @@ test.each([
   await using connection = await connectLazily(server)
   const { value } = await connection.watch({ key })[Symbol.asyncIterator]().next()
   expect(value).toMatchObject({ created: reason === '', cancel_reason: reason })
+})
+
+const authOff = status('failedPrecondition', 'etcdserver: authentication is not enabled')
+const denied = status('permissionDenied', 'etcdserver: permission denied')
+
+/** Starts a server that denies calls and watches unless they have the token `good`. */
+function startDenyingServer(...logins: readonly (string | Error)[]) {
+  let count = 0
+  return startFakeServer({
+    unary: {
+      'Auth/Authenticate'() {
+        const token = logins[Math.min(count++, logins.length - 1)] ?? ''
+        if (token instanceof Error) throw token
+        return AuthenticateResponse.encode({ header: undefined, token }).finish()
+      },
+      'KV/Put'(_request, { metadata }) {
+        if (metadata.token !== 'good') throw denied
+        return Buffer.alloc(0)
+      },
+    },
+    streams: {
+      async 'Watch/Watch'(stream) {
+        const rejection = { canceled: true, watch_id: '-1', cancel_reason: denied.details }
+        const isDenied = stream.metadata.token !== 'good'
+        const created = WatchResponse.fromPartial({ created: true, ...(isDenied && rejection) })
+        await stream.write(WatchResponse.encode(created).finish())
+        await untilAborted(stream)
+      },
+    },
+  })
+}
+
+test.each([
+  ['Put', 'authentication was off', [authOff, 'good'], ['Put', 'Authenticate', 'Put good']],
+  ['Put', 'authentication stays off', [authOff], ['Put', 'Authenticate', 'Put']],
+  ['Put', 'it has a token', ['bad'], ['Put bad']],
+  ['Watch', 'its token expired', ['bad', 'good'], ['Watch bad', 'Authenticate', 'Watch good']],
+  ['Watch', 'it lacks a permission', ['bad'], ['Watch bad', 'Authenticate', 'Watch bad']],
+])('a denied %s logs in again at most once if %s', async (kind, _case, logins, calls) => {
+  await using server = await startDenyingServer(...logins)
+  await using connection = await connectLazily(server)
+  if (kind === 'Put') await connection.kv.put({ key }).catch(() => {})
+  else await connection.watch({ key })[Symbol.asyncIterator]().next()
+  expect(callsOf(server).filter((call) => /^(Auth|Put|Watch)/.test(call))).toEqual([
+    'Authenticate',
+    ...calls,
+  ])
+})
+
+test.each([
+  // The wait, the dial timeout and the duration of the login; its deadline, and the time left.
+  [40_000, 2000, 8000, 40_000, 34_000],
+  [100, 2000, 500, 2000, 100],
+  [100, 0, 500, undefined, 100],
+  [Infinity, 2000, 8000, undefined, Infinity],
+])('a wait of %d ms includes its login', async (waitMs, dialTimeoutMs, loginMs, ...expected) => {
+  const clock = createManualClock()
+  let deadlineMs: number | undefined
+  const login: Connection['login'] = async (options) => {
+    deadlineMs = options?.deadlineMs
+    clock.advance(loginMs)
+  }
+  const leftMs = await waitForLogin({ clock, login, userName: 'root' }, { waitMs, dialTimeoutMs })
+  expect([deadlineMs, leftMs]).toEqual(expected)
 })

@@ -16,6 +16,7 @@ import {
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
 import { ContextError } from '../../connection/errors.js'
+import { waitForLogin } from '../../connection/login.js'
 import type { ChildExit } from '../../platform/child-process.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { parseSafeInt, parseShortDurationMs } from '../framework/arguments/flag-values.js'
@@ -76,9 +77,12 @@ export const lockCommand = defineCommand({
   options: parseLockOptions,
   async run(ctx, options) {
     const { name, command, ttlSeconds, waitMs } = options
-    const connection = await ctx.connect()
-    const getLimit = startWaitLimit(ctx, waitMs)
+    // Without --wait, the login has only the dial timeout, as in etcdctl.
+    const connection = await ctx.connect(waitMs ? { logsInLazily: true } : undefined)
     using _outages = reportOutages(ctx, connection)
+    const { dialTimeoutMs } = ctx.globals
+    const remainingMs = waitMs && (await waitForLogin(connection, { waitMs, dialTimeoutMs }))
+    const getLimit = startWaitLimit(ctx, remainingMs)
     if (ttlSeconds <= 0) {
       ctx.warning(
         `--ttl=${ttlSeconds} is not positive, ` +

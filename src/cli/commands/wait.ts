@@ -2,8 +2,9 @@
 // scripts that start services in order.
 
 import type { Connection } from '../../connection/connection.js'
-import { ContextError, needsReread } from '../../connection/errors.js'
+import { ConnectionError, ContextError, needsReread } from '../../connection/errors.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
+import { waitForLogin } from '../../connection/login.js'
 import type { Timer } from '../../platform/clock.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
@@ -64,12 +65,14 @@ export const waitCommand = defineCommand({
       })
     }
     const signal = new LinkedAbortController(ctx.signal, timeoutController.signal).signal
-    const connection = await ctx.connect()
+    const connection = await ctx.connect({ logsInLazily: true })
     using _outages = reportOutages(ctx, connection)
     try {
+      const waitMs = timeoutMs > 0 ? timeoutMs : Number.POSITIVE_INFINITY
+      await waitForLogin(connection, { waitMs, dialTimeoutMs: ctx.globals.dialTimeoutMs })
       if (await waitForCondition(connection, options, { signal, progress })) return
     } catch (error) {
-      if (!timeoutController.signal.aborted) throw error
+      if (!timeoutController.signal.aborted || error instanceof ConnectionError) throw error
     } finally {
       timer?.cancel()
     }

@@ -4,6 +4,7 @@
 //
 //   watch [flags] <key> [range_end] [-- command args…]
 
+import { isAccessRefused, waitForLogin } from '../../connection/login.js'
 import { CommandError, defineCommand, UsageError } from '../framework/command.js'
 import { reportOutages } from '../framework/hints/waiting-notice.js'
 import {
@@ -33,24 +34,33 @@ export const watchCommand = defineCommand({
     }
     const { createRequest, command, resumable, withTime } = options.watch
     if (withTime) checkFormatSupportsTime(ctx.globals.writeOut)
-    const connection = await ctx.connect()
-    using _outages = reportOutages(ctx, connection)
     const isSimpleWatch = !Object.values(resumable).some(
       (option) => option !== undefined && option !== false,
     )
+    // A simple watch has only the dial timeout for its login, as in etcdctl. --initial and --state
+    // begin with a read, which does not wait for the cluster either.
+    const { timeoutMs, initial, stateFile } = resumable
+    const waits = timeoutMs !== undefined || !(isSimpleWatch || initial || stateFile !== undefined)
+    const connection = await ctx.connect(waits ? { logsInLazily: true } : undefined)
+    using _outages = reportOutages(ctx, connection)
+    const remainingMs = await waitForLogin(connection, {
+      waitMs: timeoutMs ?? Number.POSITIVE_INFINITY,
+      dialTimeoutMs: ctx.globals.dialTimeoutMs,
+    })
     const watch = isSimpleWatch
       ? connection.watch(createRequest, { signal: ctx.signal })
       : (await import('./watch/resumable.js')).startResumableWatch(
           ctx,
           { connection, createRequest },
-          resumable,
+          { ...resumable, timeoutMs: timeoutMs && remainingMs },
         )
     const followOptions = { command, withPrevious: createRequest.prev_kv === true, withTime }
-    const { isCanceled } = await followWatch(ctx, watch, followOptions)
+    const { cancellation } = await followWatch(ctx, watch, followOptions)
     // A watch with --count or --timeout can finish normally. A simple watch, which has none of the
     // `resumable` options, ends only if it is interrupted or the server cancels it.
-    if (ctx.signal.aborted || !(isSimpleWatch || isCanceled)) return
-    throw new CommandError('watch is canceled by the server', { code: 'interrupted' })
+    if (ctx.signal.aborted || !(isSimpleWatch || cancellation)) return
+    const cause = isAccessRefused(cancellation) ? cancellation : undefined
+    throw new CommandError('watch is canceled by the server', { code: 'interrupted', cause })
   },
 })
 

@@ -4,7 +4,7 @@
 
 import type { LookupFunction } from 'node:net'
 import type { Readable } from 'node:stream'
-import type { Connection, ConnectOptions } from '../../connection/connect.js'
+import type { ConnectDeps, Connection, ConnectOptions } from '../../connection/connect.js'
 import type { Bucket } from '../../data/s3/bucket.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
@@ -49,18 +49,20 @@ export interface HostDeps {
   readonly setV8Flag?: ((flags: { flag: string; defaultFlag: string }) => void) | undefined
 }
 
+export type ConnectOverrides = Partial<ConnectOptions> & Pick<ConnectDeps, 'logsInLazily'>
+
 /** Everything that a running command may use: connections, output, input, signals and settings. */
 export interface CommandContext extends HostDeps {
   /**
    * Returns the shared connection that the global flags describe, opening it on first use. With
    * `overrides`, opens a separate connection. All connections are closed when the command ends.
    */
-  connect(overrides?: Partial<ConnectOptions>): Promise<Connection>
+  connect(overrides?: ConnectOverrides): Promise<Connection>
   /**
    * Returns a shared connection to another cluster, which may have its own credentials. With
    * `overrides`, opens a separate connection.
    */
-  connectTo(cluster: SecondCluster, overrides?: Partial<ConnectOptions>): Promise<Connection>
+  connectTo(cluster: SecondCluster, overrides?: ConnectOverrides): Promise<Connection>
   /** Returns the settings that a command would have if `cluster` were its own. */
   settingsOf(cluster: SecondCluster): Promise<CommandContext['settings']>
   /** Returns the endpoints of `cluster`, or by default of --endpoints or --discovery-srv. */

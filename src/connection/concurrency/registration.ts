@@ -14,6 +14,7 @@ import type { Connection } from '../connection.js'
 import { ContextError } from '../errors.js'
 import { isCanceledByCaller } from '../failure-rules.js'
 import { LinkedAbortController } from '../linked-abort.js'
+import { isAccessRefused } from '../login.js'
 import { pause } from '../retry.js'
 import { eventsAfter, type KeyRead } from './key-events.js'
 import { openSession, revokeLease, type Session, type SessionListeners } from './session.js'
@@ -24,7 +25,7 @@ const retryDelayMs = 500
 /** The timeout of each attempt. */
 const attemptTimeoutMs = 5000
 
-interface RegistrationOptions extends Pick<SessionListeners, 'onLostAfterJump'> {
+interface RegistrationOptions extends SessionListeners {
   key: Buffer
   value: Buffer
   ttlSeconds: number
@@ -34,6 +35,11 @@ interface RegistrationOptions extends Pick<SessionListeners, 'onLostAfterJump'> 
   call?: CallOptions
   /** Called whenever the key is lost or restored. It must not throw. */
   onChange?(isThere: boolean): void
+  /**
+   * Called once if the lease is lost and the cluster refuses the user. The attempts continue. It
+   * must not throw.
+   */
+  onRefused?(error: unknown): void
 }
 
 export interface Registration {
@@ -145,8 +151,9 @@ export class KeyRegistration implements Registration {
   }
 
   async #openSession(call: CallOptions): Promise<Session> {
-    const { ttlSeconds, onLostAfterJump } = this.#options
-    this.#session = await openSession(this.#connection, ttlSeconds, { ...call, onLostAfterJump })
+    const { ttlSeconds, onError, onLostAfterJump } = this.#options
+    const options = { ...call, onError, onLostAfterJump }
+    this.#session = await openSession(this.#connection, ttlSeconds, options)
     this.#leaseIds.add(this.#session.leaseId)
     return this.#session
   }
@@ -191,6 +198,7 @@ export class KeyRegistration implements Registration {
     const { signal } = this.#abortController
     const call = { signal, deadlineMs: attemptTimeoutMs }
     let state: KeyRead | undefined = firstState
+    let isRefused = false
     while (!signal.aborted) {
       try {
         if (state !== undefined) await this.#waitUntilLost(session, state)
@@ -199,10 +207,16 @@ export class KeyRegistration implements Registration {
           session = await this.#openSession(call)
         }
         state = await this.#restoreKey(session, call)
+        isRefused = false
       } catch (error) {
         // etcd is unreachable or rejects the user, so the key is not known to exist.
         this.#setRegistered(false)
         if (isCanceledByCaller(error)) return
+        if (isAccessRefused(error) && !isRefused) {
+          isRefused = session.lost.aborted
+          if (isRefused) this.#options.onRefused?.(error)
+          else this.#options.onError?.(error, 'keyCheck')
+        }
         // The next renewal would report the loss too, but only after a third of the TTL.
         if (isEtcdError(error, 'leaseNotFound')) session.abandon()
         state = undefined

@@ -109,18 +109,9 @@ export class SharedStream {
     return !this.#isRetired && this.#failure === undefined
   }
 
-  /** Whether the server has responded, so that the stream's token may be older than the login's. */
-  get isEstablished(): boolean {
-    return this.#messageCount > 0
-  }
-
   /** The last compaction revision that the member has reported to any watch, or 0. */
   get compactRevision(): bigint {
     return this.#compactRevision
-  }
-
-  get hasToken(): boolean {
-    return this.#stream?.hasToken === true
   }
 
   /** The result of `fetchBugs`, which is known after a catch-up or the first progress request. */
@@ -251,7 +242,8 @@ export class SharedStream {
    * new stream, unless the cause is a token from before a restore, which etcd may never reject.
    */
   #startCreateTimer(timeoutMs: number): void {
-    if (this.#createTimer !== undefined || !(this.isEstablished || this.hasToken)) return
+    const mayHang = this.#messageCount > 0 || this.#stream?.hasToken === true
+    if (this.#createTimer !== undefined || !mayHang) return
     const messageCount = this.#messageCount
     this.#createTimer = this.#deps.calls.clock.after(timeoutMs, () => {
       this.#createTimer = undefined

@@ -16,7 +16,7 @@ import { LazyEvent } from '../../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { KvClient } from '../codecs.js'
 import type { Watch, WatchCreate, WatchOptions } from '../connection.js'
-import { CompactedError, cancellationError, UnsupportedError } from '../errors.js'
+import { CompactedError, UnsupportedError } from '../errors.js'
 import { classifyFailure } from '../failure-rules.js'
 import { isKineHeader } from '../known-server.js'
 import { attemptTimeoutMs, pause, waitAtMost } from '../retry.js'
@@ -140,24 +140,14 @@ export class WatchSession implements Watch {
   async #subscribe(signal: AbortSignal): Promise<WatchResponse | undefined> {
     const { pool } = this.#deps
     const position = this.#position
-    let mayReplaceStream = true
     while (!signal.aborted) {
       this.#stream ??= pool.acquire(this.#group)
       const stream = this.#stream
-      const hasOldToken = stream.isEstablished && stream.hasToken
       const startsEarly = this.#distrustsCompaction && position.isContinuation
       const start = position.nextRevision - (startsEarly ? 1n : 0n)
       const created = (await this.#startSubscription(stream, start).next())?.response
       if (created === undefined) continue
-      if (created.canceled) {
-        // Some versions of etcd report an expired token as a denied permission.
-        const isDenied = cancellationError(created).code === 'permissionDenied'
-        if (!(isDenied && hasOldToken && mayReplaceStream)) return created
-        mayReplaceStream = false
-        stream.retire()
-        this.#releaseStream()
-        continue
-      }
+      if (created.canceled) return created
       const revision = BigInt(created.header?.revision ?? '0')
       const catchesUp = start > 0n && start <= revision
       const bugs = catchesUp ? await this.#unlessAborted(stream.fetchBugs(), signal) : undefined

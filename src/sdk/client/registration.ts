@@ -2,7 +2,7 @@
 // used for service discovery.
 
 import { KeyRegistration } from '../../connection/concurrency/registration.js'
-import { warnOnError } from './callbacks.js'
+import { emitWarning, warnOnError } from './callbacks.js'
 import { type Duration, parseTtlSeconds } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import type { CallSettings, ClientLink, Release } from './link.js'
@@ -45,6 +45,7 @@ export async function registerKey(
     key,
     value: toBuffer(value),
     ttlSeconds: seconds,
+    onRefused: (error: unknown) => emitWarning(link.convertError(error, { label })),
     ...(onChange && { onChange: warnOnError(onChange) }),
   }
   const { registration, release } = await link.call(label, settings, async (connection, call) => {

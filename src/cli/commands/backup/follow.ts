@@ -2,6 +2,7 @@
 // change until it is stopped.
 
 import type { Server } from 'node:http'
+import { waitForLogin } from '../../../connection/login.js'
 import { pause } from '../../../connection/retry.js'
 import { runBackupAgent } from '../../../data/backup/agent/backup-agent.js'
 import { JumpDetector } from '../../../data/backup/agent/jump-detector.js'
@@ -118,8 +119,15 @@ async function follow(
     const format = () => formatMetrics(monitor?.status)
     metricsServer = options.metrics && (await serveMetrics(format, options.metrics))
     const readStore = await openStore(folder, ctx)
-    const connection = await ctx.connect()
+    const connection = await ctx.connect({ logsInLazily: true })
     using _outages = logOutages({ clock, log }, connection)
+    const { dialTimeoutMs } = ctx.globals
+    try {
+      await waitForLogin(connection, { waitMs: Number.POSITIVE_INFINITY, dialTimeoutMs })
+    } catch (error) {
+      if (signal.aborted) return
+      throw error
+    }
     await runBackupAgent({
       store,
       readStore,

@@ -8,7 +8,7 @@ import { readClusters } from '../../../data/mirror/source-checks.js'
 import type { ClusterPair } from '../../../data/mirror/state.js'
 import { clusterName, contextForCluster } from '../../framework/cluster/cluster-context.js'
 import { requireSingleKeyspace } from '../../framework/cluster/single-keyspace.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext, ConnectOverrides } from '../../framework/command.js'
 import { onceForEach } from '../../framework/command-run/once.js'
 import type { Destination } from '../../framework/sources/destination.js'
 
@@ -30,9 +30,10 @@ export async function findTarget(
 export async function openMirror(
   ctx: CommandContext,
   { positionKey, random, call, destination, settings }: Omit<MirrorTarget, 'stored'>,
+  overrides?: ConnectOverrides,
 ): Promise<{ mirror: Mirror; source: Connection }> {
   await requireSingleKeyspace(ctx)
-  const source = await ctx.connect()
+  const source = await ctx.connect(overrides)
   const names = { sourceName: await clusterName(ctx), destinationName: destination.name }
   const warn = onceForEach((message: string) => (ctx.logWarning ?? ctx.warning)(message))
   const options = { settings, ...names, positionKey, random, call, clock: ctx.clock, warn }

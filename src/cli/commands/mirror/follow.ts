@@ -5,6 +5,7 @@ import { hostname } from 'node:os'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
+import { waitForLogin } from '../../../connection/login.js'
 import { pause } from '../../../connection/retry.js'
 import {
   maxTimeoutMs,
@@ -62,7 +63,7 @@ export const mirrorFollowCommand = defineCommand({
 
 async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Promise<void> {
   const { clock, random } = ctx
-  const destination = await openDestination(ctx, options.to)
+  const destination = await openDestination(ctx, options.to, { logsInLazily: true })
   const { connection } = destination
   using _destinationOutages = logOutages({ clock, log }, connection, 'the destination')
   let position: Position | undefined
@@ -75,14 +76,19 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
     stopCatching()
     interruption.abort()
   })
+  const { dialTimeoutMs } = ctx.globals
+  const wait = { waitMs: Number.POSITIVE_INFINITY, dialTimeoutMs, signal }
   try {
+    await waitForLogin(connection, wait)
     const call = { ...destination.call, signal }
     const target = await waitForTarget(
       ctx,
       { ...destination, call },
       { request: options, log },
     ).catch(explainDenial(options))
-    const { mirror, source } = await openMirror(ctx, target)
+    const { mirror, source } = await openMirror(ctx, target, { logsInLazily: true })
+    using _sourceOutages = logOutages({ clock, log }, source, 'the source')
+    await waitForLogin(source, wait)
     await requireNoOverlap(mirror)
     // A context that forbids deletions would otherwise end the agent only at the first of them.
     for (const range of mirror.destination.ranges) {
@@ -91,7 +97,6 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
       const problem = 'the agent has not started, because it must write and delete keys'
       throw new GuardError(`${problem}, but ${refusal.message}`, refusal)
     }
-    using _sourceOutages = logOutages({ clock, log }, source, 'the source')
     await runMirrorAgent({
       mirror,
       log,

@@ -3,9 +3,13 @@
 
 import { register } from '../../../connection/concurrency/registration.js'
 import { argToBytes, type CommandContext } from '../../framework/command.js'
-import { reportOutages, warnOfClockJump } from '../../framework/hints/waiting-notice.js'
+import {
+  createSessionErrorReporter,
+  reportOutages,
+  warnOfClockJump,
+} from '../../framework/hints/waiting-notice.js'
 import { throwIfFailed } from '../../framework/process/child-process.js'
-import { supervise } from '../../framework/process/supervisor.js'
+import { defaultGraceMs, supervise } from '../../framework/process/supervisor.js'
 import { displayText } from '../../output/display-text.js'
 
 export interface PutWhileOptions {
@@ -16,7 +20,10 @@ export interface PutWhileOptions {
   readonly command: readonly string[]
 }
 
-/** Creates the key, runs the command, and deletes the key when the job has ended. */
+/**
+ * Creates the key, runs the command, and deletes the key when the job has ended. If the key is lost
+ * and the cluster refuses the user, the job is terminated, so that its service manager notices.
+ */
 export async function putWhile(ctx: CommandContext, options: PutWhileOptions): Promise<void> {
   const { value, ttlSeconds, command } = options
   const budget = ctx.startCommandTimeout()
@@ -24,12 +31,22 @@ export async function putWhile(ctx: CommandContext, options: PutWhileOptions): P
   using _outages = reportOutages(ctx, connection)
   const key = argToBytes(options.key)
   const name = displayText(key)
+  let refusal: unknown
+  let terminate = (_options: { graceMs: number }): void => {}
+  const termination = new Promise<{ graceMs: number }>((resolve) => {
+    terminate = resolve
+  })
   const registration = await register(connection, {
     key,
     value: argToBytes(value),
     ttlSeconds,
     failsIfExists: true,
     call: budget(),
+    onError: createSessionErrorReporter(ctx, 'the key'),
+    onRefused(error) {
+      refusal ??= error
+      terminate({ graceMs: defaultGraceMs })
+    },
     onLostAfterJump: () => warnOfClockJump(ctx),
     onChange: (exists) =>
       exists
@@ -37,7 +54,9 @@ export async function putWhile(ctx: CommandContext, options: PutWhileOptions): P
         : ctx.warning(`${name} was deleted; writing it again`),
   })
   try {
-    throwIfFailed(await supervise(ctx, command, ctx.env, { stdin: 'inherit' }))
+    const exit = await supervise(ctx, command, ctx.env, { stdin: 'inherit', termination })
+    if (refusal !== undefined) throw refusal
+    throwIfFailed(exit)
   } finally {
     // Ignore a cleanup failure so that the command's exit status is reported. The key is deleted
     // anyway when its lease expires.

@@ -3,7 +3,7 @@
 // optional command for each event.
 
 import type { WatchCreate } from '../../../connection/connect.js'
-import { cancelReason } from '../../../connection/errors.js'
+import { cancellationError, cancelReason } from '../../../connection/errors.js'
 import { prefixRange } from '../../../connection/key-range.js'
 import { isCausedBySlowReader, slowReaderMessage } from '../../../connection/watch/slow-reader.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
@@ -168,17 +168,17 @@ interface FollowOptions {
 }
 
 /**
- * Prints each response of a watch and runs the command, if any, for each event. Returns whether the
- * server canceled the watch.
+ * Prints each response of a watch and runs the command, if any, for each event. Returns the error
+ * with which the server canceled the watch, if it did.
  */
 export async function followWatch(
   ctx: CommandContext,
   watch: AsyncIterable<WatchResponse>,
   { command, onResponse, withPrevious, withTime = false }: FollowOptions,
-): Promise<{ isCanceled: boolean }> {
-  let isCanceled = false
+): Promise<{ cancellation: Error | undefined }> {
+  let cancellation: Error | undefined
   for await (const watchResponse of watch) {
-    isCanceled ||= watchResponse.canceled
+    if (watchResponse.canceled) cancellation = cancellationError(watchResponse)
     onResponse?.(watchResponse)
     if (watchResponse.created && !watchResponse.canceled) continue
     if (isCausedBySlowReader(watchResponse)) ctx.warning(slowReaderMessage)
@@ -192,7 +192,7 @@ export async function followWatch(
       await runForEvents(ctx, command, watchResponse)
     }
   }
-  return { isCanceled }
+  return { cancellation }
 }
 
 async function formatReceiveTime(at: number): Promise<{ at: number; text: string }> {

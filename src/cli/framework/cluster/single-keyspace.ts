@@ -10,13 +10,10 @@ import { probeTimeoutMs, requireSingleCluster } from './single-cluster.js'
 export async function requireSingleKeyspace(ctx: CommandContext): Promise<void> {
   const probes = await requireSingleCluster(ctx)
   // Only a voting member that has a leader serves linearizable reads, and kine reports no leader.
-  // The lowest index logs in first, because a server leaves a token from a higher one unanswered.
-  const readable = probes
-    .filter(
-      ({ status, clusterId }) =>
-        status?.isLearner === false && (status.leader !== '0' || clusterId === '0'),
-    )
-    .sort((a, b) => Number(a.status?.raftIndex) - Number(b.status?.raftIndex))
+  const readable = probes.filter(
+    ({ status, clusterId }) =>
+      status?.isLearner === false && (status.leader !== '0' || clusterId === '0'),
+  )
   const problem = await describeEqualIds(ctx, readable)
   if (problem !== undefined) throw new CommandError(`nothing was changed: ${problem}`)
 }

@@ -1,13 +1,13 @@
 // This module opens the connections of one run of a command on first use, and closes them at the
 // end. Callers share one connection for each cluster, unless they override an option.
 
-import type { Connection, ConnectOptions } from '../../../connection/connect.js'
+import type { Connection } from '../../../connection/connect.js'
 import {
   createSingleClusterCheck,
   type EndpointCluster,
 } from '../../../connection/single-cluster-channel.js'
 import { OperatingError } from '../../../platform/operating-error.js'
-import type { CommandContext, SecondCluster } from '../command.js'
+import type { CommandContext, ConnectOverrides, SecondCluster } from '../command.js'
 import { CommandError } from '../errors.js'
 import { withFastPathResult } from '../fast-path-result.js'
 import type { ClusterOptions } from './cluster-options.js'
@@ -29,10 +29,7 @@ export function createRunConnections(
 ): RunConnections {
   const { env, clock, random, lookup } = io
   const openConnections = new Set<Promise<Connection>>()
-  /**
-   * The auth token shared by connections to the current cluster. It is not valid for other
-   * clusters.
-   */
+  /** The logins of the current cluster's user. */
   const sharedLogin = {}
   /**
    * The result of the request that the fast path has already sent. Only the first connection
@@ -42,7 +39,7 @@ export function createRunConnections(
 
   async function openConnection(
     cluster: SecondCluster | undefined,
-    overrides: Partial<ConnectOptions> = {},
+    { logsInLazily = false, ...overrides }: ConnectOverrides = {},
   ): Promise<Connection> {
     const options = { ...(await resolveOptions(cluster)), ...overrides }
     const result = fastPathResult
@@ -64,6 +61,7 @@ export function createRunConnections(
       },
       // Do not share the token with another user or cluster.
       sharedLogin: cluster === undefined && !('user' in overrides) ? sharedLogin : undefined,
+      logsInLazily,
       signal,
       onError,
     })
@@ -87,7 +85,7 @@ export function createRunConnections(
   }
 
   const sharedConnection = onceForEach(openConnection)
-  const connectTo = (cluster: SecondCluster | undefined, overrides?: Partial<ConnectOptions>) =>
+  const connectTo = (cluster: SecondCluster | undefined, overrides?: ConnectOverrides) =>
     overrides === undefined ? sharedConnection(cluster) : openConnection(cluster, overrides)
 
   return {

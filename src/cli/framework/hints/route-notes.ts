@@ -1,5 +1,6 @@
 // This module adds to an observation what the command's settings contribute to it: a proxy that is
-// used or ignored, or the settings of a context that --endpoints has turned off.
+// used or ignored, the settings of a context that --endpoints has turned off, or a token that has
+// replaced --user.
 
 import type { DiagnosisStep, Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { diagnosisTable } from '../../../connection/diagnosis/diagnosis.js'
@@ -14,7 +15,16 @@ export function withRouteNotes(
   { settings, env }: ClusterSettings,
 ): Observation {
   const { symptom, facts } = observation
-  const note = describeUnusedContext(diagnosisTable[symptom].step, settings)
+  const { step } = diagnosisTable[symptom]
+  const isDenied = step === 'login' || step === 'permissions'
+  if (isDenied && !settings.options.authJwtToken.isEmpty) {
+    const isIgnored =
+      describeOrigin('user', settings) === '--user' && !settings.options.user.isEmpty
+    const token = describeOrigin('authJwtToken', settings)
+    const note = `--user was ignored, because ${token} takes precedence; remove the token to log in`
+    if (isIgnored) return { ...observation, facts: { ...facts, user: '', note } }
+  }
+  const note = describeUnusedContext(step, settings)
   if (note !== undefined) return { ...observation, facts: { ...facts, note } }
   const proxy = parseProxyUrl(settings.options.proxyUrl)
   if (proxy === undefined) return withProxyNote(observation, env)

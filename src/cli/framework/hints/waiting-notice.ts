@@ -97,7 +97,7 @@ const taskRisks: Record<SessionTask, (claim: string) => string> = {
  */
 export function createSessionErrorReporter(
   { warning }: Pick<CommandContext, 'warning'>,
-  claim?: 'leadership' | 'the lock',
+  claim?: 'leadership' | 'the key' | 'the lock',
 ): SessionErrorListener {
   const lastMessages = new Map<SessionTask, string>()
   return (error, task) => {

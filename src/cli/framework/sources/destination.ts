@@ -3,11 +3,11 @@
 // each request, because a read-only context may still preview a plan.
 
 import type { CallOptions } from '../../../connection/calls.js'
-import type { Connection, ConnectOptions } from '../../../connection/connect.js'
+import type { Connection } from '../../../connection/connect.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { clusterName } from '../cluster/cluster-context.js'
 import { requireSingleKeyspace } from '../cluster/single-keyspace.js'
-import { type CommandContext, UsageError } from '../command.js'
+import { type CommandContext, type ConnectOverrides, UsageError } from '../command.js'
 import { type ClusterLocation, type Location, resolveLocation } from './location.js'
 
 const isWritable = Symbol('isWritable')
@@ -28,7 +28,7 @@ export interface Destination extends ClusterLocation {
 export async function openDestination(
   ctx: CommandContext,
   spec?: SourceSpec | Location,
-  overrides?: Partial<ConnectOptions>,
+  overrides?: ConnectOverrides,
 ): Promise<Destination> {
   // A bucket is never a cluster, so it is not contacted.
   const isBucket = spec?.kind === 'path' && /^s3:/i.test(spec.path)

@@ -1,21 +1,11 @@
 // This module decides which errors end the backup agent: those that a retry cannot fix. An operator
 // then has to intervene, for example by granting permissions or stopping a second agent.
 import { UnsupportedError } from '../../../connection/errors.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { isAccessRefused, isPermissionDenied } from '../../../connection/login.js'
 import { BucketError } from '../../s3/errors.js'
 import type { BackupConnection } from '../cluster/cluster-queries.js'
 import { NewerFormatError } from '../format/segment-header.js'
 import { SecondWriterError } from '../store/store.js'
-
-const accessErrorCodes: ReadonlySet<string> = new Set([
-  'authFailed',
-  'authOldRevision',
-  'permissionDenied',
-  'userEmpty',
-])
-
-const isAccessError = (error: unknown): error is EtcdError =>
-  error instanceof EtcdError && accessErrorCodes.has(error.code)
 
 function isFatalStoreError(error: unknown): boolean {
   if (error instanceof BucketError) return !error.isTransient
@@ -24,7 +14,7 @@ function isFatalStoreError(error: unknown): boolean {
 
 /** Returns whether a task must not retry after `error`, but leave it to `throwIfFatal`. */
 export const mayBeFatal = (error: unknown): boolean =>
-  isAccessError(error) || isFatalStoreError(error)
+  isAccessRefused(error) || isFatalStoreError(error)
 
 /**
  * The deadline of the request that tests the agent's access. It passes before the connection runs
@@ -42,12 +32,12 @@ export async function throwIfFatal(
   { connection, signal }: { connection: Pick<BackupConnection, 'auth'>; signal: AbortSignal },
 ): Promise<void> {
   if (isFatalStoreError(error) || error instanceof UnsupportedError) throw error
-  if (!isAccessError(error)) return
+  if (!isAccessRefused(error)) return
   try {
     await connection.auth.roleList({ signal, deadlineMs: accessTestTimeoutMs })
   } catch (cause) {
-    if (!isAccessError(cause)) return
-    if (cause.code !== 'permissionDenied') throw cause
+    if (!isAccessRefused(cause)) return
+    if (!isPermissionDenied(cause)) throw cause
     const problem = 'a backup reads the whole cluster, so it needs a user with the root role'
     throw new Error(problem, { cause })
   }

@@ -1,5 +1,5 @@
-// Tests the commands that query each endpoint separately. They log in once for all endpoints, and
-// diagnose connection failures as every other command does.
+// Tests the commands that query each endpoint separately. They log in once for each given endpoint,
+// and diagnose connection failures as every other command does.
 import { expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { freePorts } from '../../../support/free-ports.js'
@@ -35,7 +35,7 @@ test.each([
   },
 )
 
-test('one login is shared by all endpoints', async () => {
+test('the members share a login, but the given endpoints do not', async () => {
   await using server = await startServer({ auth: { rootPassword: 'pw' } })
   const metrics = async (): Promise<string> => (await fetch(`${server.endpoint}/metrics`)).text()
   const loginCount = async (): Promise<number> =>
@@ -52,9 +52,9 @@ test('one login is shared by all endpoints', async () => {
     counts[words] = (await loginCount()) - before
   }
   expect(counts).toEqual({
-    'endpoint health': 1,
+    'endpoint health': 2,
     'endpoint status --cluster': 1,
-    status: 1,
-    doctor: 1,
+    status: 3,
+    doctor: 3,
   })
 })

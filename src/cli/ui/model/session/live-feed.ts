@@ -2,8 +2,10 @@
 // also records when each revision was observed, because etcd stores no timestamps.
 
 import type { Connection } from '../../../../connection/connect.js'
-import { isHistoryChanged, needsReread } from '../../../../connection/errors.js'
+import { cancellationError, isHistoryChanged, needsReread } from '../../../../connection/errors.js'
 import type { KeyRange } from '../../../../connection/key-range.js'
+import { isAccessRefused, isPermissionDenied } from '../../../../connection/login.js'
+import { pause } from '../../../../connection/retry.js'
 import type { Clock } from '../../../../platform/clock.js'
 import type { Change } from '../../../../protocol/etcd/key-value-view.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
@@ -29,6 +31,9 @@ const batchIntervalMs = 100
  * its list.
  */
 const maxRowsPerUpdate = 500
+
+/** The delay after a rejected login. Each attempt costs the server a password check. */
+const loginRetryMs = 10_000
 
 interface WatchOptions {
   readonly range: KeyRange
@@ -71,7 +76,8 @@ export class LiveFeed {
   /**
    * Watches `range` for changes after `revision` until `close()` is called or the server rejects
    * the watch. If changes were compacted or the cluster was restored, it calls `reopen` for the
-   * current revision, makes the UIs reload, and continues from there.
+   * current revision, makes the UIs reload, and continues from there. If the login is rejected, it
+   * makes the UIs reload too, so that they show the cause instead of outdated keys.
    */
   async watch(
     connection: Pick<Connection, 'watch'>,
@@ -82,6 +88,12 @@ export class LiveFeed {
       addObservation(this.#observations, this.#revision, this.#clock.wall())
       const end = await this.#receiveChanges(connection, range)
       if (end === 'closed') return
+      if (end === 'loggedOut') {
+        this.#pendingChanges = undefined
+        this.#flush()
+        await pause({ clock: this.#clock }, loginRetryMs, { signal: this.#abortController.signal })
+        continue
+      }
       this.#revision = await reopen()
       if (end === 'restored') {
         this.#restoreCount++
@@ -96,7 +108,7 @@ export class LiveFeed {
   async #receiveChanges(
     connection: Pick<Connection, 'watch'>,
     range: KeyRange,
-  ): Promise<'closed' | 'compacted' | 'restored'> {
+  ): Promise<'closed' | 'compacted' | 'loggedOut' | 'restored'> {
     const createRequest = { ...range, start_revision: String(this.#revision + 1) }
     const options = {
       signal: this.#abortController.signal,
@@ -107,6 +119,8 @@ export class LiveFeed {
     try {
       for await (const response of connection.watch(createRequest, options)) {
         if (needsReread(response)) return isHistoryChanged(response) ? 'restored' : 'compacted'
+        const error = response.canceled ? cancellationError(response) : undefined
+        if (isAccessRefused(error) && !isPermissionDenied(error)) return 'loggedOut'
         this.#isWatching = true
         for (const event of response.events) {
           if (event instanceof LazyEvent) this.#recordChange(event.change)
