@@ -1,5 +1,5 @@
 // This module runs a `credential_process` as botocore does. The SDK's provider uses a shell, which
-// would interpret `&` or `$` in an argument.
+// would interpret `&` or `$` in an argument, so a shell is only the second attempt.
 import path from 'node:path'
 import { captureOutput } from '../../platform/child-process.js'
 import type { Clock } from '../../platform/clock.js'
@@ -8,14 +8,17 @@ import type { Env } from './profile.js'
 
 export async function runCredentialProcess(
   command: string,
-  { env, clock }: { env: Env; clock: Clock },
+  { env, clock, usesShell = false }: { env: Env; clock: Clock; usesShell?: boolean },
 ): Promise<Credentials> {
-  const args = path.sep === '\\' ? splitWindowsCommand(command) : splitPosixCommand(command)
+  const split = path.sep === '\\' ? splitWindowsCommand : splitPosixCommand
+  const args = usesShell ? [command] : split(command)
   // The errors below name the program, which here would be the value of a variable.
-  if (/^\w+=/.test(args[0] ?? ''))
+  if (!usesShell && /^\w+=/.test(args[0] ?? ''))
     throw new Error('the command sets a variable, which needs a shell')
-  const { hasSucceeded, stdout, stderr } = await captureOutput(args, env)
-  if (!hasSucceeded) throw new Error(stderr.trim() || `${args[0]} failed without a message`)
+  const { hasSucceeded, stdout, stderr } = await captureOutput(args, env, { shell: usesShell })
+  // The command line of a shell may contain a secret.
+  const failure = usesShell ? 'it exited with an error' : `${args[0]} failed without a message`
+  if (!hasSucceeded) throw new Error(stderr.trim() || failure)
   const { Version, AccessKeyId, SecretAccessKey, SessionToken, Expiration } = parseOutput(stdout)
   if (Version !== 1) throw new Error('its output does not have "Version": 1')
   if (typeof AccessKeyId !== 'string' || typeof SecretAccessKey !== 'string')

@@ -106,7 +106,7 @@ async function execute(
         createCredentials,
       )
     case 'process':
-      return runCredentialProcess(plan.command, deps)
+      return runCredentialProcess(plan.command, { ...deps, usesShell: plan.usesShell === true })
     case 'container':
       return fetchContainerRole(deps)
     case 'instance':

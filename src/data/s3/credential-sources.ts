@@ -1,6 +1,6 @@
 // This module turns the configuration into one source of credentials for S3. A source that is
 // configured but fails never leads to the next one in botocore's order, which is another identity.
-// Where botocore obtains no credentials, the SDK's reading of the profile is used, with a warning.
+// Where botocore cannot read a source, the SDK's more lenient syntax is accepted, with a warning.
 //
 // The SDK's providers fetch the credentials. Its default chain is not used, because it continues
 // with another identity after such a failure.
@@ -8,7 +8,6 @@ import { ownValue } from '../../platform/own-value.js'
 import {
   type CredentialPlan,
   findMissingProfile,
-  hasOtherSource,
   type InvalidPlan,
   planFallback,
   planMachine,
@@ -47,15 +46,13 @@ export async function chooseCredentialSource(
     return { kind: 'fixed', fetch: async () => variables.credentials }
   }
   const plan = await planFiles(profile, deps)
-  const fallback = planFallback(profile, deps.env)
+  const fallback = planFallback(plan, profile, deps.env)
   if (plan.type === 'invalid') {
     if (fallback === undefined) throw noCredentials(plan.problem)
     return fallbackSource(fallback, plan.problem, deps)
   }
   const source = plannedSource(plan, deps)
-  const hasAlternative =
-    plan.type === 'instance' || hasOtherSource(plan, profile.sdkFields ?? {}, profile.cliProfiles)
-  if (fallback?.type !== 'sdkProfile' || !hasAlternative) return source
+  if (fallback === undefined) return source
   return withFallback(source, (reason) => {
     const problem = `its source, ${sourceName(plan, profile, deps)}, failed: ${reason}`
     return fallbackSource(fallback, problem, deps)

@@ -1,4 +1,4 @@
-// Configurations of AWS credentials, each with the access key that botocore 1.45.8 obtained for it
+// Configurations of AWS credentials, each with the access key that botocore 1.45.8 obtains for it
 // from the mocks of credential-mocks.ts. `HOME` stands for a directory, and `MOCK` for their URL.
 import { roleArn } from './credential-mocks.js'
 
@@ -127,7 +127,6 @@ export const credentialCases: Readonly<Record<string, CredentialCase>> = {
   'SSO without a login, beside old keys': {
     config: `[default]\n${sso}${keys('old')}${ssoSession}`.replaceAll('work', 'other'),
     botocore: undefined,
-    fallback: 'old',
   },
   'SSO without a login': {
     config: `[default]\n${sso}${ssoSession}`.replaceAll('work', 'other'),
@@ -192,18 +191,15 @@ export const credentialCases: Readonly<Record<string, CredentialCase>> = {
   'keys beside a role without a source': {
     config: `[default]\n${role('')}${keys('own')}`,
     botocore: undefined,
-    fallback: 'own',
   },
   'keys beside incomplete SSO': {
     config: `[default]\nsso_account_id = 1\n${keys('own')}`,
     botocore: undefined,
-    fallback: 'own',
   },
   'keys beside a web identity without a role': {
     config: `[default]\n${keys('own')}`,
     env: { AWS_WEB_IDENTITY_TOKEN_FILE: 'HOME/token' },
     botocore: undefined,
-    fallback: 'own',
   },
   'a key and its secret in different files': {
     config: '[default]\naws_secret_access_key = s\n',
@@ -237,6 +233,34 @@ export const credentialCases: Readonly<Record<string, CredentialCase>> = {
     config: '[default]\ncredential_process = cat ~/key.json | cat',
     botocore: undefined,
     fallback: 'process',
+  },
+  'a process that needs a shell, beside old keys': {
+    config: `[default]\n${keys('old')}credential_process = cat ~/key.json ; a comment`,
+    botocore: undefined,
+    fallback: 'process',
+  },
+  'a role whose process needs a shell, beside old keys': {
+    config: `[default]\n${role('source_profile = b')}[profile b]\n${keys('old')}credential_process = cat ~/key.json`,
+    botocore: undefined,
+    fallback: 'sts-process',
+  },
+  'a failing process beside old keys': {
+    config: `[default]\n${keys('old')}credential_process = false`,
+    botocore: undefined,
+  },
+  'a process that fails in a shell too, beside old keys': {
+    config: `[default]\n${keys('old')}credential_process = false | false`,
+    botocore: undefined,
+  },
+  'a key without its secret, beside a process': {
+    config: `[default]\n${program}`,
+    credentials: '[default]\naws_access_key_id = half\n',
+    botocore: undefined,
+  },
+  'a web identity without its token, beside old keys': {
+    credentials: `[default]\n${keys('old')}`,
+    env: { ...pod, AWS_WEB_IDENTITY_TOKEN_FILE: 'HOME/none' },
+    botocore: undefined,
   },
   'a secret that is indented too far': {
     credentials: '[default]\naws_access_key_id = own\n  aws_secret_access_key = s\n',
