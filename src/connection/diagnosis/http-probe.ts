@@ -6,6 +6,7 @@ import type { ClientRequest } from 'node:http'
 import { isIP } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { Address, TlsOptions } from '../../protocol/grpc/client/channel.js'
+import { sentChain } from '../../protocol/grpc/tls/certificate-chain.js'
 import type { TlsSettings } from '../connection.js'
 import { parseEndpoints } from '../endpoints.js'
 import type { Observation } from './diagnosis.js'
@@ -93,8 +94,7 @@ async function inspectPort(address: Address, deps: PortProbeDeps): Promise<PortI
         info.ip = socket.remoteAddress
       })
       socket.once('secureConnect', () => {
-        if (socket instanceof TLSSocket)
-          info.chain = collectCertificateChain(socket.getPeerX509Certificate())
+        if (socket instanceof TLSSocket) info.chain = sentChain(socket.getPeerX509Certificate())
       })
     })
     clientRequest.on('response', ({ headers }) => {
@@ -104,20 +104,6 @@ async function inspectPort(address: Address, deps: PortProbeDeps): Promise<PortI
     })
   })
   return info
-}
-
-/**
- * The limit on the certificates that are followed. It is higher than the length of any real chain.
- */
-const maxChainLength = 10
-
-function collectCertificateChain(first: X509Certificate | undefined): X509Certificate[] {
-  const chain: X509Certificate[] = []
-  for (let next = first; next !== undefined && chain.length < maxChainLength; ) {
-    chain.push(next)
-    next = next.issuerCertificate
-  }
-  return chain
 }
 
 /**

@@ -7,6 +7,7 @@ import { isIP } from 'node:net'
 import { errorMessage } from '../../platform/error-message.js'
 import type { Files } from '../../platform/files.js'
 import type { TlsClient } from '../../protocol/grpc/server/server.js'
+import { type DerValue, splitDer } from '../../protocol/grpc/tls/der.js'
 import { normalizePem } from '../../protocol/grpc/tls/pem.js'
 import { ConfigError } from '../config.js'
 import { readConfiguredFile } from './port-files.js'
@@ -168,11 +169,6 @@ async function matchesForwardLookup(address: string, hosts: readonly string[]): 
   return false
 }
 
-interface DerValue {
-  readonly tag: number
-  readonly contents: Buffer
-}
-
 const tags = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x30 } as const
 
 /**
@@ -224,18 +220,4 @@ function sequenceContents(value: DerValue | undefined): Buffer {
   return value.contents
 }
 
-/** Splits `der` into its consecutive tag-length-value elements. */
-function parseDerValues(der: Buffer): DerValue[] {
-  const elements: DerValue[] = []
-  for (let offset = 0; offset < der.length; ) {
-    const [tag = 0, firstLengthByte = 0] = der.subarray(offset, offset + 2)
-    const lengthBytes = firstLengthByte < 0x80 ? 0 : firstLengthByte & 0x7f
-    const start = offset + 2 + lengthBytes
-    if (lengthBytes > 4 || start > der.length) throw new Error('not a certificate revocation list')
-    const length = lengthBytes === 0 ? firstLengthByte : der.readUIntBE(offset + 2, lengthBytes)
-    if (start + length > der.length) throw new Error('the certificate revocation list is truncated')
-    elements.push({ tag, contents: der.subarray(start, start + length) })
-    offset = start + length
-  }
-  return elements
-}
+const parseDerValues = (der: Buffer): DerValue[] => splitDer(der, 'certificate revocation list')

@@ -3,10 +3,15 @@
 // same way as at startup. The previous contents stay in use if a file is missing, or if the
 // certificate and the key do not match because only one of them has been replaced so far.
 import { createPrivateKey, type X509Certificate } from 'node:crypto'
+import { createSecureContext } from 'node:tls'
 import { errorMessage } from '../../platform/error-message.js'
 import type { Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
-import { normalizePem, parseCertificates } from '../../protocol/grpc/tls/pem.js'
+import {
+  explainKeyUsageError,
+  normalizePem,
+  parseCertificates,
+} from '../../protocol/grpc/tls/pem.js'
 import { ConfigError } from '../config.js'
 
 /** The paths of a port's PEM files. A path is undefined if it is not configured. */
@@ -188,6 +193,12 @@ function checkPair(
     throw new ConfigError(`${keyFile}: not a private key in PEM format`, { cause: error })
   }
   if (!keyMatches) throw new ConfigError(`${keyFile} is not the private key of ${certFile}`)
+  try {
+    createSecureContext({ cert, key })
+  } catch (cause) {
+    const reason = explainKeyUsageError(cause) ?? errorMessage(cause)
+    throw new ConfigError(`${certFile} cannot be used: ${reason}`, { cause })
+  }
 }
 
 /** Returns the first certificate in `pem`, and throws unless all of them are well-formed. */

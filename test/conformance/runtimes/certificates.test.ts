@@ -1,53 +1,20 @@
 // These tests show both runtimes a table of certificates. The executable checks them with BoringSSL
 // instead of OpenSSL, and through a proxy with other sockets than otherwise.
-import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { serve } from '../../protocol/grpc/harness.js'
-import { findProgram } from '../../support/find-program.js'
 import { startSocksProxy } from '../../support/forward-proxies.js'
+import { createIssuer, needsOpenssl, type Template } from '../../support/issue-certificates.js'
 import { repetitions } from '../../support/repetitions.js'
-import { needsInstalled } from '../../support/skipping.js'
 import { onEachRuntime, type Runtime, runScript, runtimes } from './runtimes.js'
 
 const folder = mkdtempSync(path.join(tmpdir(), 'certificates-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
-const keyTypes = {
-  ec: ['ec', '-pkeyopt', 'ec_paramgen_curve:P-256'],
-  p384: ['ec', '-pkeyopt', 'ec_paramgen_curve:P-384'],
-  p521: ['ec', '-pkeyopt', 'ec_paramgen_curve:P-521'],
-  rsa: ['rsa:2048'],
-  ed25519: ['ed25519'],
-}
-
-interface Template {
-  extensions?: readonly string[]
-  key?: keyof typeof keyTypes
-  days?: number
-}
-
-let count = 0
-
-/** Returns the path of a new certificate, whose key is in the same path with `.key` appended. */
-function issue({ extensions = [], key = 'ec', days = 2 }: Template, issuer?: string): string {
-  const file = path.join(folder, `c${count++}`)
-  const openssl = (args: string[], input = '') =>
-    execFileSync('openssl', args, { input, encoding: 'utf8', stdio: 'pipe' })
-  const newKey = ['-newkey', ...keyTypes[key], '-nodes', '-keyout', `${file}.key`]
-  const request = openssl(['req', '-new', '-subj', `/CN=${path.basename(file)}`, ...newKey])
-  writeFileSync(`${file}.ext`, extensions.join('\n'))
-  const signer = issuer ? ['-CA', issuer, '-CAkey', `${issuer}.key`] : ['-signkey', `${file}.key`]
-  const rest = ['-set_serial', `${count}`, '-days', `${days}`, '-extfile', `${file}.ext`]
-  openssl(['x509', '-req', ...signer, ...rest, '-out', file], request)
-  return file
-}
-
-const issueAuthority = ({ extensions = [], ...rest }: Template = {}, issuer?: string): string =>
-  issue({ ...rest, extensions: ['basicConstraints=critical,CA:TRUE', ...extensions] }, issuer)
+const { issue, issueAuthority } = createIssuer(folder)
 
 interface Case {
   names?: string
@@ -169,6 +136,13 @@ const cases: Record<string, Case> = {
     error: 'requires a client certificate',
   },
   'a demand for an Ed25519 client certificate': { client: { key: 'ed25519' } },
+  'a demand for an RSA client certificate, which lacks digitalSignature': {
+    client: withoutSignature,
+  },
+  'a demand for an ECDSA client certificate, which lacks digitalSignature': {
+    client: { extensions: ['keyUsage=keyEncipherment'] },
+    executableError: 'client certificate cannot be used: it lacks the key usage',
+  },
   'a demand for a P-521 client certificate': { client: { key: 'p521' } },
 }
 
@@ -204,28 +178,24 @@ async function startServer({ names = 'IP:127.0.0.1', server = {}, client, ...it 
 
 const routes = repetitions({ always: ['directly'], all: ['directly', 'through a proxy'] })
 
-describe.each(routes)(
-  'the built program connects %s to a server with',
-  needsInstalled(findProgram('openssl') !== undefined, 'openssl'),
-  (route) => {
-    test.each(Object.entries(cases))('%s', async (_name, it) => {
-      const { requests, flags } = await startServer(it)
-      await using proxy = route === 'directly' ? undefined : await startSocksProxy()
-      const line = `tsctl get k ${flags} ${it.flags ?? ''} ${proxy ? `--proxy-url=${proxy.url}` : ''}`
-      const get = async (runtime: Runtime) => {
-        requests.length = 0
-        const result = await runScript(runtime, line)
-        const error = (runtime === 'executable' && it.executableError) || it.error
-        const expected =
-          error === undefined
-            ? { code: 0, stdout: 'k\nv\n', stderr: '' }
-            : { code: 1, stdout: '', stderr: expect.stringContaining(error) }
-        expect(result, runtime).toEqual(expected)
-        if (error !== undefined) expect(requests).toEqual([])
-        return result
-      }
-      if (it.executableError === undefined) await onEachRuntime(get)
-      else for (const runtime of runtimes) await get(runtime)
-    })
-  },
-)
+describe.each(routes)('the built program connects %s to a server with', needsOpenssl, (route) => {
+  test.each(Object.entries(cases))('%s', async (_name, it) => {
+    const { requests, flags } = await startServer(it)
+    await using proxy = route === 'directly' ? undefined : await startSocksProxy()
+    const line = `tsctl get k ${flags} ${it.flags ?? ''} ${proxy ? `--proxy-url=${proxy.url}` : ''}`
+    const get = async (runtime: Runtime) => {
+      requests.length = 0
+      const result = await runScript(runtime, line)
+      const error = (runtime === 'executable' && it.executableError) || it.error
+      const expected =
+        error === undefined
+          ? { code: 0, stdout: 'k\nv\n', stderr: '' }
+          : { code: 1, stdout: '', stderr: expect.stringContaining(error) }
+      expect(result, runtime).toEqual(expected)
+      if (error !== undefined) expect(requests).toEqual([])
+      return result
+    }
+    if (it.executableError === undefined) await onEachRuntime(get)
+    else for (const runtime of runtimes) await get(runtime)
+  })
+})

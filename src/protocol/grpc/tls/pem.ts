@@ -48,3 +48,10 @@ export function findPemBlocks(text: string, kind: string): string[] {
   const blocks = [...text.matchAll(blockPattern)].filter(([, label]) => label === kind)
   return blocks.map(([blockText]) => `${blockText}\n`)
 }
+
+/** Explains BoringSSL's refusal to load an ECDSA certificate that may not sign. */
+export function explainKeyUsageError(error: unknown): string | undefined {
+  const code = error instanceof Error && 'code' in error ? String(error.code) : ''
+  if (!code.endsWith('KEY_USAGE_BIT_INCORRECT')) return undefined
+  return 'it lacks the key usage digitalSignature, which the single executable requires'
+}

@@ -22,7 +22,7 @@ import type { SecureSocket } from '../client/client-socket.js'
 import { isDefaultRoute, type Route, socketOptions } from '../client/dial.js'
 import { openWithReadBuffer } from '../client/read-buffer.js'
 import { dialSecureNatively } from './native-secure-dial.js'
-import { findPemBlocks, formatPemBlock } from './pem.js'
+import { explainKeyUsageError, findPemBlocks, formatPemBlock } from './pem.js'
 import { isSelfIssued, verifyHostname } from './server-certificate.js'
 
 export class SecureDialer {
@@ -39,10 +39,15 @@ export class SecureDialer {
   connect(address: Address, now: number): SecureSocket {
     // The name that the server's certificate must be valid for.
     const hostname = this.#options.serverName ?? ('path' in address ? 'localhost' : address.host)
-    if (dialSecureNatively !== undefined && isDefaultRoute(this.#route))
-      return dialSecureNatively(address, hostname, this.#options)
-    this.#nodeDialer ??= new NodeSecureDialer(this.#options, this.#route)
-    return this.#nodeDialer.connect(address, hostname, now)
+    try {
+      if (dialSecureNatively !== undefined && isDefaultRoute(this.#route))
+        return dialSecureNatively(address, hostname, this.#options)
+      this.#nodeDialer ??= new NodeSecureDialer(this.#options, this.#route)
+      return this.#nodeDialer.connect(address, hostname, now)
+    } catch (cause) {
+      const reason = explainKeyUsageError(cause)
+      throw reason ? new Error(`the client certificate cannot be used: ${reason}`) : cause
+    }
   }
 }
 

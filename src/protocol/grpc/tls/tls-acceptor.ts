@@ -3,11 +3,15 @@
 // the newest certificate is presented, and `ServerTls.refusal` may still reject the client after
 // the handshake.
 
-import { constants } from 'node:crypto'
+import { constants, type X509Certificate } from 'node:crypto'
 import type net from 'node:net'
 import { Socket } from 'node:net'
 import tls, { TLSSocket } from 'node:tls'
+import { systemClock } from '../../../platform/clock.js'
+import { errorMessage } from '../../../platform/error-message.js'
 import { type ServerTls, serverTlsOptions } from '../address.js'
+import { chainProblems, findChainProblem } from './client-chain.js'
+import { parseCertificates } from './pem.js'
 import { alertText, parseTlsAlert } from './tls-alert.js'
 
 interface TlsAcceptorDeps {
@@ -37,6 +41,10 @@ export class TlsAcceptor {
       ALPNProtocols: [...deps.protocols],
       handshakeTimeout: deps.handshakeTimeoutMs,
     })
+    // Node closes a connection whose certificate OpenSSL has rejected, but `#onHandshake` must
+    // decide that. The option `rejectUnauthorized` has to stay, because it also causes the alert
+    // for a missing certificate. Only this event has the socket before the handshake ends.
+    this.#server.on('keylog', (_line, socket) => Reflect.set(socket, '_rejectUnauthorized', false))
     this.#server.on('secureConnection', (socket) => this.#onHandshake(socket))
     this.#server.on('tlsClientError', (error, socket) => {
       deps.onRejected(socket, rejectionReason(error, socket))
@@ -65,38 +73,57 @@ export class TlsAcceptor {
 
   #onHandshake(socket: tls.TLSSocket): void {
     const { refusal } = this.#tls
-    if (refusal === undefined) this.#deps.onOpen(socket)
-    else void this.#checkClient(socket, refusal)
+    const isUnverified = this.#activeSettings.requireClientCert === true && !socket.authorized
+    // Node returns the issuers only from the first call of this method.
+    const certificate = isUnverified || refusal ? socket.getPeerX509Certificate() : undefined
+    const reason = isUnverified ? this.#verifyAgain(socket, certificate) : undefined
+    if (reason !== undefined) this.#reject(socket, reason)
+    else if (refusal === undefined) this.#deps.onOpen(socket)
+    else void this.#checkClient(socket, certificate, refusal)
+  }
+
+  /** Returns the reason to reject a client that OpenSSL has not verified, or else authorizes it. */
+  #verifyAgain(socket: TLSSocket, certificate: X509Certificate | undefined): string | undefined {
+    const code = String(socket.authorizationError)
+    if (code !== 'INVALID_PURPOSE' || certificate === undefined) return verifyFailureText(code)
+    try {
+      const trusted = parseCertificates(String(this.#activeSettings.ca))
+      const problem = findChainProblem(certificate, { trusted, nowMs: systemClock.wall() })
+      if (problem !== undefined) return verifyFailurePrefix + problem
+    } catch (error) {
+      return `${verifyFailurePrefix}is malformed: ${errorMessage(error)}`
+    }
+    socket.authorized = true
+    return undefined
+  }
+
+  #reject(socket: TLSSocket, reason: string): void {
+    this.#deps.onRejected(socket, reason)
+    socket.destroy()
   }
 
   async #checkClient(
     socket: tls.TLSSocket,
+    certificate: X509Certificate | undefined,
     refusal: NonNullable<ServerTls['refusal']>,
   ): Promise<void> {
     // Until the socket has been handed over, its errors are irrelevant, but they must not go
     // unhandled.
     socket.on('error', ignore)
-    const reason = await refusal({
-      certificate: socket.getPeerX509Certificate(),
-      address: socket.remoteAddress ?? '',
-    })
+    const reason = await refusal({ certificate, address: socket.remoteAddress ?? '' })
     if (socket.destroyed) return
-    if (reason === undefined) {
-      this.#deps.onOpen(socket)
-      return
-    }
-    this.#deps.onRejected(socket, reason)
-    socket.destroy()
+    if (reason === undefined) this.#deps.onOpen(socket)
+    else this.#reject(socket, reason)
   }
 
   /**
-   * Returns the options for Node's TLS server. Session tickets are disabled if `ServerTls.refusal`
-   * is set, because a resumed session skips the certificate exchange, and the client would be
-   * checked by its leaf certificate alone, without the chain.
+   * Returns the options for Node's TLS server. Session tickets are disabled if clients are checked,
+   * because a resumed session skips the certificate exchange, and the client would be checked by
+   * its leaf certificate alone, without the chain.
    */
   #serverOptions(settings: ServerTls): tls.TlsOptions {
     const options = serverTlsOptions(settings)
-    if (this.#tls.refusal === undefined) return options
+    if (this.#tls.refusal === undefined && !settings.requireClientCert) return options
     return { ...options, secureOptions: constants.SSL_OP_NO_TICKET }
   }
 }
@@ -144,14 +171,17 @@ function rejectionReason(error: Error & { code?: string }, socket: TLSSocket): s
   const alert = parseTlsAlert(error)
   if (alert !== undefined) return alertText(alert)
   const { authorizationError } = socket
-  const code = authorizationError ? String(authorizationError) : error.code
-  return reasonsByErrorCode[code ?? ''] ?? error.message
+  if (authorizationError) return verifyFailureText(String(authorizationError))
+  return reasonsByErrorCode[error.code ?? ''] ?? error.message
 }
+
+const verifyFailureText = (code: string): string =>
+  reasonsByErrorCode[code] ?? `${verifyFailurePrefix}is invalid: ${code}`
 
 const notTlsText = 'tls: first record does not look like a TLS handshake'
 const verifyFailurePrefix = 'tls: failed to verify client certificate: x509: certificate '
-const unknownAuthorityText = `${verifyFailurePrefix}signed by unknown authority`
-const expiredText = `${verifyFailurePrefix}has expired or is not yet valid`
+const unknownAuthorityText = verifyFailurePrefix + chainProblems.unknownAuthority
+const expiredText = verifyFailurePrefix + chainProblems.expired
 
 const reasonsByErrorCode: Readonly<Record<string, string>> = {
   ERR_SSL_HTTP_REQUEST: notTlsText,
@@ -166,6 +196,14 @@ const reasonsByErrorCode: Readonly<Record<string, string>> = {
   UNABLE_TO_GET_ISSUER_CERT: unknownAuthorityText,
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthorityText,
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthorityText,
+  INVALID_PURPOSE: verifyFailurePrefix + chainProblems.wrongPurpose,
+  // BoringSSL ends the handshake itself.
+  ERR_SSL_KEY_USAGE_BIT_INCORRECT:
+    `${verifyFailurePrefix}lacks the key usage digitalSignature, ` +
+    'which the single executable requires',
+  UNSPECIFIED:
+    `${verifyFailurePrefix}violates a restriction of its chain, such as a name constraint; ` +
+    'the single executable supports none for IP addresses',
   CERT_HAS_EXPIRED: expiredText,
   CERT_NOT_YET_VALID: expiredText,
 }

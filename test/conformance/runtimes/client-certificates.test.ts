@@ -1,0 +1,88 @@
+// These tests start the server on both runtimes, with certificates that BoringSSL treats otherwise
+// than OpenSSL. test/protocol/grpc/tls/client-chain.test.ts has the chains that must be rejected.
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, describe, expect, test } from 'vitest'
+import { run } from '../../cli/framework/run.js'
+import { eventually } from '../../support/cluster.js'
+import { freePorts } from '../../support/free-ports.js'
+import { createIssuer, needsOpenssl, type Template } from '../../support/issue-certificates.js'
+import { needsExecutable, type Runtime, runtimes, startScript } from './runtimes.js'
+
+const folder = mkdtempSync(path.join(tmpdir(), 'certificates-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+const { issue, issueAuthority } = createIssuer(folder)
+
+interface Case {
+  server?: Template
+  client?: Template
+  clientCa?: Template
+  isUnknown?: true
+  /** A part of the log line with which the client is rejected. */
+  error?: string
+  executableError?: string
+}
+
+const address = 'subjectAltName=IP:127.0.0.1'
+const withoutSignature = { key: 'rsa', extensions: [address, 'keyUsage=keyEncipherment'] } as const
+
+const cases: Record<string, Case> = {
+  'a client certificate': {},
+  'a client certificate for servers': {
+    client: { extensions: ['extendedKeyUsage=serverAuth'] },
+    error: 'incompatible key usage',
+  },
+  'an expired client certificate': { client: { days: -1 }, error: 'has expired' },
+  'a client certificate without digitalSignature': {
+    client: withoutSignature,
+    executableError: 'digitalSignature',
+  },
+  'an RSA certificate of its own without digitalSignature': { server: withoutSignature },
+  'a client certificate from an unknown CA': { isUnknown: true, error: 'unknown authority' },
+  'a client CA that permits the address of the client': {
+    clientCa: { extensions: ['nameConstraints=critical,permitted;IP:127.0.0.0/255.0.0.0'] },
+    client: { extensions: [address] },
+    executableError: 'constraint',
+  },
+}
+
+async function startServer(
+  runtime: Runtime,
+  { cert, clientCa }: { cert: string; clientCa: string },
+) {
+  const [port, peerPort] = await freePorts(2)
+  const url = `https://127.0.0.1:${port}`
+  const urls = `--listen-client-urls ${url} --listen-peer-urls http://127.0.0.1:${peerPort}`
+  const files = `--cert-file ${cert} --key-file ${cert}.key --trusted-ca-file ${clientCa}`
+  return { url, ...startScript(runtime, `tsctl server ${urls} ${files}`) }
+}
+
+describe('the server of each runtime with', { ...needsOpenssl, ...needsExecutable }, () => {
+  test.each(Object.entries(cases))('%s', async (_name, it) => {
+    const root = issueAuthority()
+    const server = issue(it.server ?? { extensions: [address] }, root)
+    const clientCa = issueAuthority(it.clientCa)
+    const client = issue(it.client ?? {}, it.isUnknown ? root : clientCa)
+    for (const runtime of runtimes) {
+      const { url, output } = await startServer(runtime, { cert: server, clientCa })
+      const logged = (text: string) =>
+        eventually(text, async () => output.stderr.includes(text) || undefined)
+      await logged('ready to serve')
+      const tls = [`--cacert=${root}`, `--cert=${client}`, `--key=${client}.key`]
+      const { code } = await run(['get', 'k', `--endpoints=${url}`, ...tls], { connection: 'real' })
+      const error = (runtime === 'executable' && it.executableError) || it.error
+      expect(code, `${runtime}: ${output.stderr}`).toBe(error === undefined ? 0 : 1)
+      if (error !== undefined) await logged('rejected connection')
+      expect(output.stderr, runtime).toContain(error ?? '')
+    }
+  })
+
+  test('an ECDSA certificate of its own without digitalSignature', async () => {
+    const cert = issue({ extensions: [address, 'keyUsage=keyAgreement'] })
+    const { output } = await startServer('node', { cert, clientCa: cert })
+    await eventually('the start', async () => output.stderr.includes('ready to serve') || undefined)
+    const { finished } = await startServer('executable', { cert, clientCa: cert })
+    expect((await finished).stderr).toContain(`${cert} cannot be used: it lacks the key usage`)
+  })
+})
