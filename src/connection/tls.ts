@@ -2,7 +2,7 @@
 // reports problems with etcdctl's error texts. It is loaded only when TLS is used.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { readFileSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { errorMessage } from '../platform/error-message.js'
 import { ExitCode } from '../platform/exit-codes.js'
 import { isPemText } from '../platform/pem-text.js'
@@ -89,16 +89,33 @@ function parseFirstCertificate(pem: string, file: string): X509Certificate {
   return first
 }
 
+/** The contents of the pipes that this process has read, by their path and inode. */
+const pipeContents = new Map<string, Promise<Buffer>>()
+
+/** A pipe, such as that of `<(…)`, can be read only once, but every connection needs it. */
+function readFileOrPipe(file: string): Promise<Buffer> {
+  const stats = existsSync(file) ? statSync(file) : undefined
+  if (stats === undefined || stats.isFile()) return readSmallFile(file)
+  const id = `${stats.ino}:${file}`
+  const content = pipeContents.get(id) ?? readSmallFile(file)
+  pipeContents.set(id, content)
+  content.catch(() => pipeContents.delete(id))
+  return content
+}
+
 /** Reads a PEM file. Library users may pass the PEM text itself in place of a path. */
 async function readPem(file: string): Promise<string> {
   if (isPemText(file)) return normalizePem(Buffer.from(file))
   try {
-    return normalizePem(await readSmallFile(file))
+    return normalizePem(await readFileOrPipe(file))
   } catch (error) {
     const { syscall = 'open' } = error as NodeJS.ErrnoException
     throw tlsError(formatSystemError(syscall, file, error), error)
   }
 }
+
+export const readCertificates = async (file: string): Promise<X509Certificate[]> =>
+  parseCertificates(await readPem(file))
 
 type PemKind = 'certificate' | 'key'
 

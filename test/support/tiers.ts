@@ -42,8 +42,9 @@ export const exhaustiveFiles = [
 
 /** `npm test` leaves these files to CI, because each takes seconds. */
 export const costlyFiles = [
-  // These start a browser, kine, an S3 server, a shell, a compiler or a test runner.
+  // These start a browser, kine, an S3 server, a shell, openssl, a compiler or a test runner.
   'cli/commands/buckets.test.ts',
+  'cli/commands/doctor/certificates.test.ts',
   'cli/framework/hints/shell-quote.test.ts',
   'cli/ui/terminal/tmux.test.ts',
   'cli/ui/web/page.test.ts',

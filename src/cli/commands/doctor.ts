@@ -11,6 +11,7 @@ import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import { parseSourceFlag, withSource } from '../framework/sources/sources.js'
 import { checkBackup } from './doctor/backup.js'
+import { checkClientCertificate, checkPeerCertificates } from './doctor/certificates.js'
 import { addMemberCopy, asksForRecovery, type CheckedPaths } from './doctor/checked-paths.js'
 import { checkCluster } from './doctor/cluster.js'
 import { checkEndpoint } from './doctor/endpoint.js'
@@ -174,15 +175,21 @@ async function collectFindings(
   const downgradedFindings = endpointFindings.map((finding) =>
     finding.result === 'failure' ? { ...finding, result: 'warning' as const } : finding,
   )
-  const clusterFindings = await checkCluster(ctx, reachedReports, {
-    probeDeps,
-    metrics: options,
-    comparesData: options.comparesData,
-  })
+  const members = reachedReports.flatMap(({ view }) => view.members)
+  const usesTls = reachedReports.some(({ port }) => port !== undefined && port.chain.length > 0)
+  const clusterFindings = await Promise.all([
+    usesTls ? checkClientCertificate(ctx) : [],
+    checkPeerCertificates(ctx, members, options.timeoutMs),
+    checkCluster(ctx, reachedReports, {
+      probeDeps,
+      metrics: options,
+      comparesData: options.comparesData,
+    }),
+  ])
   const upgrades = reachedReports.flatMap(({ endpoint, view }) =>
     getUpgradeAdvice(endpoint, view.result?.status.version ?? ''),
   )
-  return sortByStep([...downgradedFindings, ...upgrades, ...clusterFindings])
+  return sortByStep([...downgradedFindings, ...upgrades, ...clusterFindings.flat()])
 }
 
 const sortByStep = (findings: readonly Finding[]): readonly Finding[] =>

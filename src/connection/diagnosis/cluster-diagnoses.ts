@@ -5,13 +5,25 @@
 // command line for this cluster: as the current user, as root, and without a user.
 // {defrag} stands for the command that defragments every member, and {beforeDefrag} for a
 // precaution that is empty unless a member is sending a snapshot.
-import { atStep, permanent, transient, variant, warning } from './diagnosis-entry.js'
+import {
+  atStep,
+  formatCommandLines,
+  permanent,
+  transient,
+  variant,
+  warning,
+} from './diagnosis-entry.js'
 
 /** On a large database, compacting and defragmenting take longer than the default 5 seconds. */
 const longTimeout = '--command-timeout 10m'
 const compactAll = `{tsctl} compaction --keep 0 --physical ${longTimeout}`
-const defragAndDisarm = `{defrag} ${longTimeout} && {tsctl} alarm disarm`
+const defrag = `{defrag} ${longTimeout}`
+const disarm = '{tsctl} alarm disarm'
 const rollingDefrag = '{tsctl} defrag --cluster --rolling'
+const compactAndDefrag = formatCommandLines([compactAll, rollingDefrag])
+const defragAndDisarm = formatCommandLines([defrag, disarm])
+const compactDefragAndDisarm = formatCommandLines([compactAll, defrag, disarm])
+const repeatable = 'ignore an error that the user or the role already exists'
 const checkKeys = 'delete the keys that you do not need ({keysHint})'
 const reduceKeys =
   'delete keys (`du` lists the largest), or restart the members with a larger --quota-backend-bytes'
@@ -111,11 +123,26 @@ export const clusterDiagnoses = {
     authOff: warning(
       'authentication is off: all clients have full access, and --user has no effect',
       'leave out --user, or turn authentication on, which locks out every client without a ' +
-        'user: {anyone} user add root && {anyone} auth enable',
+        'user; if the user root exists, make sure that you know its password:' +
+        formatCommandLines(['{anyone} user add root', '{anyone} auth enable']),
     ),
   }),
   ...atStep('permissions', {
-    permissionDenied: permanent('{caller} has no {what}', 'to grant access {whom}, run: {grant}'),
+    permissionDenied: permanent('{caller} has no {what}', 'to grant access {whom}, run:{grant}'),
+    noRole: variant(
+      'permissionDenied',
+      permanent(
+        '{caller} has no role, and so no {what}',
+        `grant access through a role of the same name; ${repeatable}:{grant}`,
+      ),
+    ),
+    noSuchUser: variant(
+      'permissionDenied',
+      permanent(
+        'the client certificate is for {caller}, who does not exist in this cluster',
+        `use the certificate of another user, or add this one{scope}; ${repeatable}:{grant}`,
+      ),
+    ),
     rootNeeded: permanent(
       'this request needs the role root, which {caller} does not have',
       'run the command as a user with that role: {userFlag}root',
@@ -327,24 +354,23 @@ export const clusterDiagnoses = {
     quotaNearlyFull: warning(
       'the database of {where} uses {percent}% of its quota',
       `{beforeDefrag}${checkKeys}\nthen compact and defragment, ` +
-        'which removes all old revisions:\n  ' +
-        `${compactAll} && ${rollingDefrag}`,
+        'which removes all old revisions:' +
+        compactAndDefrag,
     ),
     nearlyFullOfKeys: variant(
       'quotaNearlyFull',
       warning(
         'the database of {where} uses {percent}% of its quota, mainly for current keys ({usage})',
         `{beforeDefrag}${reduceKeys}\nthen compact and defragment, ` +
-          'which removes all old revisions:\n  ' +
-          `${compactAll} && ${rollingDefrag}`,
+          'which removes all old revisions:' +
+          compactAndDefrag,
       ),
     ),
     nearlyFullOfHistory: variant(
       'quotaNearlyFull',
       warning(
         'the database of {where} uses {percent}% of its quota, much of it for old revisions',
-        '{beforeDefrag}compact and defragment, which removes all old revisions:\n  ' +
-          `${compactAll} && ${rollingDefrag}`,
+        `{beforeDefrag}compact and defragment, which removes all old revisions:${compactAndDefrag}`,
       ),
     ),
     nearlyFullOfLeases: variant(
@@ -361,15 +387,14 @@ export const clusterDiagnoses = {
         'the database of {where} uses {percent}% of its quota, ' +
           'much of it for old revisions or for pages held by a snapshot download in progress',
         '{beforeDefrag}when the download has ended, compact and defragment, ' +
-          `which removes all old revisions:\n  ${compactAll} && ${rollingDefrag}`,
+          `which removes all old revisions:${compactAndDefrag}`,
       ),
     ),
     nearlyFullUnexplained: variant(
       'quotaNearlyFull',
       warning(
         `the database of {where} uses {percent}% of its quota ${unexplained}`,
-        `{beforeDefrag}${tryAnyway}, which removes all old revisions:\n  ` +
-          `${compactAll} && ${rollingDefrag}`,
+        `{beforeDefrag}${tryAnyway}, which removes all old revisions:${compactAndDefrag}`,
       ),
     ),
     nearlyFullOfFreePages: variant(
@@ -391,8 +416,8 @@ export const clusterDiagnoses = {
     noSpace: permanent(
       'the database is full, and the cluster refuses writes',
       `{beforeDefrag}${checkKeys}\nthen compact and defragment, ` +
-        'which removes all old revisions:\n  ' +
-        `${compactAll} && ${defragAndDisarm}`,
+        'which removes all old revisions:' +
+        compactDefragAndDisarm,
     ),
     quotaReached: variant(
       'noSpace',
@@ -400,7 +425,7 @@ export const clusterDiagnoses = {
         'the database of {members} has reached its quota, so the next write raises NOSPACE',
         `{beforeDefrag}${checkKeys}\nthen compact and defragment, ` +
           'which removes all old revisions, ' +
-          `and disarm the alarm in case it was raised:\n  ${compactAll} && ${defragAndDisarm}`,
+          `and disarm the alarm in case it was raised:${compactDefragAndDisarm}`,
       ),
     ),
     fullOfKeys: variant(
@@ -408,16 +433,16 @@ export const clusterDiagnoses = {
       permanent(
         'the database is full of current keys ({usage}), and the cluster refuses writes',
         `{beforeDefrag}${reduceKeys}\nthen compact and defragment, ` +
-          'which removes all old revisions:\n  ' +
-          `${compactAll} && ${defragAndDisarm}`,
+          'which removes all old revisions:' +
+          compactDefragAndDisarm,
       ),
     ),
     fullOfHistory: variant(
       'noSpace',
       permanent(
         'the database is full of old revisions and free pages, and the cluster refuses writes',
-        '{beforeDefrag}compact and defragment, which removes all old revisions:\n  ' +
-          `${compactAll} && ${defragAndDisarm}`,
+        '{beforeDefrag}compact and defragment, which removes all old revisions:' +
+          compactDefragAndDisarm,
       ),
     ),
     fullOfLeases: variant(
@@ -425,7 +450,7 @@ export const clusterDiagnoses = {
       permanent(
         'the database is full of leases ({leases} exist), and the cluster refuses writes',
         `{beforeDefrag}${reduceLeases}\nthen defragment, ` +
-          `which removes no data:\n  ${defragAndDisarm}`,
+          `which removes no data:${defragAndDisarm}`,
       ),
     ),
     fullWithSnapshot: variant(
@@ -434,22 +459,21 @@ export const clusterDiagnoses = {
         'the database is full, and the cluster refuses writes; a client is downloading a ' +
           'snapshot, so even a compaction frees no space',
         '{beforeDefrag}when the download has ended, compact and defragment, ' +
-          `which removes all old revisions:\n  ${compactAll} && ${defragAndDisarm}`,
+          `which removes all old revisions:${compactDefragAndDisarm}`,
       ),
     ),
     fullUnexplained: variant(
       'noSpace',
       permanent(
         `the database is full ${unexplained}, and the cluster refuses writes`,
-        `{beforeDefrag}${tryAnyway}, which removes all old revisions:\n  ` +
-          `${compactAll} && ${defragAndDisarm}`,
+        `{beforeDefrag}${tryAnyway}, which removes all old revisions:${compactDefragAndDisarm}`,
       ),
     ),
     fullOfFreePages: variant(
       'noSpace',
       permanent(
         'the database is full although much of it is free pages, and the cluster refuses writes',
-        `{beforeDefrag}defragment, which removes no data:\n  ${defragAndDisarm}`,
+        `{beforeDefrag}defragment, which removes no data:${defragAndDisarm}`,
       ),
     ),
     alarmLeft: permanent(
@@ -464,13 +488,13 @@ export const clusterDiagnoses = {
     memoryFull: permanent(
       'the memory of {member} is full, and the cluster refuses writes',
       'restart it with more memory (its log shows the limits), or delete keys, leases or users\n' +
-        `then remove all history and allow writes again:\n  ${compactAll} && ` +
-        '{tsctl} alarm disarm',
+        'then remove all history and allow writes again:' +
+        formatCommandLines([compactAll, disarm]),
     ),
     corrupt: permanent(
       'members hold different data (alarm CORRUPT)',
-      'find the member that differs ({tsctl} endpoint hashkv --cluster), remove it and add it ' +
-        'again, then: {tsctl} alarm disarm',
+      'find the member that differs: {tsctl} endpoint hashkv --cluster\n' +
+        `remove it and add it again, and then disarm the alarm: ${disarm}`,
     ),
   }),
   ...atStep('clock', {

@@ -2,6 +2,7 @@
 // the facts for its texts. Often the error itself is enough; if it is ambiguous, the port is
 // probed. The module is loaded only after a failure.
 
+import type { X509Certificate } from 'node:crypto'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import {
@@ -20,6 +21,7 @@ import {
   type TlsOptions,
 } from '../../protocol/grpc/client/channel.js'
 import { RpcError } from '../../protocol/grpc/status.js'
+import { isForClients, sentChain } from '../../protocol/grpc/tls/certificate-chain.js'
 import { normalizePem, parseCertificates } from '../../protocol/grpc/tls/pem.js'
 import { queueRangeOf } from '../concurrency/lease-queue.js'
 import type { TlsSettings } from '../connection.js'
@@ -262,6 +264,12 @@ function diagnoseReply(reply: string, facts: Observation['facts']): Observation 
   return { symptom: 'otherService', facts: { ...facts, protocol } }
 }
 
+const certificatesIn = (pem: string | Buffer = ''): X509Certificate[] =>
+  parseCertificates(normalizePem(Buffer.from(pem)))
+
+const issuerOf = (certificate: X509Certificate | undefined): string =>
+  certificate?.issuer?.replace(/\n/g, ', ') ?? '(name unavailable)'
+
 function diagnoseCertificate(
   { fault }: DialError,
   { certificate }: TlsProbeResult,
@@ -273,12 +281,10 @@ function diagnoseCertificate(
   switch (fault) {
     case 'unknownAuthority': {
       // On Node, a trusted intermediate CA is left out once it has expired.
-      const authorities = parseCertificates(normalizePem(Buffer.from(tls?.ca ?? '')))
-      const issuers = authorities.filter((it) => certificate?.checkIssued(it))
+      const issuers = certificatesIn(tls?.ca).filter((it) => certificate?.checkIssued(it))
       if (issuers.length > 0 && issuers.every(hasExpired))
         return { symptom: 'authorityExpired', facts }
-      const issuer = certificate?.issuer?.replace(/\n/g, ', ') ?? '(name unavailable)'
-      return { symptom: 'unknownAuthority', facts: { ...facts, issuer } }
+      return { symptom: 'unknownAuthority', facts: { ...facts, issuer: issuerOf(certificate) } }
     }
     case 'expired': {
       if (certificate && !hasExpired(certificate)) return { symptom: 'authorityExpired', facts }
@@ -304,13 +310,18 @@ function diagnoseCertificate(
     case 'certificateRefused':
     case 'hungUp': {
       if (tls?.cert === undefined) return { symptom: 'certificateMissing', facts }
-      const [clientCertificate] = parseCertificates(normalizePem(Buffer.from(tls.cert)))
-      if (clientCertificate !== undefined && hasExpired(clientCertificate))
-        return {
-          symptom: 'ownExpired',
-          facts: { ...facts, date: dayOf(clientCertificate.validTo) },
-        }
-      return { symptom: 'certificateRefused', facts }
+      const own = certificatesIn(tls.cert)
+      const expired = own.find(hasExpired)
+      if (expired !== undefined)
+        return { symptom: 'ownExpired', facts: { ...facts, date: dayOf(expired.validTo) } }
+      if (!own.every(isForClients)) return { symptom: 'ownWrongPurpose', facts }
+      // Without the issuer's certificate, a missing intermediate CA looks like another CA.
+      const last = own.at(-1)
+      const lacksIntermediate = [...certificatesIn(tls.ca), ...sentChain(certificate)].some(
+        (it) => it.subject !== it.issuer && last?.checkIssued(it),
+      )
+      const symptom = lacksIntermediate ? 'ownChainIncomplete' : 'certificateRefused'
+      return { symptom, facts: { ...facts, issuer: issuerOf(last) } }
     }
     default: {
       const detail = (facts.detail ?? '').replace(/^TLS failed: /, '')

@@ -63,6 +63,13 @@ export const variant = (
   entry: Omit<DiagnosisEntry, 'step'>,
 ): Omit<DiagnosisEntry, 'step'> => ({ ...entry, variantOf: problem })
 
+/**
+ * Formats the commands that end a remedy, each on a line of its own. They are not joined with `&&`,
+ * so that all of them can be pasted again after one has failed.
+ */
+export const formatCommandLines = (commands: readonly string[]): string =>
+  commands.map((command) => `\n  ${command}`).join('')
+
 /** Assigns a group of entries to a step. */
 export function atStep<Code extends string>(
   step: DiagnosisStep,

@@ -15,7 +15,7 @@ import type { DiagnosisEntry } from './diagnosis-entry.js'
 import { endpointDiagnoses } from './endpoint-diagnoses.js'
 import { loadDiagnoses } from './load-diagnoses.js'
 
-export { type DiagnosisStep, diagnosisSteps } from './diagnosis-entry.js'
+export { type DiagnosisStep, diagnosisSteps, formatCommandLines } from './diagnosis-entry.js'
 
 const entries = { ...endpointDiagnoses, ...clusterDiagnoses, ...loadDiagnoses }
 
@@ -48,8 +48,9 @@ const placeholderDefaults: Readonly<Record<string, string>> = {
   givePassword: 'set ETCDCTL_PASSWORD',
   keysHint: '`du` shows their size',
   what: 'permission for the keys that this request uses',
+  scope: '',
   whom: 'to a role of that user',
-  grant: '{root} role grant-permission ROLE readwrite KEY',
+  grant: ' {root} role grant-permission ROLE readwrite KEY',
 }
 
 /** The flags that set up a connection. Facts replace them for a command's second cluster. */

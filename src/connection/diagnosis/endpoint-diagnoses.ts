@@ -135,8 +135,25 @@ export const endpointDiagnoses = {
       'give a client certificate and its key: {certFlag}FILE {keyFlag}FILE',
     ),
     certificateRefused: permanent(
-      '{where} refuses this client certificate',
-      "use a valid certificate that is signed by the server's --trusted-ca-file: {certFlag}FILE",
+      '{where} refuses this client certificate, which is signed by {issuer}',
+      'if that is an intermediate CA, append its certificate to the file of the client ' +
+        "certificate; otherwise use one that is signed by the server's --trusted-ca-file: " +
+        '{certFlag}FILE',
+    ),
+    ownChainIncomplete: variant(
+      'certificateRefused',
+      permanent(
+        '{where} refuses this client certificate, whose file lacks the intermediate CA {issuer}',
+        "give a file that has the client certificate, followed by that CA's: {certFlag}FILE",
+      ),
+    ),
+    ownWrongPurpose: variant(
+      'certificateRefused',
+      permanent(
+        '{where} refuses this client certificate, whose extended key usage lacks clientAuth',
+        'use a certificate with extendedKeyUsage=clientAuth, which public CAs may no longer ' +
+          'issue: {certFlag}FILE',
+      ),
     ),
     ownExpired: permanent(
       '{where} refuses this client certificate, which expired on {date}',
@@ -177,8 +194,23 @@ export const endpointDiagnoses = {
       'give both: {certFlag}FILE {keyFlag}{file}',
     ),
     expiresSoon: warning(
-      'the certificate of {where} expires soon, on {date}',
+      'the certificate of {where} {expires} on {date}',
       'renew it before that day; with kubeadm: kubeadm certs renew all',
+    ),
+    ownExpiresSoon: variant(
+      'expiresSoon',
+      warning(
+        'this client certificate {expires} on {date}',
+        'renew it, and replace its file or give the new one: {certFlag}FILE',
+      ),
+    ),
+    peerExpiresSoon: variant(
+      'expiresSoon',
+      warning(
+        'the peer certificate of {where} {expires} on {date}',
+        'renew it, because members cannot reconnect after that day; with kubeadm: ' +
+          'kubeadm certs renew etcd-peer',
+      ),
     ),
   }),
   ...atStep('http2', {

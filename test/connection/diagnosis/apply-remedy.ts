@@ -8,8 +8,8 @@ import { expect } from 'vitest'
 import { run } from '../../cli/framework/run.js'
 import type { ScenarioSetup } from './scenario.js'
 
-/** Matches a chain of tsctl commands up to the end of the clause. */
-const tsctlCommands = /\btsctl (?:'[^']*'|\\.|[^\s;)'\\]|\s)+/g
+/** Matches a tsctl command up to the end of the clause or the line. */
+const tsctlCommands = /\btsctl (?:'[^']*'|\\.|[^\n;)'\\])+/g
 const shellCommands = /\(umask [^)]+\)/g
 const flagsInText = /(--[a-z-]+)=([^\s;)]+)/g
 
@@ -26,9 +26,7 @@ export async function applyRemedy(remedy: string, setup: ScenarioSetup): Promise
     const [stderr, [code]] = await Promise.all([text(shell.stderr), once(shell, 'close')])
     expect(code, `${line}\n${stderr}`).toBe(0)
   }
-  for (const [line] of remedy.matchAll(tsctlCommands)) {
-    for (const command of line.split(/ &&\s+/)) await runCommandLine(command)
-  }
+  for (const [command] of remedy.matchAll(tsctlCommands)) await runCommandLine(command)
   const rest = remedy.replace(tsctlCommands, '').replace(shellCommands, '')
   const flags = new Map(Object.entries(setup.fill ?? {}))
   for (const [, name = '', value = ''] of rest.matchAll(flagsInText)) {

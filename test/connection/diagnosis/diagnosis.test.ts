@@ -95,6 +95,10 @@ describe('the diagnosis table', () => {
       'authorityExpired',
       'noSignatureUsage',
       'unsupportedConstraint',
+      'ownChainIncomplete',
+      'ownWrongPurpose',
+      'ownExpiresSoon',
+      'peerExpiresSoon',
       'gatewayBadRequest',
       'gatewayDenied',
       'gatewaySizeLimit',
@@ -109,6 +113,8 @@ describe('the diagnosis table', () => {
       'loginTokenRejected',
       'loginTimeout',
       'slowLogin',
+      'noRole',
+      'noSuchUser',
       'overlappingClusters',
       'memberCopies',
       'memberNotStarted',
@@ -134,7 +140,8 @@ test.each([
   expect(causeAt('a:1, b:2')).toMatch(new RegExp(`^at least one of a:1, b:2 ${predicate}`))
 })
 
-test('a chain of commands stays on one line, so that it can be pasted into any shell', () => {
-  const remedies = signs.map((symptom) => diagnose({ symptom, facts: {} }).remedy)
-  expect(remedies.filter((remedy) => /&&$/m.test(remedy))).toEqual([])
+test('a remedy has each of its commands on a line of its own', () => {
+  const lines = signs.flatMap((symptom) => diagnosisTable[symptom].remedy.split('\n'))
+  const countCommands = (line: string) => line.match(/\{(tsctl|root|anyone|defrag)\}/g)?.length ?? 0
+  expect(lines.filter((line) => countCommands(line) > 1)).toEqual([])
 })

@@ -43,4 +43,4 @@ export const runInProcess: CommandRunner = async (line, env, stdin = '') => {
 
 /** Returns the command lines in a remedy. Each ends where its clause does. */
 export const commandLinesOf = (remedy: string): string[] =>
-  remedy.match(/\btsctl (?:'[^']*'|\\.|[^;)'\\])+/g) ?? []
+  remedy.match(/\btsctl (?:'[^']*'|\\.|[^\n;)'\\])+/g) ?? []

@@ -157,6 +157,10 @@ async function checkWithRequests(
     runCheck('login', facts, () => checkLogin(deps, loginMs)),
     runRepeatable('history', () => checkHistory(connection, status)),
   ])
+  const [loginFindings] = untimedFindings
+  // A denied request is timed like a successful one, which must not suggest that this user works.
+  if (loginFindings.some(({ observation }) => observation?.symptom === 'noSuchUser'))
+    return [...loginFindings, ...(await checkGivenMembers(reports, { quotas: new Map() }))]
   const { quotas, readings, finish } = await startMetricsCheck(ctx, metricsDeps, metrics)
   const remedies = new DatabaseRemedies(
     { ctx, connection, members, timeoutMs: keysTimeoutMs },

@@ -21,6 +21,7 @@ import { routeThrough } from '../../../connection/proxy/tunnel.js'
 import { transportFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 import { PasswordCommandError } from '../../framework/errors.js'
+import { checkExpiry, formatDate } from './certificates.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 
 export interface EndpointReport {
@@ -164,26 +165,9 @@ function describeCertificateChain({ chain }: PortInfo): string {
 }
 
 const oneLine = (name: string | undefined): string => (name ?? '').replace(/\n/g, ', ')
-const formatDate = (date: string): string => new Date(date).toISOString().slice(0, 10)
 
-/**
- * Warn 30 days before a certificate expires, which leaves time to renew it during working hours.
- */
-const expiryWarningMs = 30 * 24 * 60 * 60 * 1000
-
-function checkCertificateExpiry(endpoint: string, { chain }: PortInfo, now: number): Finding[] {
-  const [earliestExpiry] = chain
-    .map(({ validTo }) => validTo)
-    .sort((a, b) => Date.parse(a) - Date.parse(b))
-  if (earliestExpiry === undefined) return []
-  if (Date.parse(earliestExpiry) - now > expiryWarningMs) return []
-  return [
-    problemFinding(
-      { symptom: 'expiresSoon', facts: { where: endpoint, date: formatDate(earliestExpiry) } },
-      endpoint,
-    ),
-  ]
-}
+const checkCertificateExpiry = (where: string, { chain }: PortInfo, now: number): Finding[] =>
+  checkExpiry(chain, { symptom: 'expiresSoon', where, now })
 
 /** The oldest minor version of etcd 3 that still receives fixes. */
 const oldestMinor = 5

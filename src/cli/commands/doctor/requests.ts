@@ -13,8 +13,10 @@ import { isUnsupported } from '../../../connection/unnamed-errors.js'
 import { formatCount, formatNumber } from '../../../platform/plural.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { findCaller, readCertificateUser } from '../../framework/cluster/caller.js'
 import type { CommandContext } from '../../framework/command.js'
 import { hasCode, timeoutCodes } from '../../framework/hints/explain-error.js'
+import { grantThroughOwnRole } from '../../framework/hints/grant-commands.js'
 import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
 
 export interface ClusterCheckDeps {
@@ -43,9 +45,33 @@ export async function checkLogin(deps: ClusterCheckDeps, loginMs: number): Promi
       ? [okFinding('login', 'not needed')]
       : [problemFinding({ symptom: 'authOff', facts })]
   }
-  if (name === '') return [okFinding('login', 'accepted')]
+  if (name === '') return checkCertificateUser(deps)
   const permissions = await runCheck('permissions', facts, () => checkPermissions(deps, name))
   return [slowness ?? okFinding('login', `accepted as ${name}`), ...permissions]
+}
+
+/**
+ * etcd accepts a certificate whose name is no user, and then denies every request. Behind a proxy
+ * the name may be unused, so it is looked up only if a read is denied.
+ */
+async function checkCertificateUser(deps: ClusterCheckDeps): Promise<Finding[]> {
+  const { ctx, connection } = deps
+  const accepted = okFinding('login', 'accepted')
+  const user = findCaller(ctx, await readCertificateUser(ctx))
+  if (user === undefined) return [accepted]
+  const readError = await probeRequests.read(connection).catch((error: unknown) => error)
+  if (!isEtcdError(readError, 'permissionDenied')) return [accepted]
+  const facts = { ...deps.facts, user }
+  try {
+    const permissions = await checkPermissions({ ...deps, facts }, user)
+    return [accepted, ...permissions.filter(({ result }) => result !== 'ok')]
+  } catch (error) {
+    if (!isEtcdError(error, 'userNotFound')) return [accepted]
+    const permission = ['readwrite', '--prefix', { variable: 'PREFIX' }]
+    const grant = grantThroughOwnRole(ctx, { user, isMissing: true }, permission)
+    const scope = ', with the prefix of its keys in the shell variable PREFIX'
+    return [problemFinding({ symptom: 'noSuchUser', facts: { ...facts, grant, scope } })]
+  }
 }
 
 /** A login that takes longer than --dial-timeout makes every other command fail. */

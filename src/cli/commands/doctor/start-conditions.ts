@@ -1,7 +1,9 @@
 // This module reports for `doctor --from` what keeps etcd from starting on undamaged files: a full
 // disk, the owners and modes of the files, and the removal of the member. It also reports the
 // alarms, with which etcd starts but refuses writes.
+
 import path from 'node:path'
+import { formatCommandLines } from '../../../connection/diagnosis/diagnosis-entry.js'
 import type { MemberExamination } from '../../../data/examination/examine-member.js'
 import type { FileAccess, OwnedFile } from '../../../data/examination/file-access.js'
 import type { VolumeSpace } from '../../../data/examination/free-space.js'
@@ -87,7 +89,7 @@ function* checkAccess({ user, denied }: FileAccess): Iterable<FileFinding> {
       seen:
         `${describeOwner(parent)}, so etcd fails with "permission denied" if it runs as ` +
         `user ${uid} and uses this path; a container that mounts the directory is not affected`,
-      remedy: `let that user pass through it: ${commands.join(' && ')}`,
+      remedy: `let that user pass through it:${formatCommandLines(commands)}`,
     }
   }
   if (denied.length > 0) return
@@ -131,7 +133,7 @@ function describeDenied(
     seen:
       `${describeOwner(first)}; if etcd runs as user ${uid}, who owns files of this member, ` +
       `it ${effect}`,
-    remedy: `give that user access: ${commands.filter(Boolean).join(' && ')}`,
+    remedy: `give that user access:${formatCommandLines(commands.filter((it) => it !== false))}`,
   }
 }
 

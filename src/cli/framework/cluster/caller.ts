@@ -1,5 +1,6 @@
 // This module finds out as which user of the cluster a command runs.
 
+import type { X509Certificate } from 'node:crypto'
 import type { CommandContext } from '../command.js'
 import { loginNameOf } from './connect-options.js'
 
@@ -13,18 +14,17 @@ export function findCaller(
 }
 
 /** Returns the common name in the client certificate, which etcd takes as the user's name. */
-export async function readCertificateUser({
-  globals,
-  files,
-}: CommandContext): Promise<string | undefined> {
-  const { cert } = globals
-  if (!cert) return undefined
-  const { X509Certificate } = await import('node:crypto')
-  try {
-    const { CN } = new X509Certificate(await files.readFile(cert)).toLegacyObject().subject
-    return typeof CN === 'string' ? CN : undefined
-  } catch {
-    // Connecting reports a certificate that cannot be read.
-    return undefined
-  }
+export async function readCertificateUser(ctx: CommandContext): Promise<string | undefined> {
+  const [certificate] = await readClientCertificates(ctx)
+  const name: unknown = certificate?.toLegacyObject().subject?.CN
+  return typeof name === 'string' ? name : undefined
+}
+
+/** Returns the certificates of --cert, or none if they cannot be read, which connecting reports. */
+export async function readClientCertificates({
+  globals: { cert },
+}: CommandContext): Promise<X509Certificate[]> {
+  if (!cert) return []
+  const { readCertificates } = await import('../../../connection/tls.js')
+  return readCertificates(cert).catch(() => [])
 }

@@ -23,12 +23,12 @@ import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { routeThrough } from '../../../connection/proxy/tunnel.js'
 import { clusterOf } from '../../../platform/operating-error.js'
 import { CorruptionError } from '../../../storage/errors.js'
-import { findCaller, readCertificateUser } from '../cluster/caller.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
 import { hasTwoPasswords, transportFromFlags, userNameOf } from '../cluster/connect-options.js'
 import type { CommandContext } from '../command.js'
 import { CommandExit } from '../command.js'
 import { describeOrigin } from '../flags/settings.js'
+import { rootCommand, withGrantCommands } from './grant-commands.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
 import { withRouteNotes } from './route-notes.js'
 import { explainForSecondCluster } from './second-cluster.js'
@@ -194,7 +194,7 @@ async function addDetails(
     const voter = (await probeMembers(endpoints, ctx)).find(isVoter)?.member.clientURLs[0]
     return voter === undefined ? symptom : { ...symptom, facts: { ...symptom.facts, voter } }
   }
-  return withGrantCommand(symptom, ctx)
+  return withGrantCommands(symptom, ctx)
 }
 
 /** Reading the keys for longer would delay the error too much; `doctor` takes more time. */
@@ -332,52 +332,8 @@ export function withCommandFacts(observation: Observation, ctx: ClusterSettings)
     ...(precondition && { precondition }),
     root,
     anyone: formatSuggestedCommand([], settingsAsUser('', ctx)),
-    grant: `${root} role grant-permission ROLE readwrite KEY`,
+    grant: ` ${root} role grant-permission ROLE readwrite KEY`,
     ...observation.facts,
   }
   return { ...observation, facts }
-}
-
-const rootCommand = (ctx: ClusterSettings): string =>
-  formatSuggestedCommand([], settingsAsUser('root', ctx))
-
-/** Adds the command that grants the missing permission to a "permission denied" symptom. */
-async function withGrantCommand(symptom: Observation, ctx: CommandContext): Promise<Observation> {
-  const { kind, key, end } = symptom.facts
-  if (symptom.symptom !== 'permissionDenied' || kind === undefined || key === undefined)
-    return symptom
-  const bounds = [key, ...(end === undefined ? [] : [end])].map(quoteForLocalShell)
-  const keys = bounds.join(' ')
-  const subject = end === undefined ? keys : `the keys from ${bounds.join(' to ')}`
-  const user = findCaller(ctx, await readCertificateUser(ctx)) ?? ''
-  const facts = { ...symptom.facts, user, what: `${kind} permission for ${subject}` }
-  const root = rootCommand(ctx)
-  const grantCommand = (roleName: string): string =>
-    `${root} role grant-permission ${quoteForLocalShell(roleName)} ${kind} ${keys}`
-  if (user === '') return { ...symptom, facts: { ...facts, grant: grantCommand('ROLE') } }
-  const role = await fetchFirstRole(user, ctx).catch(() => undefined)
-  if (role !== undefined) {
-    return {
-      ...symptom,
-      facts: { ...facts, whom: `to all users with the role ${role}`, grant: grantCommand(role) },
-    }
-  }
-  const name = quoteForLocalShell(user)
-  const createRoleCommand = `${root} role add ${name} && ${root} user grant-role ${name} ${name}`
-  const whom = `through a new role named ${user}`
-  return {
-    ...symptom,
-    facts: { ...facts, whom, grant: `${createRoleCommand} && ${grantCommand(user)}` },
-  }
-}
-
-const roleTimeoutMs = 1000
-
-/**
- * Returns the user's first role, or undefined if the user has no roles. etcd lets every user read
- * their own roles.
- */
-async function fetchFirstRole(name: string, ctx: CommandContext): Promise<string | undefined> {
-  const { auth } = await ctx.connect()
-  return (await auth.userGet({ name }, { deadlineMs: roleTimeoutMs })).roles[0]
 }

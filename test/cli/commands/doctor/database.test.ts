@@ -97,7 +97,7 @@ describeWithEtcd('etcd', () => {
     )
     expect(await remedyFor('client')).not.toContain('--user')
     expect((await runAs('server', ['get', 'k'])).stderr).toMatch(
-      /^user localhost has no read permission .* user grant-role localhost localhost /,
+      /^user localhost has no role, .* user grant-role localhost localhost\n/s,
     )
   })
 })

@@ -1,0 +1,165 @@
+// Tests what `doctor` and the hints of errors report about client and peer certificates, and
+// follows their remedies.
+import { execFileSync, spawn } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { httpGet } from '../../../../src/connection/diagnosis/http-get.js'
+import { systemClock } from '../../../../src/platform/clock.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { startSocksProxy } from '../../../support/forward-proxies.js'
+import { freePorts } from '../../../support/free-ports.js'
+import { createIssuer, needsOpenssl, type Template } from '../../../support/issue-certificates.js'
+import { needsLinux } from '../../../support/skipping.js'
+import { run } from '../../framework/run.js'
+
+const folder = mkdtempSync(path.join(tmpdir(), 'doctor-certificates-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+const { issue, issueAuthority } = createIssuer(folder)
+
+const days = 90
+const address = 'subjectAltName=IP:127.0.0.1'
+let server: EmbeddedServer
+let url: string
+let peerUrl: string
+let root: string
+let intermediate: string
+let admin: string
+
+const issueClient = (template: Template = {}, issuer = root) => issue({ days, ...template }, issuer)
+
+async function cli(args: string[], env: Record<string, string> = {}) {
+  const { code, stdout, stderr } = await run(args, { connection: 'real', env })
+  return { code, output: `${stdout}${stderr}` }
+}
+
+const tsctl = (cert: string, line: string, ca = root) =>
+  cli([
+    ...line.split(' '),
+    `--endpoints=${url}`,
+    `--cacert=${ca}`,
+    `--cert=${cert}`,
+    `--key=${cert}.key`,
+  ])
+
+/** Runs every line with a command, as a shell does when they are pasted. */
+async function paste(output: string): Promise<void> {
+  for (const [line] of output.matchAll(/\btsctl --.*/g)) {
+    const [, ...args] = line.replace(/"\$\{PREFIX:\?\}"/, '/app/').split(' ')
+    const result = await cli(args, { ETCDCTL_PASSWORD: 'pw' })
+    if (result.code !== 0) expect(result.output).toMatch(/name already exists\n$/)
+  }
+}
+
+describe('with client certificates', needsOpenssl, () => {
+  beforeAll(async () => {
+    root = issueAuthority({ days })
+    admin = issueClient({ name: 'root' })
+    intermediate = issueAuthority({ days, name: 'team' }, root)
+    const own = issue({ days, extensions: [address] }, intermediate)
+    writeFileSync(own, readFileSync(intermediate), { flag: 'a' })
+    const peer = issue({ days: 7, extensions: [address] }, root)
+    const [port, peerPort] = await freePorts(2)
+    url = `https://127.0.0.1:${port}`
+    peerUrl = `https://127.0.0.1:${peerPort}`
+    const config = {
+      ...{ listenClientUrls: [url], certFile: own, keyFile: `${own}.key` },
+      ...{ trustedCaFile: root, clientCertAuth: true },
+      ...{ listenPeerUrls: [peerUrl], initialAdvertisePeerUrls: [peerUrl] },
+      ...{ peerCertFile: peer, peerKeyFile: `${peer}.key`, peerTrustedCaFile: root },
+    }
+    server = await startEmbedded({ config })
+    for (const line of ['user add root:pw', 'auth enable']) await tsctl(admin, line)
+  })
+  afterAll(() => server?.[Symbol.asyncDispose]())
+
+  async function expectAccess(cert: string): Promise<void> {
+    expect(await tsctl(cert, 'put /app/k v')).toEqual({ code: 0, output: 'OK\n' })
+    expect(await tsctl(cert, 'get /app/k')).toEqual({ code: 0, output: '/app/k\nv\n' })
+  }
+
+  test('doctor fails for a name that is no user, and its remedy can be repeated', async () => {
+    const cert = issueClient({ name: 'shop' })
+    const { code, output } = await tsctl(cert, 'doctor')
+    expect(code).toBe(1)
+    expect(output).toContain('is for user shop, who does not exist')
+    expect(output).not.toMatch(/^ok +(login|read|write) /m)
+    await paste(output)
+    await paste(output)
+    await expectAccess(cert)
+    expect((await tsctl(cert, 'doctor')).code).toBe(0)
+  })
+
+  test('the remedy for a denied put keeps the access from that for a denied get', async () => {
+    const cert = issueClient({ name: 'till' })
+    for (const line of ['get /app/k', 'put /app/k v']) {
+      const { code, output } = await tsctl(cert, line)
+      expect(code).toBe(1)
+      await paste(output)
+      await paste(output)
+    }
+    await expectAccess(cert)
+  })
+
+  test('a certificate for servers is named as the cause', async () => {
+    const cert = issueClient({ extensions: ['extendedKeyUsage=serverAuth'] })
+    for (const line of ['get k', 'doctor'])
+      expect((await tsctl(cert, line)).output).toContain('extended key usage lacks clientAuth')
+  })
+
+  test('a missing intermediate CA is named as the cause', async () => {
+    const unknown = issueClient({}, issueAuthority({ name: 'unknown' }, root))
+    expect((await tsctl(unknown, 'get k')).output).toContain(
+      'CN=unknown; if that is an intermediate',
+    )
+    const cert = issueClient({ name: 'root' }, intermediate)
+    expect((await tsctl(cert, 'get k')).output).toContain('lacks the intermediate CA CN=team')
+    writeFileSync(cert, readFileSync(intermediate), { flag: 'a' })
+    await expectAccess(cert)
+  })
+
+  test('doctor warns of its own and of a peer certificate, also through a proxy', async () => {
+    await using proxy = await startSocksProxy()
+    const cert = issueClient({ name: 'root', days: 7 })
+    const { code, output } = await tsctl(cert, `doctor --proxy-url=${proxy.url}`)
+    expect(code).toBe(0)
+    expect(output).toMatch(/^warning +tls +this client certificate expires soon/m)
+    expect(output).toContain(`the peer certificate of ${peerUrl} expires soon`)
+    expect(JSON.stringify(proxy.targets)).toContain(new URL(peerUrl).port)
+    expect((await tsctl(admin, 'doctor')).output).not.toContain('this client certificate')
+  })
+
+  test('a certificate without digitalSignature names a user, and opens the peer port', async () => {
+    const cert = issueClient({ name: 'root', extensions: ['keyUsage=keyEncipherment'] })
+    await expectAccess(cert)
+    const tls = {
+      cacert: root,
+      cert,
+      key: `${cert}.key`,
+      insecureTransport: true,
+      insecureSkipVerify: false,
+    }
+    const options = { tls, env: {}, clock: systemClock, idleTimeoutMs: 0, bytesMax: 10_000 }
+    const { headers } = await httpGet(peerUrl, '/members', options)
+    expect(headers).toHaveProperty('x-etcd-cluster-id')
+  })
+
+  test.each(['status', 'doctor', 'endpoint status --cluster'])(
+    '%s reads each TLS file from a pipe only once',
+    needsLinux,
+    async (line) => {
+      const pipes = path.join(mkdtempSync(path.join(folder, 'pipes-')), 'pipe')
+      const sources = { '': admin, '.key': `${admin}.key`, '.ca': root }
+      for (const [suffix, file] of Object.entries(sources)) {
+        execFileSync('mkfifo', [pipes + suffix])
+        // As with `<(…)`, a second reader gets no data.
+        const script = 'cat "$0" > "$1"; true > "$1"'
+        const writer = spawn('sh', ['-c', script, file, pipes + suffix], { stdio: 'ignore' })
+        onTestFinished(() => void writer.kill())
+      }
+      const { code, output } = await tsctl(pipes, line, `${pipes}.ca`)
+      expect(code, output).toBe(0)
+    },
+  )
+})
