@@ -99,7 +99,17 @@ const externalTool = (file: string): Tool => ({
   },
 })
 
-export const tsctl = binary === undefined ? inProcessTool : externalTool(binary)
+/** Node cannot pass a process an argument with NUL, or with bytes that are not UTF-8. */
+const canSpawn = (args: readonly string[]): boolean =>
+  args.every((arg) => !arg.includes('\0') && Buffer.from(arg).toString() === arg)
+
+const tsctlFor = (args: readonly string[]): Tool =>
+  binary !== undefined && canSpawn(args) ? externalTool(binary) : inProcessTool
+
+export const tsctl: Tool = {
+  run: (args, ...rest) => tsctlFor(args).run(args, ...rest),
+  start: (args, env) => tsctlFor(args).start(args, env),
+}
 export const etcdctl = externalTool('etcdctl')
 export const etcdSnapshotTool = externalTool(snapshotTool)
 

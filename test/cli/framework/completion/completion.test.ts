@@ -102,7 +102,7 @@ const completionCases: readonly (readonly [line: string, offered: readonly strin
   ['tsctl role ', ['add', 'delete', 'get', 'grant-permission', 'list', 'revoke-permission']],
   ['tsctl help mem', ['member']],
   ['tsctl completion ', [...shellNames].sort()],
-  ['tsctl get --pr', ['--prefix', '--print-value-only']],
+  ['tsctl get --pr', ['--prefix', '--print-value-only', '--proxy-url']],
   ['tsctl get --w', ['--write-out']],
   ['tsctl endpoint hashkv --re', ['--rev']],
   ['tsctl endpoint hashkv --clu', ['--cluster']],
@@ -162,7 +162,7 @@ test.each(completionCases)('completes `%s`', async (line, candidates) => {
 
 const allShellCases: typeof completionCases = [
   ['tsctl mem', ['member']],
-  ['tsctl get --pr', ['--prefix', '--print-value-only']],
+  ['tsctl get --pr', ['--prefix', '--print-value-only', '--proxy-url']],
   ['tsctl --user "$b" --write-out=json --hex "member" re', ['remove', 'replace']],
   ['tsctl get --write-out=j', ['--write-out=json', '--write-out=jsonl']],
   ['tsctl get --order=', ['--order=ASCEND', '--order=DESCEND']],
