@@ -12,6 +12,7 @@ const keyTypes = {
   p384: ['ec', '-pkeyopt', 'ec_paramgen_curve:P-384'],
   p521: ['ec', '-pkeyopt', 'ec_paramgen_curve:P-521'],
   rsa: ['rsa:2048'],
+  rsa512: ['rsa:512'],
   ed25519: ['ed25519'],
 }
 

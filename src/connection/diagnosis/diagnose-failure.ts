@@ -21,7 +21,11 @@ import {
   type TlsOptions,
 } from '../../protocol/grpc/client/channel.js'
 import { RpcError } from '../../protocol/grpc/status.js'
-import { isForClients, sentChain } from '../../protocol/grpc/tls/certificate-chain.js'
+import {
+  isForClients,
+  sentChain,
+  serverAuthOid,
+} from '../../protocol/grpc/tls/certificate-chain.js'
 import { normalizePem, parseCertificates } from '../../protocol/grpc/tls/pem.js'
 import { queueRangeOf } from '../concurrency/lease-queue.js'
 import type { TlsSettings } from '../connection.js'
@@ -296,11 +300,19 @@ function diagnoseCertificate(
       const now = new Date(clock.wall()).toISOString().slice(0, 10)
       return { symptom: 'notYetValid', facts: { ...facts, date, now } }
     }
-    case 'wrongPurpose':
-      return { symptom: 'wrongPurpose', facts }
+    case 'wrongPurpose': {
+      // OpenSSL reports the same code for a fault of an issuer.
+      const isForServers = certificate && (certificate.keyUsage?.includes(serverAuthOid) ?? true)
+      if (!isForServers) return { symptom: 'wrongPurpose', facts }
+      const detail =
+        'its chain has an issuer that is not a CA, or a certificate for another purpose'
+      return { symptom: 'tlsFailed', facts: { ...facts, detail } }
+    }
     case 'wrongName': {
       const names = (certificate?.subjectAltName ?? '').match(/(?<=DNS:|IP Address:)[^,]+/g) ?? []
       const host = tls?.serverName ?? facts.host ?? ''
+      if (names.some((it) => it === host))
+        return { symptom: 'addressAsName', facts: { ...facts, host } }
       // A wildcard is no name that a client can use.
       const name = names.find((it) => !it.includes('*')) ?? names[0]?.replace('*', 'HOST')
       if (name === undefined) return { symptom: 'noNames', facts: { ...facts, host } }

@@ -106,6 +106,13 @@ export const endpointDiagnoses = {
         'if this is the right server, use {serverNameFlag}{name}',
       ),
     ),
+    addressAsName: variant(
+      'wrongName',
+      permanent(
+        'the certificate of {where} lists {host} as a DNS name, not as an IP address',
+        'create a certificate whose subjectAltName extension contains IP:{host}',
+      ),
+    ),
     noNames: permanent(
       'the certificate of {where} lists no host names',
       'create a certificate whose subjectAltName extension contains {host}',

@@ -3,11 +3,12 @@
 
 import type { IncomingHttpHeaders } from 'node:http'
 import { isIP } from 'node:net'
-import { checkServerIdentity } from 'node:tls'
+import { checkServerIdentity, type DetailedPeerCertificate } from 'node:tls'
 import type { Clock, Timer } from '../../platform/clock.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { TlsOptions } from '../../protocol/grpc/client/channel.js'
 import { DialError, toDialError } from '../../protocol/grpc/client/dial-error.js'
+import { findWeakness } from '../../protocol/grpc/tls/weak-chain.js'
 import type { TlsSettings } from '../connection.js'
 import { parseEndpoints } from '../endpoints.js'
 import type { ForwardProxy } from '../proxy/proxy-url.js'
@@ -115,13 +116,13 @@ function tlsRequestOptions(tls: TlsOptions): RequestTlsOptions {
   const { cert, key, ca, insecureSkipVerify, serverName } = tls
   const files = { ...(cert && { cert }), ...(key && { key }), ...(ca && { ca }) }
   const rejectUnauthorized = insecureSkipVerify !== true
-  const identity: RequestTlsOptions =
-    serverName === undefined
-      ? {}
-      : {
-          checkServerIdentity: (_host, certificate) => checkServerIdentity(serverName, certificate),
-          // SNI does not allow IP addresses.
-          ...(isIP(serverName) === 0 && { servername: serverName }),
-        }
+  const identity: RequestTlsOptions = {
+    checkServerIdentity: (host, certificate) =>
+      checkServerIdentity(serverName ?? host, certificate) ??
+      // Both runtimes pass the certificate with its issuers.
+      findWeakness?.(certificate as DetailedPeerCertificate),
+    // SNI does not allow IP addresses.
+    ...(serverName !== undefined && isIP(serverName) === 0 && { servername: serverName }),
+  }
   return { ...files, ...identity, allowPartialTrustChain: true, rejectUnauthorized }
 }

@@ -2,9 +2,10 @@
 // URLs.
 import { X509Certificate } from 'node:crypto'
 import type { RequestOptions } from 'node:https'
-import { checkServerIdentity } from 'node:tls'
+import { checkServerIdentity, type DetailedPeerCertificate } from 'node:tls'
 import { type MemberUrl, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import type { TlsOptions } from '../../protocol/grpc/address.js'
+import { findWeakness } from '../../protocol/grpc/tls/weak-chain.js'
 
 /**
  * The TLS settings with which this member authenticates to peers and verifies them. They are
@@ -71,11 +72,13 @@ function tlsOptions(tls: PeerTls): RequestOptions {
     ...(serverName === undefined ? {} : { servername: serverName }),
     rejectUnauthorized: insecureSkipVerify !== true,
     minVersion: 'TLSv1.2',
-    ...(problem && {
+    ...((problem ?? findWeakness) && {
       checkServerIdentity: (host, certificate) => {
-        const rejectionReason = problem(new X509Certificate(certificate.raw))
+        const rejectionReason = problem?.(new X509Certificate(certificate.raw))
         return (
           checkServerIdentity(host, certificate) ??
+          // Both runtimes pass the certificate with its issuers.
+          findWeakness?.(certificate as DetailedPeerCertificate) ??
           (rejectionReason ? new Error(rejectionReason) : undefined)
         )
       },

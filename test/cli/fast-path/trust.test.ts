@@ -62,7 +62,7 @@ test.each<[what: string, shown: string[], trusted: string, stderr?: string]>([
     'a certificate signed by a server certificate',
     ['below-server', 'server', 'intermediate'],
     'root',
-    'is for clients, not for servers',
+    'not a CA',
   ],
   ['an expired certificate', ['server-expired', 'intermediate'], 'root', 'expired'],
   [

@@ -97,6 +97,31 @@ const cases: Record<string, Case> = {
     error: 'certificate signing',
     executableError: unknown,
   },
+  'its address as a DNS name': { names: 'DNS:127.0.0.1', error: 'contains IP:127.0.0.1' },
+  'a signature with SHA-1': { server: { digest: 'sha1' }, error: 'too weak' },
+  'an intermediate CA signed with SHA-1': { intermediate: { digest: 'sha1' }, error: 'too weak' },
+  'a root CA signed with SHA-1': { root: { digest: 'sha1' } },
+  'an intermediate CA with a short key': {
+    intermediate: { key: 'rsa512' },
+    error: 'key too weak',
+    executableError: 'key too weak',
+  },
+  'a root CA with a short key': {
+    root: { key: 'rsa512' },
+    error: 'key too weak',
+    executableError: 'key too weak',
+  },
+  'a chain that is too long': {
+    root: { extensions: ['basicConstraints=critical,CA:TRUE,pathlen:0'] },
+    intermediate: {},
+    error: 'path length',
+  },
+  'a trusted issuer that is not a CA': {
+    intermediate: { extensions: ['basicConstraints=CA:FALSE'] },
+    trusted: 'intermediate',
+    error: 'not a CA',
+    executableError: 'not a CA',
+  },
   'an RSA key': { server: { key: 'rsa' } },
   'a P-384 key': { server: { key: 'p384' } },
   'a P-521 key': { server: { key: 'p521' } },
@@ -160,6 +185,8 @@ async function startServer({ names = 'IP:127.0.0.1', server = {}, client, ...it 
   const tls = {
     cert: read(cert) + read(intermediate),
     key: read(`${cert}.key`),
+    // OpenSSL would not present a weak chain.
+    protocol: { ciphers: 'DEFAULT:@SECLEVEL=0' },
     ...(client && { ca: read(root), requireClientCert: true }),
   }
   const requests: Buffer[] = []

@@ -33,6 +33,7 @@ const cases: Record<string, Case> = {
     client: { extensions: ['extendedKeyUsage=serverAuth'] },
     error: 'incompatible key usage',
   },
+  'a client CA with a short key': { clientCa: { key: 'rsa512' }, error: 'weak' },
   'an expired client certificate': { client: { days: -1 }, error: 'has expired' },
   'a client certificate without digitalSignature': {
     client: withoutSignature,

@@ -93,6 +93,7 @@ describe('the diagnosis table', () => {
       'noAnswerThroughProxy',
       'other',
       'authorityExpired',
+      'addressAsName',
       'noSignatureUsage',
       'unsupportedConstraint',
       'ownChainIncomplete',

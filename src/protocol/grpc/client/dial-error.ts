@@ -100,8 +100,8 @@ function classifyError(error: unknown, hint: string): FaultAndReason {
   if (code === 'ECONNRESET' || code === 'EPIPE') return ['hungUp', `connection reset${hint}`]
   if (error instanceof Http2ConnectionError) return ['noHttp2', `does not support HTTP/2${hint}`]
   if (code === hostnameMismatchCode) return ['wrongName', error.message]
-  // The runtimes have no codes for the rarer faults of a chain, only the TLS library's texts.
-  if (code === 'UNSPECIFIED') {
+  // The rarer faults of a chain have the TLS library's texts, and most have no code of their own.
+  if (['UNSPECIFIED', 'PATH_LENGTH_EXCEEDED', 'CERT_SIGNATURE_FAILURE'].includes(code)) {
     const isConstraint = error.message === 'unsupported name constraint type'
     return [isConstraint ? 'unsupportedConstraint' : 'tlsFailed', `TLS failed: ${error.message}`]
   }

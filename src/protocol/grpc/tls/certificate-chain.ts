@@ -14,6 +14,7 @@ export function sentChain(first: X509Certificate | undefined): X509Certificate[]
   return chain
 }
 
+export const serverAuthOid = '1.3.6.1.5.5.7.3.1'
 const clientAuthOid = '1.3.6.1.5.5.7.3.2'
 
 /** Node's `keyUsage` lists the extended key usages. Without them, any purpose is allowed. */

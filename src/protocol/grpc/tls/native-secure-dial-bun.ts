@@ -1,14 +1,17 @@
 // This module replaces native-secure-dial.ts in the single executable, because loading `node:tls`
 // in Bun takes as long as a whole gRPC call. Like Go, Bun can end a certificate chain at any
 // trusted certificate, so this needs none of the workarounds in secure-dial.ts.
+import type { DetailedPeerCertificate } from 'node:tls'
 import type { Address, TlsOptions } from '../address.js'
 import type { SecureSocket } from '../client/client-socket.js'
 import { BunSocket } from '../client/native-dial-bun.js'
 import { matchesAnyDnsName, parseAltNames, verifyHostname } from './server-certificate.js'
+import { findWeakness } from './weak-chain-bun.js'
 
 interface NativeSocket {
   getTLSVersion(): string
-  getPeerCertificate(): { readonly subjectaltname?: string; readonly raw: Buffer }
+  /** Unlike in `node:tls`, false includes the issuers. */
+  getPeerCertificate(isAbbreviated: boolean): DetailedPeerCertificate
 }
 
 /** The ALPN protocol list in wire format: "h2" preceded by its length. */
@@ -56,12 +59,13 @@ function verifyServer(
   const native = handshake.native as NativeSocket
   if (!/^TLSv1\.[23]$/.test(native.getTLSVersion()))
     return new Error('the server uses a TLS version below 1.2')
-  const { subjectaltname, raw } = native.getPeerCertificate()
+  const certificate = native.getPeerCertificate(false)
+  const { subjectaltname, raw } = certificate
   const { dns, ip } = parseAltNames(subjectaltname)
   // This string comparison handles the normal case quickly. Only if it fails does
   // `verifyHostname()` parse the certificate.
   const isNameValid = isIp(hostname) ? ip.includes(hostname) : matchesAnyDnsName(dns, hostname)
-  return isNameValid ? undefined : verifyHostname(hostname, raw)
+  return findWeakness(certificate) ?? (isNameValid ? undefined : verifyHostname(hostname, raw))
 }
 
 const isIp = (hostname: string): boolean => /^[0-9.]+$|:/.test(hostname)

@@ -21,9 +21,11 @@ import type { Address, TlsOptions } from '../address.js'
 import type { SecureSocket } from '../client/client-socket.js'
 import { isDefaultRoute, type Route, socketOptions } from '../client/dial.js'
 import { openWithReadBuffer } from '../client/read-buffer.js'
+import { serverAuthOid } from './certificate-chain.js'
 import { dialSecureNatively } from './native-secure-dial.js'
 import { explainKeyUsageError, findPemBlocks, formatPemBlock } from './pem.js'
 import { isSelfIssued, verifyHostname } from './server-certificate.js'
+import { findWeakness } from './weak-chain.js'
 
 export class SecureDialer {
   readonly #options: TlsOptions
@@ -118,7 +120,8 @@ class NodeSecureDialer {
   }
 
   #verifyServer(socket: TLSSocket, hostname: string, now: number): Error | undefined {
-    if (socket.authorized || this.#options.insecureSkipVerify) return undefined
+    if (this.#options.insecureSkipVerify) return undefined
+    if (socket.authorized) return findWeakness?.(socket.getPeerCertificate(true))
     const certificate = socket.getPeerX509Certificate()
     const isTrusted = this.#trustedLeaves.some(({ raw }) => certificate?.raw.equals(raw))
     if (certificate === undefined || !isTrusted)
@@ -170,8 +173,7 @@ function verifyValidityPeriod(
   return now > Date.parse(validTo) ? errorWithCode('CERT_HAS_EXPIRED') : undefined
 }
 
-/** The object identifiers of extended key usages. */
-const serverAuthOid = '1.3.6.1.5.5.7.3.1'
+/** The object identifier of the extended key usage that allows every purpose. */
 const anyUsageOid = '2.5.29.37.0'
 
 /**

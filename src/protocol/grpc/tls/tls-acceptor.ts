@@ -13,6 +13,7 @@ import { type ServerTls, serverTlsOptions } from '../address.js'
 import { chainProblems, findChainProblem } from './client-chain.js'
 import { parseCertificates } from './pem.js'
 import { alertText, parseTlsAlert } from './tls-alert.js'
+import { findWeakness } from './weak-chain.js'
 
 interface TlsAcceptorDeps {
   /** The ALPN protocols to offer. */
@@ -76,7 +77,7 @@ export class TlsAcceptor {
     const isUnverified = this.#activeSettings.requireClientCert === true && !socket.authorized
     // Node returns the issuers only from the first call of this method.
     const certificate = isUnverified || refusal ? socket.getPeerX509Certificate() : undefined
-    const reason = isUnverified ? this.#verifyAgain(socket, certificate) : undefined
+    const reason = isUnverified ? this.#verifyAgain(socket, certificate) : weakChainText(socket)
     if (reason !== undefined) this.#reject(socket, reason)
     else if (refusal === undefined) this.#deps.onOpen(socket)
     else void this.#checkClient(socket, certificate, refusal)
@@ -129,6 +130,11 @@ export class TlsAcceptor {
 }
 
 function ignore(): void {}
+
+function weakChainText(socket: TLSSocket): string | undefined {
+  const error = socket.authorized ? findWeakness?.(socket.getPeerCertificate(true)) : undefined
+  return error && `${verifyFailurePrefix}is invalid: ${error.message}`
+}
 
 /**
  * Returns the fields of the log line 'rejected connection on ...': the client's address, the server
@@ -202,8 +208,8 @@ const reasonsByErrorCode: Readonly<Record<string, string>> = {
     `${verifyFailurePrefix}lacks the key usage digitalSignature, ` +
     'which the single executable requires',
   UNSPECIFIED:
-    `${verifyFailurePrefix}violates a restriction of its chain, such as a name constraint; ` +
-    'the single executable supports none for IP addresses',
+    `${verifyFailurePrefix}has a weak key or signature, or violates a constraint of its chain; ` +
+    'the single executable supports no name constraint for IP addresses',
   CERT_HAS_EXPIRED: expiredText,
   CERT_NOT_YET_VALID: expiredText,
 }

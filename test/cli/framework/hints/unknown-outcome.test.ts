@@ -34,7 +34,11 @@ test.each([
     const endpoint = `127.0.0.1:${(server.address() as AddressInfo).port}`
     const { stderr } = await run(['put', 'k', 'v', '--endpoints', endpoint], { connection: 'real' })
     expect(stderr.trimEnd().split('\n')).toEqual([
-      expect.stringContaining(`${endpoint} speaks HTTP/2, but did not respond as etcd does; `),
+      expect.stringContaining(
+        status === 500
+          ? 'HTTP status 500'
+          : `${endpoint} speaks HTTP/2, but did not respond as etcd does; `,
+      ),
       ...rest,
       expect.stringMatching(/^Error: /),
     ])
