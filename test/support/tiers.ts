@@ -69,6 +69,7 @@ export const costlyFiles = [
   'cli/commands/top/report.test.ts',
   'conformance/cluster-auth.test.ts',
   'conformance/cluster.test.ts',
+  'conformance/logins/long-running.test.ts',
   'conformance/mixed-state/same-state.test.ts',
   'connection/diagnosis/cluster-failures.test.ts',
   'connection/diagnosis/endpoint-failures.test.ts',
