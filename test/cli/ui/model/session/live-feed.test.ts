@@ -29,3 +29,23 @@ test('watches again and makes the UIs reload after a compaction and after a rest
   expect((await updates.next()).value).toEqual({ revision: 7, rows: undefined, restoreCount: 1 })
   expect(feed.observations.map(({ revision }) => revision)).toEqual([7])
 })
+
+test('makes the UIs reload after a rejected login, and watches again later', async () => {
+  let watchCount = 0
+  async function* respond(): AsyncGenerator<WatchResponse, void, undefined> {
+    const { message } = new EtcdError('authFailed')
+    if (++watchCount === 1)
+      yield WatchResponse.fromPartial({ canceled: true, cancel_reason: message })
+  }
+  const watch = () => Object.assign(respond(), { requestProgress: async () => undefined })
+  const clock = createManualClock()
+  const feed = new LiveFeed(clock)
+  const updates = feed.subscribe(new AbortController().signal)
+  await updates.next()
+  const options = { range: prefixRange(Buffer.alloc(0)), revision: 5, reopen: async () => 5 }
+  const watching = feed.watch({ watch }, options)
+  expect((await updates.next()).value).toEqual({ revision: 5, rows: undefined })
+  clock.advance(10_000)
+  await watching
+  expect(watchCount).toBe(2)
+})
