@@ -3,9 +3,13 @@
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../server/raft/seeded-random.js'
 import { listCommandNames } from '../../support/command-names.js'
+import { ignoreStalls } from '../../support/stalls.js'
 import { testCell } from './cells.js'
 import { basicRoutes } from './routes.js'
 import { commandsWithoutCluster, scenarios } from './table.js'
+
+// The UIs, `top` and `member replace` have short timeouts that no flag sets.
+ignoreStalls()
 
 test('every command has a scenario or contacts no cluster', async () => {
   const covered = scenarios.flatMap(({ commands }) => commands)

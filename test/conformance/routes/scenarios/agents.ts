@@ -49,6 +49,8 @@ async function runMirror(
   await nextAgent.waitForOutput(/following the source/)
   await put(source, '/app/b', 'last')
   await trial.tsctl(`mirror promote ${args}`, { varying: /\d+/g })
+  // The agent notices the promotion when it tries to copy this change.
+  await put(source, '/app/c', 'too late')
   expect(await nextAgent.code).toBe(0)
   expect(await readKeys(copy)).toEqual([
     '/standby/a=second, version 2',

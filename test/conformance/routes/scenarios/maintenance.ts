@@ -62,6 +62,7 @@ function defragCluster(line: string): Scenario {
 /** On this clock, the minute of `check perf` takes a fifth of a second. */
 const perfClock: Clock = {
   ...systemClock,
+  now: () => systemClock.now(),
   after: (delayMs, callback) => systemClock.after(delayMs === 60_000 ? 200 : delayMs, callback),
 }
 
@@ -116,6 +117,13 @@ export const maintenanceScenarios: readonly Scenario[] = [
     async run(trial) {
       const { version } = await trial.direct.maintenance.status()
       const target = `3.${Number(version.split('.')[1]) - 1}`
+      if (version.startsWith('3.5.')) {
+        // etcd 3.5 never responds when it enables a downgrade, so it gets requests that it rejects.
+        await trial.tsctl(`downgrade validate ${target}`)
+        for (const rest of ['enable 3.0', 'cancel'])
+          await trial.tsctl(`downgrade ${rest}`, { code: 1 })
+        return
+      }
       for (const rest of [`validate ${target}`, `enable ${target}`, 'cancel']) {
         await trial.tsctl(`downgrade ${rest}`, trial.needsRelease('3.5'))
       }

@@ -1,0 +1,13 @@
+// Runs every scenario through every route, on members that run the bundled server.
+import { ignoreStalls } from '../../support/stalls.js'
+import { allowSlowTests } from '../../support/timeouts.js'
+import { testCell } from './cells.js'
+import { allRoutes } from './routes.js'
+import { scenarios } from './table.js'
+
+allowSlowTests()
+ignoreStalls()
+
+for (const scenario of scenarios) {
+  for (const route of allRoutes) testCell(scenario, { server: 'tsctl', route })
+}
