@@ -84,7 +84,8 @@ const externalTool = (file: string): Tool => ({
     })
   },
   start(args, env) {
-    const child = spawn(file, [...args], { env: programEnv(env), timeout: timeoutMs })
+    // A command such as `ui` serves all tests of a file.
+    const child = spawn(file, [...args], { env: programEnv(env), timeout: 10 * timeoutMs })
     const output = createOutputCollector()
     child.stdout.pipe(output.sink(true))
     child.stderr.pipe(output.sink(false))

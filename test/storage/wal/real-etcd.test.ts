@@ -14,6 +14,7 @@ import { readWal, readWalSnapshots } from '../../../src/storage/wal/reader.js'
 import { RecordType, RecordWriter } from '../../../src/storage/wal/record.js'
 import { scanSegment } from '../../../src/storage/wal/scan.js'
 import { connected } from '../../connection/connecting.js'
+import { eventually } from '../../support/cluster.js'
 import { installedClusterVersion, isEtcdSince } from '../../support/etcd-version.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { metadata, origin } from './small-log.js'
@@ -61,6 +62,11 @@ describeWithEtcd('a real etcd', () => {
   test('writes a WAL that tsctl reads and, before 3.7, re-encodes to the same bytes', async () => {
     await using etcd = await startRealEtcd({ flags: ['--snapshot-count=8'] })
     await using connection = await connected(etcd.endpoint)
+    // etcd serves clients before it has logged the version, which the last snapshot must have.
+    await eventually('the cluster version', async () => {
+      const text = await (await fetch(`http://${etcd.endpoint}/version`)).text()
+      return text.includes('not_decided') ? undefined : text
+    })
     for (let at = 0; at < 20; at++) {
       const value = Buffer.alloc(1 + at * 100, 'x')
       await connection.kv.put({ key: Buffer.from(`key${at}`), value })

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { programArgv } from '../../../support/program.js'
+import { binary, programArgv } from '../../../support/program.js'
 import { repetitions } from '../../../support/repetitions.js'
 import { needsLinux } from '../../../support/skipping.js'
 import { liveTsctl } from '../live-tsctl.js'
@@ -76,7 +76,8 @@ test('a signal at the very start of the command reaches it', async () => {
 
 const signals = repetitions({ always: ['SIGINT'], all: ['SIGINT', 'SIGTERM'] })
 
-test.each(signals)('watch ends on a %s just as its command exits', async (signal) => {
+test.for(signals)('watch ends on a %s just as its command exits', async (signal, { skip }) => {
+  skip(binary !== undefined, 'only Node can import a module that sends the signal at that moment')
   const preload = `import { ChildProcess } from 'node:child_process'
     const { emit } = ChildProcess.prototype
     ChildProcess.prototype.emit = function (name, ...args) {
