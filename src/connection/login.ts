@@ -112,16 +112,17 @@ export function isRenewable(error: unknown): boolean {
  * ends in this way, its connection has already tried a new login, so waiting does not help.
  */
 export const isAccessRefused = (error: unknown): boolean =>
-  refusalCodes.has(codeOf(error)) || isTokenRejected(error)
+  refusalCodes.has(codeOf(error)) || isPermissionDenied(error) || isTokenRejected(error)
 
-export const isPermissionDenied = (error: unknown): boolean => codeOf(error) === 'permissionDenied'
+/** A call that needs root fails with `userNotFound` if the client certificate names no user. */
+export const isPermissionDenied = (error: unknown): boolean =>
+  ['permissionDenied', 'userNotFound'].includes(codeOf(error) ?? '')
 
 const refusalCodes: ReadonlySet<string | undefined> = new Set([
   'authFailed',
   'authOldRevision',
   'invalidAuthToken',
   'noPasswordUser',
-  'permissionDenied',
   'userEmpty',
 ])
 

@@ -5,10 +5,11 @@ import { isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import { UnsupportedError } from './errors.js'
 
-const codesByWireText = new Map<string, 'noPasswordUser' | 'permissionDenied'>([
+const codesByWireText = new Map<string, 'noPasswordUser' | 'permissionDenied' | 'userNotFound'>([
   ['auth: authentication failed, password was given for no password user', 'noPasswordUser'],
-  // Before 3.6, etcd sends this for maintenance calls such as Defragment and Snapshot.
+  // Before 3.6, etcd sends these for maintenance calls such as Defragment and Snapshot.
   ['auth: permission denied', 'permissionDenied'],
+  ['auth: user not found', 'userNotFound'],
 ])
 
 export const unnamedErrorCode = (error: unknown) =>

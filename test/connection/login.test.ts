@@ -237,6 +237,28 @@ test.each([
 })
 
 test.each([
+  status('failedPrecondition', 'etcdserver: user name not found'),
+  status('unknown', 'auth: user not found'),
+])('a certificate that names no user is replaced by a login after "$details"', async (error) => {
+  let loginCount = 0
+  await using server = await startFakeServer({
+    unary: {
+      'Auth/Authenticate'() {
+        if (++loginCount === 1) throw authOff
+        return AuthenticateResponse.encode({ header: undefined, token: 't' }).finish()
+      },
+      'Auth/RoleList'(_request, { metadata }) {
+        if (metadata.token === undefined) throw error
+        return Buffer.alloc(0)
+      },
+    },
+  })
+  await using connection = await connectLazily(server)
+  await connection.auth.roleList()
+  expect(callsOf(server)).toEqual(['Authenticate', 'RoleList', 'Authenticate', 'RoleList t'])
+})
+
+test.each([
   // The wait, the dial timeout and the duration of the login; its deadline, and the time left.
   [40_000, 2000, 8000, 40_000, 34_000],
   [100, 2000, 500, 2000, 100],
