@@ -23,7 +23,6 @@
 // retries of the call that needs it.
 import type { Clock } from '../platform/clock.js'
 import { Secret } from '../platform/secret.js'
-import { AuthenticateRequest, AuthenticateResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import { isTokenRejected, isUnavailable, UnsupportedError } from './errors.js'
@@ -299,14 +298,13 @@ export class Login {
 
   async #authenticate(password: Secret, options: AttemptOptions): Promise<Token> {
     const { user, send } = this.#deps
-    const request = AuthenticateRequest.encode({
-      name: user.name,
-      password: password.reveal(),
-    }).finish()
+    // Commands without a user import this module too, and must not load the codecs.
+    const codec = (await import('./codecs/auth.js')).authCodecs.authenticate
+    const request = codec.request.encode({ name: user.name, password: password.reveal() }).finish()
     try {
       const response = await send('/etcdserverpb.Auth/Authenticate', request, options)
       this.#password = password
-      return { text: new Secret(AuthenticateResponse.decode(response).token) }
+      return { text: new Secret(codec.response.decode(response).token) }
     } catch (error) {
       const code = error instanceof RpcError ? etcdErrorCode(error.details) : undefined
       // kine has no users, so it is like a cluster whose authentication is off.
