@@ -8,6 +8,7 @@ import type { Secret } from '../platform/secret.js'
 import { apiVersion } from '../protocol/etcd/version.js'
 import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
 import { closingError } from '../protocol/grpc/status.js'
+import type { CallEffect } from './codecs/method-codec.js'
 import {
   ContextError,
   convertCallError,
@@ -61,19 +62,6 @@ export interface CallDeps {
   /** Creates the login of the user. Undefined if there is no user. */
   createLogin: ((transport: Pick<LoginDeps, 'send' | 'getDisconnectCount'>) => Login) | undefined
 }
-
-/**
- * The effect of a call, which determines how it is sent and retried:
- *
- *   effect       meaning                              may be sent twice   requires a leader
- *   read         changes nothing                      yes                 no
- *   repeatable   an idempotent write                  yes                 yes
- *   write        any other write                      no                  yes
- *   local        changes one member (Defragment)      no                  no
- *
- * "Requires a leader" means that the call carries the metadata `hasleader`.
- */
-export type CallEffect = 'read' | 'repeatable' | 'write' | 'local'
 
 interface StreamOptions {
   deadlineMs?: number | undefined

@@ -5,7 +5,8 @@
 import { ExitCode } from '../platform/exit-codes.js'
 import { OperatingError } from '../platform/operating-error.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
-import type { CallEffect, Calls } from './calls.js'
+import type { Calls } from './calls.js'
+import type { CallEffect } from './codecs/method-codec.js'
 import { type KeyRange, openEnd, rangesOverlap } from './key-range.js'
 
 export interface GuardRules {

@@ -20,7 +20,7 @@ export interface Template {
   extensions?: readonly string[]
   key?: keyof typeof keyTypes
   days?: number
-  /** The common name. The default is the name of the file. */
+  /** The common name, or '' for none. The default is the name of the file. */
   name?: string
   digest?: 'sha1' | 'sha256'
 }
@@ -35,7 +35,13 @@ export function createIssuer(folder: string) {
     const openssl = (args: string[], input = '') =>
       execFileSync('openssl', args, { input, encoding: 'utf8', stdio: 'pipe' })
     const newKey = ['-newkey', ...keyTypes[key], '-nodes', '-keyout', `${file}.key`]
-    const request = openssl(['req', '-new', '-subj', `/CN=${name}`, ...newKey])
+    const request = openssl([
+      'req',
+      '-new',
+      '-subj',
+      name === '' ? '/O=unnamed' : `/CN=${name}`,
+      ...newKey,
+    ])
     writeFileSync(`${file}.ext`, extensions.join('\n'))
     const signer = issuer ? ['-CA', issuer, '-CAkey', `${issuer}.key`] : ['-signkey', `${file}.key`]
     const rest = ['-set_serial', `${count}`, '-days', `${days}`, '-extfile', `${file}.ext`]

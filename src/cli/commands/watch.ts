@@ -4,7 +4,9 @@
 //
 //   watch [flags] <key> [range_end] [-- command args…]
 
+import { withFailedCall } from '../../connection/errors.js'
 import { isAccessRefused, waitForLogin } from '../../connection/login.js'
+import { WatchCreateRequest } from '../../protocol/etcd/gen/rpc.js'
 import { CommandError, defineCommand, UsageError } from '../framework/command.js'
 import { reportOutages } from '../framework/hints/waiting-notice.js'
 import {
@@ -59,7 +61,11 @@ export const watchCommand = defineCommand({
     // A watch with --count or --timeout can finish normally. A simple watch, which has none of the
     // `resumable` options, ends only if it is interrupted or the server cancels it.
     if (ctx.signal.aborted || !(isSimpleWatch || cancellation)) return
-    const cause = isAccessRefused(cancellation) ? cancellation : undefined
+    const request = WatchCreateRequest.encode(
+      WatchCreateRequest.fromPartial(createRequest),
+    ).finish()
+    const call = { path: '/etcdserverpb.Watch/Watch', request }
+    const cause = isAccessRefused(cancellation) ? withFailedCall(call, cancellation) : undefined
     throw new CommandError('watch is canceled by the server', { code: 'interrupted', cause })
   },
 })

@@ -1,6 +1,18 @@
 // This module describes a unary RPC: its message codecs, and whether it may be retried.
 import type { MessageFns } from '../../protocol/etcd/gen/rpc.js'
-import type { CallEffect } from '../calls.js'
+
+/**
+ * The effect of a call, which determines how it is sent and retried:
+ *
+ *   effect       meaning                              may be sent twice   requires a leader
+ *   read         changes nothing                      yes                 no
+ *   repeatable   an idempotent write                  yes                 yes
+ *   write        any other write                      no                  yes
+ *   local        changes one member (Defragment)      no                  no
+ *
+ * "Requires a leader" means that the call carries the metadata `hasleader`.
+ */
+export type CallEffect = 'read' | 'repeatable' | 'write' | 'local'
 
 export interface MethodCodec<Request = unknown, Response = unknown> {
   readonly request: MessageFns<Request>

@@ -76,6 +76,20 @@ export const clusterDiagnoses = {
         'remove the line break, which often comes from the end of a file',
       ),
     ),
+    noPasswordUser: variant(
+      'authFailed',
+      permanent(
+        'user {user} has no password, and can log in only with a client certificate',
+        'remove the user and the password, and give a certificate for that name: {certFlag}FILE',
+      ),
+    ),
+    certificateWithoutUser: variant(
+      'userEmpty',
+      permanent(
+        'the client certificate has no common name, so it names no user',
+        "log in with {userFlag}NAME, or use a certificate whose CN is a user's name",
+      ),
+    ),
     userEmpty: permanent(
       'this cluster requires a user',
       'log in with {userFlag}NAME (type the password at the prompt, or {givePassword}); ' +

@@ -11,6 +11,7 @@ import {
   RangeRequest,
   type RequestOp,
   TxnRequest,
+  WatchCreateRequest,
 } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError, type EtcdErrorCode, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import {
@@ -38,6 +39,7 @@ import {
   isTokenInvalid,
   NoAddressError,
 } from '../errors.js'
+import { openEnd } from '../key-range.js'
 import { ProxyError } from '../proxy/proxy-error.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
 import { LoginTimeoutError } from './cluster-view.js'
@@ -388,6 +390,7 @@ function diagnoseSingleError(error: Error, facts: Observation['facts']): readonl
   const code = error instanceof EtcdError ? error.code : etcdErrorCode(message)
   // etcd sends this text only for calls that need root.
   if (unnamedErrorCode(error) === 'permissionDenied') return [{ symptom: 'rootNeeded', facts }]
+  if (unnamedErrorCode(error) === 'noPasswordUser') return [{ symptom: 'noPasswordUser', facts }]
   if (code === 'permissionDenied') return [diagnosePermissionDenied(error, facts)]
   // The usual remedy, to have root set a new password, cannot help root.
   if (code === 'authFailed' && facts.user === 'root') return [{ symptom: 'rootAuthFailed', facts }]
@@ -441,7 +444,7 @@ interface RequiredPermission {
 
 const readPermission = (request: RangeRequest): RequiredPermission => ({ kind: 'read', ...request })
 const writePermission = (request: PutRequest | DeleteRangeRequest): RequiredPermission => ({
-  kind: 'write',
+  kind: request.prev_kv ? 'readwrite' : 'write',
   ...request,
 })
 
@@ -450,6 +453,7 @@ const permissionsByMethod: Readonly<
 > = {
   Range: (request) => readPermission(RangeRequest.decode(request)),
   RangeStream: (request) => readPermission(RangeRequest.decode(request)),
+  Watch: (request) => ({ kind: 'read', ...WatchCreateRequest.decode(request) }),
   Put: (request) => writePermission(PutRequest.decode(request)),
   DeleteRange: (request) => writePermission(DeleteRangeRequest.decode(request)),
   Txn: (request) => txnPermission(TxnRequest.decode(request)),
@@ -473,10 +477,17 @@ function diagnosePermissionDenied(error: Error, facts: Observation['facts']): Ob
 function permissionFacts({ path, request }: FailedCall): Observation['facts'] {
   const permission = permissionsByMethod[path.slice(path.lastIndexOf('/') + 1)]?.(request)
   if (permission === undefined) return {}
-  const [key, end] = [permission.key, permission.range_end ?? new Uint8Array()].map(printableText)
+  const { range_end: endBytes = new Uint8Array() } = permission
+  const isOpenEnded = openEnd.equals(endBytes)
+  const [key, end] = [permission.key, isOpenEnded ? new Uint8Array() : endBytes].map(printableText)
   // Omit the key if it is not printable text, because it cannot be shown in the suggested command.
   if (key === undefined || end === undefined) return {}
-  return { kind: permission.kind, key, ...(end !== '' && { end }) }
+  return {
+    kind: permission.kind,
+    key,
+    ...(end !== '' && { end }),
+    ...(isOpenEnded && { end: '\0' }),
+  }
 }
 
 function printableText(bytes: Uint8Array): string | undefined {

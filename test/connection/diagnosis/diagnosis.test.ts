@@ -109,6 +109,8 @@ describe('the diagnosis table', () => {
       'unknownRequest',
       'rootAuthFailed',
       'passwordLineBreak',
+      'noPasswordUser',
+      'certificateWithoutUser',
       'passwordIgnored',
       'passwordCommandFailed',
       'loginTokenRejected',

@@ -159,7 +159,8 @@ async function checkWithRequests(
   ])
   const [loginFindings] = untimedFindings
   // A denied request is timed like a successful one, which must not suggest that this user works.
-  if (loginFindings.some(({ observation }) => observation?.symptom === 'noSuchUser'))
+  const unknownUsers: readonly unknown[] = ['noSuchUser', 'certificateWithoutUser']
+  if (loginFindings.some(({ observation }) => unknownUsers.includes(observation?.symptom)))
     return [...loginFindings, ...(await checkGivenMembers(reports, { quotas: new Map() }))]
   const { quotas, readings, finish } = await startMetricsCheck(ctx, metricsDeps, metrics)
   const remedies = new DatabaseRemedies(

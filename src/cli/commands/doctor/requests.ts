@@ -9,11 +9,12 @@ import { listAlarms } from '../../../connection/diagnosis/list-alarms.js'
 import { probeKey } from '../../../connection/diagnosis/read-check.js'
 import { chooseRecovery } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
+import { isAccessRefused } from '../../../connection/login.js'
 import { isUnsupported } from '../../../connection/unnamed-errors.js'
 import { formatCount, formatNumber } from '../../../platform/plural.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { findCaller, readCertificateUser } from '../../framework/cluster/caller.js'
+import { readCertificateUser } from '../../framework/cluster/caller.js'
 import type { CommandContext } from '../../framework/command.js'
 import { hasCode, timeoutCodes } from '../../framework/hints/explain-error.js'
 import { grantThroughOwnRole } from '../../framework/hints/grant-commands.js'
@@ -57,22 +58,27 @@ export async function checkLogin(deps: ClusterCheckDeps, loginMs: number): Promi
 async function checkCertificateUser(deps: ClusterCheckDeps): Promise<Finding[]> {
   const { ctx, connection } = deps
   const accepted = okFinding('login', 'accepted')
-  const user = findCaller(ctx, await readCertificateUser(ctx))
-  if (user === undefined) return [accepted]
   const readError = await probeRequests.read(connection).catch((error: unknown) => error)
-  if (!isEtcdError(readError, 'permissionDenied')) return [accepted]
+  if (!isEtcdError(readError, 'permissionDenied')) {
+    if (isAccessRefused(readError)) throw readError
+    return [accepted]
+  }
+  if (!ctx.globals.authJwtToken.isEmpty || !ctx.globals.cert) return [accepted]
+  const user = await readCertificateUser(ctx)
+  if (!user) return [problemFinding({ symptom: 'certificateWithoutUser', facts: deps.facts })]
   const facts = { ...deps.facts, user }
   try {
     const permissions = await checkPermissions({ ...deps, facts }, user)
     return [accepted, ...permissions.filter(({ result }) => result !== 'ok')]
   } catch (error) {
     if (!isEtcdError(error, 'userNotFound')) return [accepted]
-    const permission = ['readwrite', '--prefix', { variable: 'PREFIX' }]
-    const grant = grantThroughOwnRole(ctx, { user, isMissing: true }, permission)
-    const scope = ', with the prefix of its keys in the shell variable PREFIX'
+    const grant = grantThroughOwnRole(ctx, { user, isMissing: true }, prefixPermission)
     return [problemFinding({ symptom: 'noSuchUser', facts: { ...facts, grant, scope } })]
   }
 }
+
+const prefixPermission = ['readwrite', '--prefix', { variable: 'PREFIX' }]
+const scope = ', with the prefix of its keys in the shell variable PREFIX'
 
 /** A login that takes longer than --dial-timeout makes every other command fail. */
 function assessLoginTime({ ctx, facts }: ClusterCheckDeps, loginMs: number): Finding | undefined {
@@ -86,7 +92,8 @@ function assessLoginTime({ ctx, facts }: ClusterCheckDeps, loginMs: number): Fin
   return problemFinding({ symptom: 'slowLogin', facts: { ...facts, ms: loginMs.toFixed(0) } })
 }
 
-async function checkPermissions({ connection: { auth }, facts }: ClusterCheckDeps, name: string) {
+async function checkPermissions({ ctx, connection, facts }: ClusterCheckDeps, name: string) {
+  const { auth } = connection
   const callOptions = { deadlineMs: requestTimeoutMs }
   const { roles } = await auth.userGet({ name }, callOptions)
   if (roles.includes('root')) return [okFinding('permissions', 'full access through the role root')]
@@ -94,7 +101,9 @@ async function checkPermissions({ connection: { auth }, facts }: ClusterCheckDep
   const count = responses.reduce((sum, { perm }) => sum + perm.length, 0)
   if (count === 0) {
     const what = 'permission for any key'
-    return [problemFinding({ symptom: 'permissionDenied', facts: { ...facts, what } })]
+    const grant = grantThroughOwnRole(ctx, { user: name, isMissing: false }, prefixPermission)
+    const whom = `through a role of the same name${scope}`
+    return [problemFinding({ symptom: 'permissionDenied', facts: { ...facts, what, whom, grant } })]
   }
   const source = `${roles.length === 1 ? 'the role' : 'the roles'} ${roles.join(', ')}`
   return [okFinding('permissions', `${formatCount(count, 'permission')} through ${source}`)]

@@ -40,13 +40,17 @@ export async function withGrantCommands(
   const { kind, key, end } = symptom.facts
   if (symptom.symptom !== 'permissionDenied' || kind === undefined || key === undefined)
     return symptom
-  const bounds = [key, ...(end === undefined ? [] : [end])]
-  const keys = bounds.map(quoteForLocalShell).join(' to ')
+  const isOpenEnded = end === '\0'
+  const bounds = [key, ...(end === undefined ? [] : [isOpenEnded ? '--from-key' : end])]
+  const keys = (isOpenEnded ? [key] : bounds).map(quoteForLocalShell).join(' to ')
   const user = findCaller(ctx, await readCertificateUser(ctx)) ?? ''
   const what = `${kind} permission for ${end === undefined ? keys : `the keys from ${keys}`}`
   const facts = { ...symptom.facts, user, what }
   const grantTo = (role: string, type: string): string =>
     ` ${rootCommand(ctx, ['role', 'grant-permission', role, type, ...bounds])}`
+  const { cert, authJwtToken } = ctx.globals
+  if (user === '' && cert && authJwtToken.isEmpty)
+    return { symptom: 'certificateWithoutUser', facts }
   if (user === '') return { ...symptom, facts: { ...facts, grant: grantTo('ROLE', kind) } }
   const { role, isMissing = false, hasRange } = await fetchAccess(ctx, user, { key, end })
   if (role !== undefined) {

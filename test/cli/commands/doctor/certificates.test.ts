@@ -102,6 +102,36 @@ describe('with client certificates', needsOpenssl, () => {
     await expectAccess(cert)
   })
 
+  test.each([
+    'watch /w/ --prefix --timeout=1s',
+    'get /w/ --from-key',
+    'put /w/k v --prev-kv',
+    'del /w/k --prev-kv',
+    'doctor',
+  ])('one remedy is enough for a user without roles who runs %s', async (line) => {
+    const name = line.slice(0, 3)
+    await tsctl(admin, `user add ${name} --no-password`)
+    const cert = issueClient({ name })
+    const { output } = await tsctl(cert, line)
+    await paste(output)
+    await paste(output)
+    expect(output).toContain(`role grant-permission ${name} read`)
+    expect((await tsctl(cert, line)).output).not.toMatch(/permission denied|has no/)
+  })
+
+  test('doctor does not accept a certificate without a name, or a rejected token', async () => {
+    const unnamed = await tsctl(issueClient({ name: '' }), 'doctor')
+    expect(unnamed).toEqual({ code: 1, output: expect.stringContaining('requires a user') })
+    const withToken = await tsctl(admin, 'doctor --auth-jwt-token=expired.1')
+    expect(withToken.output).toContain('does not accept this token')
+    expect(unnamed.output + withToken.output).not.toMatch(/^ok +(login|read|write) /m)
+  })
+
+  test('a password for a user without one is named as the cause', async () => {
+    await tsctl(admin, 'user add plain --no-password')
+    expect((await tsctl(admin, 'doctor --user=plain:pw')).output).toContain('has no password')
+  })
+
   test('a certificate for servers is named as the cause', async () => {
     const cert = issueClient({ extensions: ['extendedKeyUsage=serverAuth'] })
     for (const line of ['get k', 'doctor'])
