@@ -76,7 +76,10 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
   const removeResponse =
     listedMember && (await connection.cluster.memberRemove({ ID: memberId }, budget()))
   const peerUrls = peerUrlList.join(',')
-  const addResponse = await addLearnerWithRetry(ctx, connection, peerUrlList).catch((error) => {
+  const addition = waitForOtherLeader(ctx, connection, memberId).then(() =>
+    addLearnerWithRetry(ctx, connection, peerUrlList),
+  )
+  const addResponse = await addition.catch((error) => {
     // The directory may have another ID than the removed member, and only that one is still known.
     const args = directory?.owner
       ? [
@@ -248,6 +251,29 @@ const transientCodes: readonly unknown[] = [
   'memberNotFound',
 ]
 const retryDelayMs = 200
+
+/** An election can take several election timeouts, which the members do not report. */
+const electionWaitMsMax = 60_000
+
+/**
+ * Until its election timeout, a follower forwards proposals to a removed leader, where they are
+ * lost without an error. The addition is attempted anyway if the status or the election fails.
+ */
+async function waitForOtherLeader(
+  ctx: CommandContext,
+  { maintenance }: Pick<Connection, 'maintenance'>,
+  removedId: string,
+): Promise<void> {
+  const canAdd = async (): Promise<boolean> => {
+    const status = await maintenance.status(ctx.startCommandTimeout()()).catch(() => undefined)
+    return status?.leader !== removedId && status?.leader !== '0'
+  }
+  if (await canAdd()) return
+  ctx.hint('the old member was removed; waiting for a new leader before adding the new member')
+  const endMs = ctx.clock.now() + electionWaitMsMax
+  do await pause(ctx, retryDelayMs, { signal: ctx.signal })
+  while (ctx.clock.now() < endMs && !(await canAdd()))
+}
 
 async function addLearnerWithRetry(
   ctx: CommandContext,

@@ -23,6 +23,7 @@ import { freePorts } from '../../../support/free-ports.js'
 import { programCommand } from '../../../support/program.js'
 import { etcdSkipReason, skipsEtcd } from '../../../support/real-etcd.js'
 import { repetitions } from '../../../support/repetitions.js'
+import { skippingClock } from '../../../support/skipping-clock.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { lastLine, type Run, run } from '../../framework/run.js'
@@ -152,7 +153,7 @@ test('--data-dir empties only the stopped directory of the named member', async 
 
 /**
  * Returns a connection to a cluster of the members a, p and l, of which l leads, and the changes
- * that it receives.
+ * that it receives. After the removal of l, an election takes three status requests.
  */
 function fakeCluster() {
   const member = (ID: string, host: string) => {
@@ -161,6 +162,7 @@ function fakeCluster() {
   }
   const members = [member('1', 'a'), member('2', 'p'), member('3', 'l')]
   const calls: string[] = []
+  let leaders = ['3']
   const connection = ({ endpoints }: ConnectOptions) => {
     const { ID, name } = members.find((it) => endpoints[0]?.endsWith(`${it.name}:2379`)) ?? {}
     const change =
@@ -173,11 +175,17 @@ function fakeCluster() {
       clock: systemClock,
       cluster: {
         memberList: async () => ({ header: undefined, members }),
-        memberRemove: change('remove'),
-        memberAdd: change('add', { member: members[1] }),
+        memberRemove(request: { ID: string }) {
+          if (request.ID === '3') leaders = ['3', '3', '0', '1']
+          return change('remove')()
+        },
+        memberAdd: () => change(leaders.length > 1 ? 'lost add' : 'add', { member: members[1] })(),
       },
       maintenance: {
-        status: async () => StatusResponse.fromPartial({ header: { member_id: ID }, leader: '3' }),
+        async status() {
+          if (leaders.length > 1) leaders.shift()
+          return StatusResponse.fromPartial({ header: { member_id: ID }, leader: leaders[0] })
+        },
       },
     }
   }
@@ -186,10 +194,11 @@ function fakeCluster() {
 
 test.each([
   ['p', 'the leader', ['remove at l', 'add at l']],
-  ['l', 'another member', ['remove at a', 'add at a']],
+  ['l', 'another member, which first elects a leader', ['remove at a', 'add at a']],
 ])('sends both changes for %s to %s', async (name, _, expected) => {
   const { connection, calls } = fakeCluster()
-  await run(['member', 'replace', name, '--endpoints', 'a:2379'], { connection })
+  const clock = skippingClock()
+  await run(['member', 'replace', name, '--endpoints', 'a:2379'], { connection, clock })
   expect(calls).toEqual(expected)
 })
 
