@@ -196,8 +196,8 @@ describe('through a tunnel to one member', () => {
     expect(stderr).not.toContain('quorum')
   })
 
-  test('defrag --cluster names the route for the others, without waiting for them', async () => {
-    const { code, stdout, stderr } = await tsctl(endpointOf(0), 'defrag --cluster')
+  test.each(['', ' --skip-unreachable'])('defrag --cluster%s names the route', async (flag) => {
+    const { code, stdout, stderr } = await tsctl(endpointOf(0), `defrag --cluster${flag}`)
     expect([code, stdout.match(/\[.*\]/g)]).toEqual([1, [`[${endpointOf(0)}]`]])
     expect(stderr.match(/^Failed .*not reachable from here.*--proxy-url/gm)).toHaveLength(2)
   })

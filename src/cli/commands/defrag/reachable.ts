@@ -8,7 +8,7 @@ import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
 
-/** Returns one endpoint of each member that responds, and names the others on standard error. */
+/** Returns one endpoint of each member that is not down, and names the others as skipped. */
 export async function listReachableEndpoints(
   ctx: CommandContext,
 ): Promise<readonly EndpointTarget[]> {
@@ -16,9 +16,9 @@ export async function listReachableEndpoints(
   const views = await surveyMembers(ctx, { timeoutMs: ctx.globals.dialTimeoutMs || 2000 })
   const endpoints: EndpointTarget[] = []
   for (const view of assessCluster({ members: views }).members) {
-    // A member that rejects the status request is not skipped, so that its error is reported.
-    const endpoint =
-      view.result?.endpoint ?? (view.isResponding ? view.member.clientURLs[0] : undefined)
+    // A member that rejects the status request or has no route is kept, so that its error is shown.
+    const mayRun = view.isResponding || view.hasNoRoute
+    const endpoint = view.result?.endpoint ?? (mayRun ? view.member.clientURLs[0] : undefined)
     if (endpoint !== undefined)
       endpoints.push(
         hasNoId(view.member) ? { endpoint } : { endpoint, target: targetOf(view, views) },

@@ -135,7 +135,7 @@ $ tsctl defrag --data-dir /var/lib/etcd
 * A member that --min-free skips is not a failure. One whose free space is unknown is defragmented.
 * --rolling stops at the first failure and lists the remaining members.
 * --cluster waits for a member that is down, and then fails. With --skip-unreachable, it names that
-member on standard error and succeeds.
+member on standard error and succeeds. A member that status shows as not checked is not skipped.
 
 # move-leader
 Transfers leadership to another member, for example before you stop the leader. --endpoints must
