@@ -189,6 +189,13 @@ export const clusterDiagnoses = {
       'check and restart the members that do not respond: {members}; for one that does not ' +
         `start, \`doctor --from DATA_DIR\` plans the recovery; ${lostMembersRemedy}`,
     ),
+    noMajorityFromHere: variant(
+      'noMajority',
+      transient(
+        'only {count} of {total} members can be reached from here, and they show no quorum',
+        'check whether the others are running: {members}; {routeAdvice}',
+      ),
+    ),
     neverMet: transient(
       '{where} has not yet connected to the other members of its cluster',
       'start the other members listed in --initial-cluster; ' +
@@ -207,6 +214,13 @@ export const clusterDiagnoses = {
       'member {member} does not respond; the cluster works without it',
       'restart it with its existing data directory; if it does not start, check that with ' +
         '`doctor --from`, or let it join again with `member replace {id} --data-dir DATA_DIR`',
+    ),
+    memberDownFromHere: variant(
+      'memberDown',
+      warning(
+        'member {member} is down or cannot be reached from here; the cluster works without it',
+        'check whether it is running; {routeAdvice}',
+      ),
     ),
     memberNotStarted: variant(
       'memberDown',

@@ -19,7 +19,7 @@
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { isKineHeader } from '../known-server.js'
-import { routeAdvice } from '../reach-member.js'
+import { isSameAddress, routeAdvice } from '../reach-member.js'
 import { type EndpointView, hasNoId, type MemberView, type StatusResult } from './cluster-view.js'
 import { type MemberQuotas, spaceOf } from './database-space.js'
 import { diagnosisTable, type Observation, type Symptom } from './diagnosis.js'
@@ -257,6 +257,17 @@ function withRouteProblems(reports: ClusterReports): readonly MemberView[] {
   })
 }
 
+/**
+ * Returns whether the cluster has responded, but at no member's own URL. Silence at such a URL then
+ * does not show that a member needs a restart.
+ */
+const isIndirect = (views: readonly MemberView[]): boolean =>
+  views.every(({ member, result, isResponding, hasNoRoute, listedBy }) => {
+    if (listedBy === undefined) return false
+    if (result === undefined && isResponding && !hasNoRoute) return false
+    return !member.clientURLs.some((url) => isSameAddress(url, result?.endpoint ?? listedBy))
+  })
+
 interface Fault {
   readonly state: MemberState
   readonly violation?: Violation
@@ -266,7 +277,7 @@ interface Fault {
 function findFault(
   view: MemberView,
   reference: Reference,
-  { earlierMembers }: ClusterReports,
+  { members, earlierMembers }: ClusterReports,
 ): Fault | undefined {
   const { ID, clientURLs } = view.member
   const facts = { member: memberLabel(view), id: BigInt(ID).toString(16) }
@@ -284,6 +295,8 @@ function findFault(
     if (urlOwner && reference.clusterId && urlOwner.clusterId !== reference.clusterId)
       return fault('separate', 'otherClusterAtUrl', { facts: { ...facts, url: urlOwner.url } })
     if (clientURLs.length === 0) return fault('down', 'memberNotStarted', { confirmMs: publishMs })
+    if (view.permanentProblem === undefined && isIndirect(members))
+      return fault('down', 'memberDownFromHere', { facts: { ...facts, routeAdvice } })
     return fault('down', 'memberDown', view.permanentProblem)
   }
   const { status } = view.result
@@ -337,7 +350,7 @@ function lagOf({ raftAppliedIndex }: StatusResponse, { reporters, leaderId }: Re
 function findOutage(
   voters: readonly AssessedMember[],
   { leaderId, isLeaderNamed }: Reference,
-  { isSettled }: ClusterReports,
+  { members, isSettled }: ClusterReports,
 ): Violation | undefined {
   const needed = quorumSize(voters.length)
   const absent = voters.filter(({ state }) => state === 'down' || state === 'separate')
@@ -347,8 +360,8 @@ function findOutage(
   const facts = { count: String(presentCount), total: String(voters.length) }
   if (presentCount < needed) {
     return {
-      symptom: 'noMajority',
-      facts: { ...facts, members: absent.map(memberLabel).join(', ') },
+      symptom: isIndirect(members) ? 'noMajorityFromHere' : 'noMajority',
+      facts: { ...facts, members: absent.map(memberLabel).join(', '), routeAdvice },
       memberIds: [],
       ...(isLeaderNamed && { confirmMs: electionMs }),
     }
@@ -475,7 +488,7 @@ function assessUnlisted(reports: ClusterReports): ClusterHealth {
 
 /** These problems leave requests without a response. */
 const blockingSymptoms: readonly Symptom[] = [
-  ...(['noMajority', 'noLeader', 'notServing', 'noClusterBehind'] as const),
+  ...(['noMajority', 'noMajorityFromHere', 'noLeader', 'notServing', 'noClusterBehind'] as const),
   ...(['memberCutOff', 'memberStalled', 'memberNotServing', 'diskFull'] as const),
 ]
 

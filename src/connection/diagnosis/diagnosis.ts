@@ -73,7 +73,7 @@ const argumentFacts: ReadonlySet<string> = new Set(['file', 'path', 'user'])
 /**
  * Returns the table entry for an observation with its placeholders filled in. `quote` escapes facts
  * that appear in commands. The fact `precondition` precedes a remedy that has commands, and the
- * fact `note` precedes any remedy.
+ * fact `note` precedes any remedy. The fact `routeRemedy` replaces one that needs every member.
  */
 export function diagnose(
   { symptom, facts }: Observation,
@@ -95,7 +95,9 @@ export function diagnose(
       ? quote(facts[name])
       : fact(placeholder, name),
   )
-  const { precondition, note } = facts
+  const { precondition, note, routeRemedy } = facts
+  if (routeRemedy !== undefined && everyMemberPattern.test(entry.remedy))
+    return { ...entry, symptom, cause, remedy: routeRemedy }
   const hasPrecondition = precondition !== undefined && commandPattern.test(entry.remedy)
   return {
     ...entry,
@@ -111,6 +113,9 @@ export function diagnose(
 const separatorFor = (remedy: string): string => (remedy.includes('\n') ? '\n' : '; ')
 
 const commandPattern = /\{(tsctl|defrag|atLeader)\}/
+
+/** An alarm returns if it is disarmed while any member still has its cause. */
+const everyMemberPattern = /\{defrag\}| --cluster\b| alarm disarm/
 
 const identity = (text: string): string => text
 

@@ -81,6 +81,7 @@ describe('the diagnosis table', () => {
     // Rare faults of certificates are tested in test/conformance/runtimes/.
     // The HTTP statuses of a proxy are tested in ../http-proxy.test.ts.
     // A request that a proxy does not forward is tested in test/conformance/routes/.
+    // Silent members behind a tunnel are tested in hints/route-remedies.test.ts.
     // Those that come from metrics are tested in doctor/metrics.test.ts.
     const otherSteps: readonly string[] = ['backup', 'consistency', ...metricSteps]
     const clusterSigns = signs.filter((sign) => {
@@ -120,6 +121,8 @@ describe('the diagnosis table', () => {
       'noSuchUser',
       'overlappingClusters',
       'memberCopies',
+      'noMajorityFromHere',
+      'memberDownFromHere',
       'memberNotStarted',
       'memberStalled',
       'memberNotServing',

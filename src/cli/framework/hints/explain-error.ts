@@ -204,8 +204,8 @@ async function diagnoseFullDatabase(
   endpoints: readonly string[],
   ctx: CommandContext,
 ): Promise<Observation> {
-  const [members, connection, { DatabaseRemedies }] = await Promise.all([
-    probeMembers(endpoints, ctx),
+  const [{ members }, connection, { DatabaseRemedies }] = await Promise.all([
+    probeMembers(endpoints, ctx).then((views) => assessProbed(ctx, views, endpoints)),
     ctx.connect(),
     import('./database-remedies.js'),
   ])

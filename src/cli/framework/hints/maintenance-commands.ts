@@ -3,8 +3,12 @@
 
 import { isAuthEnabled } from '../../../connection/auth-status.js'
 import type { Connection } from '../../../connection/connection.js'
+import { assessCluster } from '../../../connection/diagnosis/cluster-health.js'
 import { hasNoId, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { isBehindGrpcProxy } from '../../../connection/diagnosis/health-summary.js'
+import { memberLabel } from '../../../connection/diagnosis/member-status.js'
+import { routeAdvice } from '../../../connection/reach-member.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { readCertificateUser } from '../cluster/caller.js'
 import type { CommandContext } from '../command.js'
@@ -23,8 +27,9 @@ export interface RemedyDeps {
 }
 
 /**
- * Returns the facts {tsctl} and {defrag} for a user who may maintain the database, and
- * {precondition} if the commands need something that the running command does not have.
+ * Returns the facts {tsctl} and {defrag} for a user who may maintain the database,
+ * {precondition} if the commands need something that the running command does not have, and
+ * {routeRemedy} if they could not reach every member.
  */
 export async function maintenanceCommands(deps: RemedyDeps): Promise<Observation['facts']> {
   const { ctx, connection, members } = deps
@@ -35,13 +40,25 @@ export async function maintenanceCommands(deps: RemedyDeps): Promise<Observation
     readOnlyPrecondition(ctx),
     lacksRoot && isCertificateUser ? certificatePrecondition : undefined,
   ].filter((precondition) => precondition !== undefined)
+  const routeProblem = describeMissingRoute(members)
   return {
     tsctl,
+    ...(routeProblem && { routeRemedy: `${routeProblem}; then run \`doctor\` for the commands` }),
     ...(!members.every(isReached) && {
       defrag: `${tsctl} defrag --cluster --skip-unreachable`,
     }),
     ...(preconditions.length > 0 && { precondition: preconditions.join('; ') }),
   }
+}
+
+function describeMissingRoute(members: readonly MemberView[]): string | undefined {
+  const health = assessCluster({ members })
+  const need = 'the repair needs a connection to every member'
+  if (isBehindGrpcProxy(health))
+    return `${need}, but etcd grpc-proxy hides them; give the address of a member in --endpoints`
+  const names = health.members.filter(({ hasNoRoute }) => hasNoRoute).map(memberLabel)
+  if (names.length === 0) return undefined
+  return `${need}, but there is none to ${names.join(', ')}; ${routeAdvice}`
 }
 
 /** Where certificates identify the users, root may have no password. */
@@ -56,7 +73,7 @@ export function readOnlyPrecondition({ settings: { context } }: ClusterSettings)
   return `the context ${context.name} is read-only, so first allow writes (${command})`
 }
 
-/** `defrag --cluster` waits for a member that is down or cannot be reached, and then fails. */
+/** `defrag --cluster` waits for a member that is down, and then fails. */
 const isReached = ({ member, result }: MemberView): boolean =>
   hasNoId(member) || result !== undefined
 
