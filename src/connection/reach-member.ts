@@ -7,7 +7,7 @@ import { setMaxListeners } from 'node:events'
 import type { Clock, Timer } from '../platform/clock.js'
 import { OperatingError } from '../platform/operating-error.js'
 import type { Member, ResponseHeader } from '../protocol/etcd/gen/rpc.js'
-import { isEtcdError } from '../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import { DialError } from '../protocol/grpc/client/channel.js'
 import type { Connection, ConnectOptions } from './connection.js'
 import { unnamedErrorCode } from './unnamed-errors.js'
@@ -100,7 +100,7 @@ export async function reachMember(target: MemberTarget, deps: ReachDeps): Promis
     const message = `${proxy.endpoint} is a proxy that chooses a member for each call`
     throw new NoRouteError(`${message}; ${routeAdvice}`, { isBehindProxy: true })
   }
-  const failure = own[0] ?? others.find(({ responder }) => responder !== undefined) ?? others[0]
+  const failure = own[0] ?? others.find(hasResponse) ?? others[0]
   const message = failure ? `another server responds at ${failure.endpoint}` : 'it has no URL'
   throw failure?.error ?? new NoRouteError(`${message}; ${routeAdvice}`)
 }
@@ -131,6 +131,9 @@ interface Attempt {
 const isReached = (result: Attempt): result is Attempt & ReachedMember =>
   result.connection !== undefined
 
+const hasResponse = ({ responder, error }: Attempt): boolean =>
+  responder !== undefined || error instanceof EtcdError
+
 /** Opens several connections at once, so that a round-robin balancer chooses every member. */
 async function search(endpoint: string, target: MemberTarget, deps: ReachDeps): Promise<Attempt[]> {
   const memberCount = target.members.length
@@ -142,7 +145,8 @@ async function search(endpoint: string, target: MemberTarget, deps: ReachDeps): 
       attempt(endpoint, target, options),
     )
     attempts.push(...(await Promise.all(pending)))
-    const isBalancer = new Set(attempts.flatMap(({ responder }) => responder ?? [])).size > 1
+    // A balancer without health checks also chooses members that are down, which have no ID here.
+    const isBalancer = new Set(attempts.map(({ responder }) => responder)).size > 1
     if (!isBalancer || attempts.some((it) => isReached(it) || it.isMixed)) break
   }
   // An endpoint that has mixed members on one connection cannot be trusted on another.
@@ -216,10 +220,10 @@ export function abortOnClosedPort(
 }
 
 /**
- * Returns whether a dial found nothing listening, directly or through a proxy. It also checks the
+ * Returns whether a dial found no proxy, or nothing listening at its target. It also checks the
  * causes of the error, because a diagnosis may already have wrapped the DialError.
  */
 const isPortClosed = (error: unknown): boolean =>
   error instanceof DialError
-    ? ['refused', 'noSocket', 'proxyDown', 'proxyTargetFailed'].includes(error.fault)
+    ? ['refused', 'noSocket', 'proxyDown', 'notProxy', 'proxyTargetFailed'].includes(error.fault)
     : error instanceof Error && isPortClosed(error.cause)

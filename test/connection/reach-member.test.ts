@@ -211,6 +211,15 @@ test('finds every member behind a TCP balancer', async () => {
   expect(ids.sort()).toEqual(members.map(({ ID }) => ID).sort())
 })
 
+test('doctor names each member behind a TCP balancer, and what it cannot measure', async () => {
+  const { endpoint } = await startBalancer()
+  const { stdout } = await tsctl(endpoint, 'doctor --all --timeout=60s')
+  const named = stdout.match(/(?<=^ok +quota .*member )m\d/gm)
+  expect(named?.sort()).toEqual(members.map(({ name }) => name))
+  expect(stdout.match(/ clock .* is behind a load balancer$/gm)).toHaveLength(2)
+  expect(stdout).toMatch(/ clock .*in sync/)
+})
+
 describe('through an HTTP/2 proxy', () => {
   test('defrag --rolling uses the advertised URLs, and refuses without them', async () => {
     const { endpoint, methods } = await startProxy()

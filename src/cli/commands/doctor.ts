@@ -6,6 +6,7 @@
 import { detectMixedClusters } from '../../connection/diagnosis/cluster-view.js'
 import { diagnosisSteps } from '../../connection/diagnosis/diagnosis.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
+import { memberTimeoutMs } from '../framework/cluster/connect-options.js'
 import { type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
 import { resolveLocation } from '../framework/sources/location.js'
@@ -138,7 +139,8 @@ export async function runAllChecks(
     comparesData: false,
   },
 ): Promise<readonly Finding[]> {
-  const findings = await collectFindings(ctx, options)
+  const timeoutMs = memberTimeoutMs(ctx.globals, options.timeoutMs)
+  const findings = await collectFindings(ctx, { ...options, timeoutMs })
   const isClusterUp = findings.some(({ step, result }) => step === 'quorum' && result !== 'failure')
   const backupFindings = await runCheck('backup', {}, () => checkBackup(ctx, { isClusterUp }))
   return [...findings, ...backupFindings].map((finding) => withRemedy(finding, ctx))

@@ -12,6 +12,7 @@ import { pause } from '../../connection/retry.js'
 import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
+import { memberTimeoutMs } from '../framework/cluster/connect-options.js'
 import { type SurveyOptions, surveyHealth } from '../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError, defineCommand } from '../framework/command.js'
 import { readContextBackupHealth } from '../framework/sources/context-backup.js'
@@ -43,6 +44,8 @@ export const statusCommand = defineCommand({
     if (health.verdict === 'healthy') return
     const hint = describeRouteRemedy(health)
     if (hint !== undefined) ctx.hint(hint)
+    if (!health.hasQuorum && health.members.every(({ isTimedOut }) => isTimedOut))
+      ctx.hint('on a slow link, allow more time with --timeout=5s')
     throw new CommandError(printsHealthSummary(ctx) ? '' : describeProblems(health))
   },
 })
@@ -75,7 +78,8 @@ async function watchStatus(ctx: CommandContext, timeoutMs: number): Promise<void
 
 async function surveyWithQuotas(ctx: CommandContext, options: SurveyOptions) {
   const { reports, members } = await surveyHealth(ctx, options)
-  return assessCluster({ ...reports, quotas: await readQuotas(ctx, members, options.timeoutMs) })
+  const timeoutMs = memberTimeoutMs(ctx.globals, options.timeoutMs)
+  return assessCluster({ ...reports, quotas: await readQuotas(ctx, members, timeoutMs) })
 }
 
 const readBackup = (ctx: CommandContext, { members }: ClusterHealth) =>

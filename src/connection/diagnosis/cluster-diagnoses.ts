@@ -196,6 +196,14 @@ export const clusterDiagnoses = {
         'check whether the others are running: {members}; {routeAdvice}',
       ),
     ),
+    noMemberResponds: variant(
+      'noMajority',
+      transient(
+        'no member responds from here, so the state of the quorum is not known',
+        'check that the members run and can be reached; on a slow link, give `status` and ' +
+          '`doctor` a longer --timeout',
+      ),
+    ),
     neverMet: transient(
       '{where} has not yet connected to the other members of its cluster',
       'start the other members listed in --initial-cluster; ' +

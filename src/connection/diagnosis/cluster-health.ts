@@ -72,7 +72,7 @@ export interface ClusterHealth {
   /** Those with `isTolerated` do not affect the clients of the other members. */
   readonly violations: readonly Violation[]
   readonly alarms: readonly Alarm[]
-  /** Whether the cluster can commit writes. It is true unless the reports show otherwise. */
+  /** Whether the cluster can commit writes. It is true unless too few voters take part. */
   readonly hasQuorum: boolean
   /** How many more voters may fail. It is undefined if the voters or their states are not known. */
   readonly toleratedFailureCount: number | undefined
@@ -358,12 +358,16 @@ function findOutage(
   // A leader without a quorum steps down. If it has not, only this client cannot reach the others.
   if (isSettled && leaderId !== undefined) return undefined
   const facts = { count: String(presentCount), total: String(voters.length) }
+  if (members.every(({ isResponding, urlOwner }) => !isResponding && urlOwner === undefined))
+    return { symptom: 'noMemberResponds', facts, memberIds: [] }
   if (presentCount < needed) {
+    // A proxy that chooses a member for each call may have skipped a running one by chance.
+    const mayRun = isLeaderNamed || voters.some(({ hasNoRoute }) => hasNoRoute)
     return {
       symptom: isIndirect(members) ? 'noMajorityFromHere' : 'noMajority',
       facts: { ...facts, members: absent.map(memberLabel).join(', '), routeAdvice },
       memberIds: [],
-      ...(isLeaderNamed && { confirmMs: electionMs }),
+      ...(mayRun && { confirmMs: electionMs }),
     }
   }
   const isLeaderless = presentCount - countIn(voters, ['noLeader']) < needed
@@ -488,7 +492,8 @@ function assessUnlisted(reports: ClusterReports): ClusterHealth {
 
 /** These problems leave requests without a response. */
 const blockingSymptoms: readonly Symptom[] = [
-  ...(['noMajority', 'noMajorityFromHere', 'noLeader', 'notServing', 'noClusterBehind'] as const),
+  ...(['noMajority', 'noMajorityFromHere', 'noMemberResponds'] as const),
+  ...(['noLeader', 'notServing', 'noClusterBehind'] as const),
   ...(['memberCutOff', 'memberStalled', 'memberNotServing', 'diskFull'] as const),
 ]
 

@@ -390,16 +390,19 @@ const ownUrlHeadStartMs = 250
 
 /**
  * Queries a member through a given endpoint that may be a tunnel or a balancer. Returns undefined
- * if the endpoint has not responded, or is the URL of the member that has.
+ * if the endpoint is a member's own URL. An endpoint that has timed out is tried again, because a
+ * balancer may have chosen a member that is down.
  */
 async function queryThrough(
-  { endpoint, result }: EndpointView,
+  { endpoint, result, error }: EndpointView,
   { member, members }: { member: Member; members: readonly Member[] },
   deps: StatusQueryDeps,
 ): Promise<EndpointView | undefined> {
-  const responder = members.find(({ ID }) => ID === result?.status.header?.member_id)
-  const urls = responder === undefined ? [] : ownUrlsOf(responder, members)
-  if (result === undefined || urls.some((url) => isSameAddress(url, endpoint))) return undefined
+  if (result === undefined && !isTimeout(error) && !(error instanceof LoginTimeoutError))
+    return undefined
+  const owners = members.filter(({ ID }) => !result || ID === result.status.header?.member_id)
+  const urls = owners.flatMap((owner) => ownUrlsOf(owner, members))
+  if (urls.some((url) => isSameAddress(url, endpoint))) return undefined
   const target = { member: { ID: member.ID, clientURLs: [] }, members, endpoints: [endpoint] }
   const open: OpenConnection = async (options) => {
     const openWithOptions: OpenConnection = (more) => deps.open({ ...options, ...more })
@@ -442,5 +445,5 @@ function describeProblem([view]: readonly EndpointView[], { timeoutMs }: StatusQ
   return errorMessage(error)
 }
 
-const isTimeout = (error: unknown): boolean =>
+export const isTimeout = (error: unknown): boolean =>
   error instanceof ContextError && error.code === 'deadlineExceeded'

@@ -69,7 +69,7 @@ export const endpointDiagnoses = {
     ),
     other: transient(
       '{where} cannot be reached: {detail}',
-      'find out which step of the connection fails: {tsctl} doctor',
+      'check the address, and the logs of the server and of any proxy in front of it',
     ),
   }),
   ...atStep('tls', {

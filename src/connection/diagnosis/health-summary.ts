@@ -3,6 +3,7 @@ import { formatCount } from '../../platform/plural.js'
 import { isKineHeader } from '../known-server.js'
 import type { ClusterHealth } from './cluster-health.js'
 import { hasNoId } from './cluster-view.js'
+import { diagnose } from './diagnosis.js'
 import { memberLabel } from './member-status.js'
 
 /** Returns a summary such as `3 of 3 members healthy, tolerates 1 failure`. */
@@ -17,7 +18,7 @@ export function summarizeCluster(health: ClusterHealth): string {
   if (members.every(({ member }) => hasNoId(member)))
     return `${count} endpoints healthy (${describeUnlisted(health)})${suffix}`
   const tolerance = !hasQuorum
-    ? 'no quorum: the cluster cannot accept writes'
+    ? (describeSilence(health) ?? 'no quorum: the cluster cannot accept writes')
     : toleratedFailureCount === undefined
       ? 'the others could not all be checked'
       : describeTolerance(toleratedFailureCount)
@@ -47,13 +48,19 @@ export function describeProblems(health: ClusterHealth): string {
       subset.map(memberLabel).join(', ')
   const problems = [
     members.length === 0 && noMembersText,
-    !hasQuorum && 'the cluster has no quorum and cannot accept writes',
+    !hasQuorum && (describeSilence(health) ?? 'the cluster has no quorum and cannot accept writes'),
     alarms !== '' && `the cluster has an active alarm: ${alarms}`,
     describeFullDatabases(health),
     describe(unhealthy, 'unhealthy'),
     describe(unchecked, 'not checked'),
   ]
   return problems.filter(Boolean).join('; ')
+}
+
+/** Returns why nothing is known about the quorum, if no member has responded. */
+function describeSilence({ violations }: ClusterHealth): string | undefined {
+  const violation = violations.find(({ symptom }) => symptom === 'noMemberResponds')
+  return violation && diagnose(violation).cause
 }
 
 const noMembersText = 'the server lists no members, so its cluster may not have formed yet'

@@ -119,6 +119,49 @@ test.each([
   expect(code).toBe(1)
 })
 
+test('claims nothing about the quorum if no member responds, and suggests --timeout', async () => {
+  const timeOut = () => Promise.reject(new ContextError('deadlineExceeded'))
+  const { code, stdout, stderr } = await runStatus([], timeOut)
+  expect(`${stdout}`).toMatch(/^0 of 3 members healthy, no member responds .* not known$/m)
+  expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining('--timeout=5s') })
+})
+
+test('allows for the time to connect through a proxy', async () => {
+  const { code } = await runStatus(['--proxy-url=socks5://127.0.0.1:1'], async (ID, options) => {
+    if (options.deadlineMs < 1200) throw new ContextError('deadlineExceeded')
+    return statusResponse(ID)
+  })
+  expect(code).toBe(0)
+})
+
+test.each([
+  ['332', '2 of 3 members healthy, tolerates no failure'],
+  ['33', '0 of 3 members healthy, no quorum: the cluster cannot accept writes'],
+])(
+  'finds the running members behind a balancer that chooses %s1 in turn',
+  async (order, summary) => {
+    const choices = `${order}1`
+    const leader = choices.includes('2') ? '1' : '0'
+    let count = 0
+    const { stdout } = await run(['--endpoints=http://10.0.0.9:2379', 'status'], {
+      clock: skippingClock(),
+      connection({ endpoints: [endpoint] }) {
+        const ID = endpoint?.includes('.9:') ? choices.charAt(count++ % choices.length) : '3'
+        const status = async () => {
+          if (ID === '3') throw new ContextError('deadlineExceeded')
+          return statusResponse(ID, { leader })
+        }
+        return {
+          kv: { range: async () => ({}) },
+          cluster: { memberList: async () => MemberListResponse.fromPartial({ members }) },
+          maintenance: { status },
+        }
+      },
+    })
+    expect(`${stdout}`.trimEnd().split('\n').at(-1)).toBe(summary)
+  },
+)
+
 test('does not log in unless the server requires it, because a login needs a leader', async () => {
   const { code, stderr } = await runStatus(['--user=root:pw'], async (ID) => statusResponse(ID))
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' })

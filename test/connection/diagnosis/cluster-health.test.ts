@@ -42,6 +42,7 @@ test.each<[string, MemberReport[], string, number | 'no quorum' | undefined]>([
     0,
   ],
   ['a lost majority', [leaderless, down, down], 'noMajority', 'no quorum'],
+  ['no response at all', [down, down, down], 'noMemberResponds', 'no quorum'],
   ['a majority that was just lost', [hung, down, down], 'noMajority ?', 'no quorum'],
   ['a majority that only the client cannot reach', [ok, down, down], '', undefined],
   ['such a majority with the leader', [down, ok, down], '', undefined],

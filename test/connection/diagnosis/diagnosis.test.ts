@@ -41,6 +41,10 @@ describe('the diagnosis table', () => {
     }
   })
 
+  test('never advises running `doctor` on the cluster, which prints the same remedies', () => {
+    expect(signs.filter((sign) => /\{\w+\} doctor/.test(diagnosisTable[sign].remedy))).toEqual([])
+  })
+
   test('substitutes the observed facts, and shell-quotes them inside commands', () => {
     const facts = { file: "it's" }
     expect(diagnose({ symptom: 'keyEncrypted', facts }, quoteForLocalShell)).toMatchObject({
@@ -82,6 +86,7 @@ describe('the diagnosis table', () => {
     // The HTTP statuses of a proxy are tested in ../http-proxy.test.ts.
     // A request that a proxy does not forward is tested in test/conformance/routes/.
     // Silent members behind a tunnel are tested in hints/route-remedies.test.ts.
+    // A cluster of which no member responds is tested in status.test.ts.
     // Those that come from metrics are tested in doctor/metrics.test.ts.
     const otherSteps: readonly string[] = ['backup', 'consistency', ...metricSteps]
     const clusterSigns = signs.filter((sign) => {
@@ -122,6 +127,7 @@ describe('the diagnosis table', () => {
       'overlappingClusters',
       'memberCopies',
       'noMajorityFromHere',
+      'noMemberResponds',
       'memberDownFromHere',
       'memberNotStarted',
       'memberStalled',

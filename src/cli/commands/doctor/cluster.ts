@@ -182,7 +182,7 @@ async function checkWithRequests(
         { attempt, explainNoSpace: () => explainNoSpace(members, quotas, remedies) },
       ),
     ),
-    await checkGivenMembers(reports, { quotas, remedies }),
+    await checkGivenMembers(reports, { quotas, remedies, members }),
     await checkOtherMembers(ctx, { reports, members }, { quotas, remedies, probeDeps }),
   ].flat(2)
   return Promise.all(

@@ -4,6 +4,7 @@
 import { isIP } from 'node:net'
 import {
   type EndpointView,
+  isTimeout,
   queryEndpoint,
   type StatusQueryDeps,
   type StatusResult,
@@ -46,7 +47,7 @@ export async function checkEndpoint(
   endpoint: string,
   probeDeps: StatusQueryDeps,
 ): Promise<EndpointReport> {
-  const view = await queryEndpoint(endpoint, probeDeps)
+  const view = await queryWithRetry(ctx, endpoint, probeDeps)
   if (view.error instanceof PasswordCommandError) {
     const facts = { detail: view.error.message }
     const findings = [problemFinding({ symptom: 'passwordCommandFailed', facts }, endpoint)]
@@ -89,6 +90,24 @@ export async function checkEndpoint(
     )
   }
   return { endpoint, view, port: portProbe?.portInfo, findings, isReached, rejections }
+}
+
+/**
+ * Queries an endpoint again if it has accepted the connection and then timed out, because a
+ * balancer may have chosen a member that is down. An HTTP/2 proxy tries its servers for seconds
+ * before it reports that, so the status, which may get half of the time, waits as a command does.
+ */
+async function queryWithRetry(
+  { globals }: CommandContext,
+  endpoint: string,
+  deps: StatusQueryDeps,
+): Promise<EndpointView> {
+  const view = await queryEndpoint(endpoint, deps)
+  if (!isTimeout(view.error) || view.members.length > 0) return view
+  const [cause] = diagnoseError(view.error, {})
+  if (cause !== undefined) return cause.symptom === 'silent' ? queryEndpoint(endpoint, deps) : view
+  const timeoutMs = Math.max(deps.timeoutMs, 2 * globals.commandTimeoutMs)
+  return queryEndpoint(endpoint, { ...deps, timeoutMs })
 }
 
 /**

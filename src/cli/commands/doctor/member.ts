@@ -38,22 +38,33 @@ export interface MemberCheckDeps {
   readonly quotas: MemberQuotas
   /** It is absent if the cluster serves no requests. */
   readonly remedies?: DatabaseRemedies
+  /** All members, which show whether an endpoint leads to several of them. */
+  readonly members?: readonly MemberView[]
 }
 
 export async function checkMember(
   result: StatusResult | undefined,
   port: EndpointReport['port'],
-  { quotas, remedies }: MemberCheckDeps,
+  { quotas, remedies, members = [] }: MemberCheckDeps,
 ): Promise<readonly Finding[]> {
   if (result === undefined) return []
   const { endpoint, status } = result
   const space = spaceOf(status, quotas)
-  return [
+  const findings = [
     await checkQuota(endpoint, space, remedies),
     checkFragmentation(endpoint, space),
+  ]
+  const view = members.find(({ member }) => member.ID === status.header?.member_id)
+  const prefix = view && isBalancer(endpoint, members) ? `member ${memberLabel(view)}: ` : ''
+  return [
+    ...findings.map((finding) => ({ ...finding, seen: prefix + finding.seen })),
     checkClock(endpoint, port?.clock),
   ]
 }
+
+/** An endpoint at which several members have responded does not identify any of them. */
+const isBalancer = (endpoint: string, members: readonly MemberView[]): boolean =>
+  members.filter(({ result }) => result?.endpoint === endpoint).length > 1
 
 /** Checks the members whose status none of the given endpoints has returned. */
 export async function checkOtherMembers(
@@ -73,9 +84,14 @@ export async function checkOtherMembers(
     }
     const { port, findings } = await checkAdvertisedEndpoint(ctx, result, deps.probeDeps)
     const isVersionReported = statuses.some(({ version }) => version === result.status.version)
+    const own = await checkMember(result, port, { ...deps, members })
+    // The probe of a balancer's port may have read the clock of any member.
+    const isUncertain = ({ step, problem }: Finding): boolean =>
+      step === 'clock' && problem === undefined && isBalancer(result.endpoint, members)
+    const unmeasured = unmeasuredFinding('clock', `member ${name} is behind a load balancer`)
     return [
       ...findings.filter(({ step }) => step !== 'version' || !isVersionReported),
-      ...(await checkMember(result, port, deps)),
+      ...own.map((finding) => (isUncertain(finding) ? unmeasured : finding)),
     ]
   }
   const findings = members

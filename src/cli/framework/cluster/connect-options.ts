@@ -96,3 +96,10 @@ export const userNameOf = ({ user, password }: UserOptions): string =>
 /** Returns whether --user has a password, or a colon in the name, and a password is given apart. */
 export const hasTwoPasswords = ({ user, password }: UserOptions): boolean =>
   user.password !== undefined && !password.isEmpty
+
+/**
+ * Returns the timeout of a query that opens its own connection to a member. Connecting through a
+ * proxy takes several more round trips, for which --dial-timeout is added.
+ */
+export const memberTimeoutMs = (globals: GlobalOptions, timeoutMs: number): number =>
+  timeoutMs + (transportFromFlags(globals).proxy === undefined ? 0 : globals.dialTimeoutMs)

@@ -14,6 +14,7 @@ import type { ReadCheck } from '../../../connection/diagnosis/read-check.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../command.js'
+import { memberTimeoutMs } from './connect-options.js'
 
 export interface SurveyOptions {
   timeoutMs: number
@@ -56,7 +57,8 @@ export async function surveyMembers(
   ctx: CommandContext,
   options: SurveyOptions,
 ): Promise<readonly MemberView[]> {
-  const { timeoutMs, readCheck = 'brief' } = options
+  const { readCheck = 'brief' } = options
+  const timeoutMs = memberTimeoutMs(ctx.globals, options.timeoutMs)
   const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs, readCheck }
   const endpointProbes = queryEndpoints(await ctx.endpoints(), probeDeps)
   const views = await queryMembers(await listMembers(ctx, options), endpointProbes, probeDeps)
@@ -84,7 +86,9 @@ export async function listMembers(
   { timeoutMs, fallbackMembers }: SurveyOptions,
 ): Promise<readonly Member[]> {
   const callOptions =
-    fallbackMembers === undefined ? ctx.startCommandTimeout()() : { deadlineMs: timeoutMs }
+    fallbackMembers === undefined
+      ? ctx.startCommandTimeout()()
+      : { deadlineMs: memberTimeoutMs(ctx.globals, timeoutMs) }
   const listAs = async (credentials: Partial<ConnectOptions>): Promise<readonly Member[]> => {
     const connection = await ctx.connect(credentials)
     try {

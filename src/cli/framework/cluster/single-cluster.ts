@@ -6,6 +6,7 @@
 import type { EndpointCluster } from '../../../connection/single-cluster-channel.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../command.js'
+import { memberTimeoutMs } from './connect-options.js'
 
 interface EndpointProbe extends EndpointCluster {
   readonly status: StatusResponse | undefined
@@ -25,7 +26,8 @@ export async function requireSingleCluster(ctx: CommandContext): Promise<readonl
   const endpoints = await ctx.endpoints()
   if (endpoints.length < 2) return []
   const { queryEndpoint } = await import('../../../connection/diagnosis/cluster-view.js')
-  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: probeTimeoutMs }
+  const timeoutMs = memberTimeoutMs(ctx.globals, probeTimeoutMs)
+  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
   const probe = async (endpoint: string) => {
     const { result } = await queryEndpoint(endpoint, probeDeps)
     return { endpoint, clusterId: result?.status.header?.cluster_id, status: result?.status }

@@ -145,7 +145,8 @@ test.concurrent.for<[string, ((socket: net.Socket) => void) | undefined, string]
     )
     await once(server.listen(serve ? port : 0, '127.0.0.1'), 'listening')
     const url = `${scheme}://127.0.0.1:${port}`
-    const flags = `--endpoints ${plainUrl} --proxy-url ${url} --command-timeout 1s`
+    const timeouts = '--command-timeout 1s --dial-timeout 1ms'
+    const flags = `--endpoints ${plainUrl} --proxy-url ${url} ${timeouts}`
     for (const { shown } of await Promise.all([tsctl(`${flags} get k`), tsctl(`${flags} doctor`)]))
       expect(shown).toContain(text.replace('PROXY', url))
   },
