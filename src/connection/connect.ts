@@ -175,7 +175,12 @@ function createConnection(
     },
     async *keepAlive(leaseId, { once, ...options } = {}) {
       const { LeaseKeeper, renewLeaseOnce } = await import('./lease-keep-alive.js')
-      keeper ??= new LeaseKeeper({ calls, dialTimeoutMs, getStreamLimit })
+      keeper ??= new LeaseKeeper({
+        calls,
+        dialTimeoutMs,
+        getStreamLimit,
+        getConnectError: () => channel?.lastConnectError,
+      })
       if (once) yield await renewLeaseOnce(calls, leaseId, options)
       else yield* keeper.keepAlive(leaseId, options)
     },

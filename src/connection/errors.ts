@@ -216,12 +216,27 @@ export function cancelReason({ created, compact_revision, cancel_reason }: Watch
 /** Returns the server's own text in a cancel reason, which may be a formatted gRPC status. */
 const detailsOf = (reason: string): string => reason.replace(/^rpc error: code = \w+ desc = /, '')
 
+const failedLogins = new WeakMap<WatchResponse, RpcError>()
+
+/** Records that a rejected login ended a watch, so that `cancellationError` has it as its cause. */
+export function withFailedLogin(
+  response: WatchResponse,
+  status: RpcError | undefined,
+): WatchResponse {
+  if (status && etcdErrorCode(status.details) === 'authFailed') failedLogins.set(response, status)
+  return response
+}
+
 /** Returns the error for a watch response that has `canceled` set. */
 export function cancellationError(response: WatchResponse): EtcdError {
   const { compact_revision: compactRevision } = response
   if (compactRevision !== '0') return new CompactedError(Number(compactRevision))
   const message = cancelReason(response)
-  return new EtcdError(etcdErrorCode(detailsOf(message)) ?? 'unknown', { message })
+  const cause = failedLogins.get(response)
+  return new EtcdError(etcdErrorCode(detailsOf(message)) ?? 'unknown', {
+    message,
+    ...(cause && { cause }),
+  })
 }
 
 /** Converts the reason of a canceled watch into the status that a unary call would have had. */

@@ -16,10 +16,11 @@ import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions, Calls } from './calls.js'
 import { ClockJumps, type ClockReading } from './clock-jumps.js'
 import type { KeepAliveOptions } from './connection.js'
-import { ContextError, isTokenInvalid } from './errors.js'
+import { ContextError } from './errors.js'
 import { LeaseExpiry } from './lease-expiry.js'
 import { toCallSignal } from './lease-signal.js'
 import { LinkedAbortController } from './linked-abort.js'
+import { isAccessRefused, isCertificateRefused } from './login.js'
 import {
   isRenewalDenied,
   keepAlivePath,
@@ -66,6 +67,8 @@ interface LeaseKeeperDeps {
   dialTimeoutMs: number
   /** Returns the server's limit on concurrent streams, if it is known. */
   getStreamLimit(): number | undefined
+  /** Returns why no endpoint could be reached, if that is so. */
+  getConnectError(): Error | undefined
 }
 
 /** Keeps the leases of one connection alive. */
@@ -87,7 +90,7 @@ export class LeaseKeeper {
 
   /**
    * Yields the response to every renewal. Ends when the lease is lost or the signal is aborted, and
-   * throws if the cause is a rejected token that no login can replace.
+   * throws if the cause is that the cluster refuses access, because the lease may then be alive.
    */
   async *keepAlive(
     leaseId: string,
@@ -105,7 +108,8 @@ export class LeaseKeeper {
     const stopSignal = controller.signal
     let queue = this.#queue
     let earliestRetryAtMs = clock.now() + retryIntervalMs(ttlMs)
-    let tokenError: unknown
+    /** The last refusal of access since the last renewal. */
+    let refusal: unknown
     let rejectionCount = 0
     /** The timeout of the next renewal if the lease is unconfirmed. Each response sets it anew. */
     let confirmationAttemptMs = Number.POSITIVE_INFINITY
@@ -144,7 +148,7 @@ export class LeaseKeeper {
           const { response, sentAt } = await queue.renew(leaseId, renewal).finally(() => {
             pendingSince = undefined
           })
-          tokenError = undefined
+          refusal = undefined
           rejectionCount = 0
           confirmationAttemptMs = firstConfirmationTimeoutMs(clock.now() - sentAt.now)
           ttlMs = Number(response.TTL) * 1000
@@ -164,8 +168,10 @@ export class LeaseKeeper {
           if (isRenewalDenied(error)) queue = this.#deniedQueue
           const converted = calls.convertError(error)
           const isRenewable = calls.isTokenRenewable(error)
-          if (isTokenInvalid(error) && !isRenewable) tokenError = converted
-          if (!isRenewable || ++rejectionCount > maxSilentRejections) onError?.(converted)
+          if (!isRenewable || ++rejectionCount > maxSilentRejections) {
+            if (isAccessRefused(error) || isCertificateRefused(converted)) refusal = converted
+            onError?.(converted)
+          }
           nextAtMs = Math.max(earliestRetryAtMs, clock.now())
           earliestRetryAtMs = nextAtMs + retryIntervalMs(ttlMs)
         }
@@ -173,7 +179,10 @@ export class LeaseKeeper {
         if (delayMs > 0 && jumps.read().jumpCount === start.jumpCount)
           await pause({ clock }, delayMs, { signal: round.signal }).catch(() => {})
       }
-      if (tokenError !== undefined && expiry.hasTtlElapsed) throw tokenError
+      // A renewal that is still waiting for a connection has not failed.
+      const cause = this.#deps.getConnectError()
+      if (isCertificateRefused(cause)) refusal = new ContextError('deadlineExceeded', { cause })
+      if (refusal !== undefined && expiry.hasTtlElapsed) throw refusal
     } finally {
       unsubscribe()
       expiry.end()

@@ -4,6 +4,7 @@
 //   for how long   for the dial timeout, or for as long as the command waits: `waitForLogin`
 //   when again     after a rejected or suspect token, and after a denial that a login may cure
 //   giving up      when the password is rejected, or the new login is denied too: `isAccessRefused`
+//                  but not while a password command may be out of date: `isAwaitingPassword`
 //
 // `Login` is the state machine that provides the auth token of a connection.
 //
@@ -24,7 +25,9 @@
 import type { Clock } from '../platform/clock.js'
 import { Secret } from '../platform/secret.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
+import { DialError, type DialFault } from '../protocol/grpc/client/dial-error.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
+import type { Observation, Symptom } from './diagnosis/diagnosis.js'
 import { isTokenRejected, isUnavailable, UnsupportedError } from './errors.js'
 import { classifyFailure, statusOf } from './failure-rules.js'
 import { attemptTimeoutMs, waitAtMost } from './retry.js'
@@ -95,7 +98,24 @@ const sharedWaitMs = 500
 /** For this long, the denials of a token that has replaced a denied one are final. */
 const finalDenialMs = 5000
 
+/** A password cannot be changed in the cluster and in its store at once, so they may differ. */
+const passwordGraceMs = 60_000
+
 const renewableFailures = new WeakSet<RpcError>()
+const rejectionsInGrace = new WeakSet<RpcError>()
+
+/**
+ * Returns whether a password that was valid has been rejected, but its command may still print the
+ * new one. An agent then logs `awaitingPasswordMessage` and retries. `error` may be converted.
+ */
+export function isAwaitingPassword(error: unknown): boolean {
+  const status = statusOf(error)
+  return status !== undefined && rejectionsInGrace.has(status)
+}
+
+export const awaitingPasswordMessage =
+  'the password was rejected; retrying the password command ' +
+  `for a grace period of ${passwordGraceMs / 1000} s`
 
 /**
  * Returns whether a call or stream has failed only because of its token, and the next one will have
@@ -112,6 +132,27 @@ export function isRenewable(error: unknown): boolean {
  */
 export const isAccessRefused = (error: unknown): boolean =>
   refusalCodes.has(codeOf(error)) || isPermissionDenied(error) || isTokenRejected(error)
+
+/**
+ * Returns whether no endpoint could be reached, and one has refused the client certificate. Unlike
+ * for `isAccessRefused`, waiting may help, because each new connection reads the files again.
+ */
+export function isCertificateRefused(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.some(isCertificateRefused)
+  if (error instanceof DialError) return certificateRefusals.has(error.fault)
+  if (!(error instanceof Error)) return false
+  // If a server closes the first connection without a TLS alert, a probe supplies the cause.
+  const { observation } = error as { observation?: Observation }
+  return certificateRefusals.has(observation?.symptom) || isCertificateRefused(error.cause)
+}
+
+const certificateRefusals: ReadonlySet<DialFault | Symptom | undefined> = new Set([
+  'certificateMissing',
+  'certificateRefused',
+  'ownChainIncomplete',
+  'ownExpired',
+  'ownWrongPurpose',
+] as const)
 
 /** A call that needs root fails with `userNotFound` if the client certificate names no user. */
 export const isPermissionDenied = (error: unknown): boolean =>
@@ -183,6 +224,8 @@ export class Login {
   #failureCount = 0
   /** The last password that was accepted, also if another connection logged in with it. */
   #password: Secret | undefined
+  /** Set by the first rejection of a refreshed password since the last login. */
+  #passwordGraceUntilMs: number | undefined
   #isAfterDenial = false
   #denialIsFinalUntilMs = Number.NEGATIVE_INFINITY
 
@@ -247,6 +290,7 @@ export class Login {
       const token = await this.#obtainToken(options)
       this.#state = { name: 'loggedIn', token, disconnectCount: this.#deps.getDisconnectCount() }
       this.#failureCount = 0
+      this.#passwordGraceUntilMs = undefined
       this.#denialIsFinalUntilMs = this.#isAfterDenial
         ? this.#deps.clock.now() + finalDenialMs
         : Number.NEGATIVE_INFINITY
@@ -285,14 +329,20 @@ export class Login {
 
   /** A password may be rotated while a long-running command uses it. */
   async #authenticateOrRefresh(options: AttemptOptions): Promise<Token> {
-    const { user } = this.#deps
+    const { user, clock } = this.#deps
     try {
       return await this.#authenticate(this.#password ?? user.password, options)
     } catch (error) {
-      const isRejected = error instanceof RpcError && etcdErrorCode(error.details) === 'authFailed'
-      const mayBeRotated = isRejected && this.#password !== undefined
+      const mayBeRotated = isPasswordRejected(error) && this.#password !== undefined
       if (!mayBeRotated || user.refreshPassword === undefined) throw error
-      return this.#authenticate(await user.refreshPassword(), options)
+    }
+    try {
+      return await this.#authenticate(await user.refreshPassword(), options)
+    } catch (error) {
+      if (!isPasswordRejected(error)) throw error
+      this.#passwordGraceUntilMs ??= clock.now() + passwordGraceMs
+      if (clock.now() < this.#passwordGraceUntilMs) rejectionsInGrace.add(error)
+      throw error
     }
   }
 
@@ -313,6 +363,9 @@ export class Login {
     }
   }
 }
+
+const isPasswordRejected = (error: unknown): error is RpcError =>
+  error instanceof RpcError && etcdErrorCode(error.details) === 'authFailed'
 
 const newestOf = (attempts: Iterable<Attempt>): Attempt | undefined =>
   [...attempts].sort((a, b) => b.startedAtMs - a.startedAtMs)[0]

@@ -256,6 +256,21 @@ test('an abort stops the renewals without an error', async () => {
   expect(renewals).toBe(1)
 })
 
+test.each([
+  denied,
+  status('invalidArgument', 'etcdserver: authentication failed, invalid user ID or password'),
+])('throws if the renewals end because of "$details"', async (error) => {
+  await using server = await startLeaseServer(() => Promise.reject(error))
+  const { connection, clock } = await onManualClock(server.endpoint)
+  await using _closing = connection
+  const ended = failure(
+    connection.keepAlive('5', { ttlSeconds: 60 })[Symbol.asyncIterator]().next(),
+  )
+  await untilTimerPending(clock, 500)
+  clock.advance(60_000)
+  expect((await ended).message).toBe(error.details)
+})
+
 test('the loss of a session has the last error of a renewal as its cause', async () => {
   await using server = await startLeaseServer(() => Promise.reject(denied))
   const { connection, clock } = await onManualClock(server.endpoint)

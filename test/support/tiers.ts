@@ -73,6 +73,7 @@ export const costlyFiles = [
   'conformance/mixed-state/same-state.test.ts',
   'connection/diagnosis/cluster-failures.test.ts',
   'connection/diagnosis/endpoint-failures.test.ts',
+  'connection/refused-access.test.ts',
   // These run a matrix of commands, tools or releases.
   'cli/secrets/commands.test.ts',
   'conformance/golden-etcdctl.test.ts',

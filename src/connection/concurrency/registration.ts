@@ -14,7 +14,7 @@ import type { Connection } from '../connection.js'
 import { ContextError } from '../errors.js'
 import { isCanceledByCaller } from '../failure-rules.js'
 import { LinkedAbortController } from '../linked-abort.js'
-import { isAccessRefused } from '../login.js'
+import { isAccessRefused, isCertificateRefused } from '../login.js'
 import { pause } from '../retry.js'
 import { eventsAfter, type KeyRead } from './key-events.js'
 import { openSession, revokeLease, type Session, type SessionListeners } from './session.js'
@@ -36,8 +36,8 @@ interface RegistrationOptions extends SessionListeners {
   /** Called whenever the key is lost or restored. It must not throw. */
   onChange?(isThere: boolean): void
   /**
-   * Called once if the lease is lost and the cluster refuses the user. The attempts continue. It
-   * must not throw.
+   * Called once if the lease is lost and the cluster refuses the user or the client certificate.
+   * The attempts continue. It must not throw.
    */
   onRefused?(error: unknown): void
 }
@@ -212,7 +212,7 @@ export class KeyRegistration implements Registration {
         // etcd is unreachable or rejects the user, so the key is not known to exist.
         this.#setRegistered(false)
         if (isCanceledByCaller(error)) return
-        if (isAccessRefused(error) && !isRefused) {
+        if ((isAccessRefused(error) || isCertificateRefused(error)) && !isRefused) {
           isRefused = session.lost.aborted
           if (isRefused) this.#options.onRefused?.(error)
           else this.#options.onError?.(error, 'keyCheck')

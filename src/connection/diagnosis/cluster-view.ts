@@ -53,6 +53,9 @@ export class LoginTimeoutError extends OperatingError {
 export const isLoginTimeout = (error: unknown): boolean =>
   error instanceof ConnectionError && error.code === 'notConnected' && isTimeout(error.cause)
 
+const isLoginRejected = (error: unknown): boolean =>
+  error instanceof ConnectionError && error.cause instanceof EtcdError
+
 export interface StatusResult {
   readonly status: StatusResponse
   /** The round-trip time of the request, excluding the time to connect. */
@@ -363,7 +366,8 @@ async function queryMember(
         hasNoRoute: true,
       }
     const isResponding = views.some(
-      ({ error }) => error instanceof EtcdError || error instanceof LoginTimeoutError,
+      ({ error }) =>
+        error instanceof EtcdError || error instanceof LoginTimeoutError || isLoginRejected(error),
     )
     const reason = findPermanentProblem(views[0]?.error)
     const problem = reason === undefined ? describeProblem(views, deps) : diagnose(reason).cause

@@ -16,8 +16,8 @@ import { LazyEvent } from '../../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { KvClient } from '../codecs.js'
 import type { Watch, WatchCreate, WatchOptions } from '../connection.js'
-import { CompactedError, UnsupportedError } from '../errors.js'
-import { classifyFailure } from '../failure-rules.js'
+import { CompactedError, UnsupportedError, withFailedLogin } from '../errors.js'
+import { classifyFailure, statusOf } from '../failure-rules.js'
 import { isKineHeader } from '../known-server.js'
 import { attemptTimeoutMs, pause, waitAtMost } from '../retry.js'
 import { throwIfCompacted } from './compaction-check.js'
@@ -367,5 +367,6 @@ function isFullBatch({ events, header }: WatchResponse): boolean {
 /** Converts a stream failure into the final, `canceled` response of the watch. */
 function canceledResponse(error: unknown): WatchResponse {
   if (!(error instanceof RpcError || error instanceof EtcdError)) throw error
-  return WatchResponse.fromPartial({ canceled: true, watch_id: '-1', cancel_reason: error.message })
+  const fields = { canceled: true, watch_id: '-1', cancel_reason: error.message }
+  return withFailedLogin(WatchResponse.fromPartial(fields), statusOf(error))
 }

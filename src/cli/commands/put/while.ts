@@ -22,7 +22,8 @@ export interface PutWhileOptions {
 
 /**
  * Creates the key, runs the command, and deletes the key when the job has ended. If the key is lost
- * and the cluster refuses the user, the job is terminated, so that its service manager notices.
+ * and the cluster refuses the user or the client certificate, the job is terminated, so that its
+ * service manager notices.
  */
 export async function putWhile(ctx: CommandContext, options: PutWhileOptions): Promise<void> {
   const { value, ttlSeconds, command } = options

@@ -38,7 +38,7 @@ export const reportOutages = (
   clusterName = 'the cluster',
 ): Disposable =>
   observeOutages(clock, connection, {
-    onStart: (cause) => warning(`${clusterName} is unavailable, retrying: ${cause.message}`),
+    onCause: (cause) => warning(`${clusterName} is unavailable, retrying: ${cause.message}`),
     onEnd: () => hint(`reconnected to ${clusterName}`),
   })
 
@@ -49,33 +49,51 @@ export const logOutages = (
   clusterName = 'the cluster',
 ): Disposable =>
   observeOutages(clock, connection, {
-    onStart: (cause) =>
+    onCause: (cause) =>
       log.warn(`${clusterName} is unavailable; retrying`, { error: cause.message }),
     onEnd: () => log.info(`reconnected to ${clusterName}`),
   })
 
+interface Outage {
+  readonly startMs: number
+  checkCount: number
+  /** How many checks have found each cause, by its message. */
+  readonly causeCounts: Map<string, number>
+  readonly reportedCauses: Set<string>
+}
+
+/** Calls `onCause` once for each lasting cause of an outage, even if the causes alternate. */
 function observeOutages(
   clock: CommandContext['clock'],
   connection: WatchedConnection,
-  { onStart, onEnd }: { onStart(cause: Error): void; onEnd(): void },
+  { onCause, onEnd }: { onCause(cause: Error): void; onEnd(): void },
 ): Disposable {
-  let outage: { checkCount: number; startMs: number; isReported: boolean } | undefined
+  let outage: Outage | undefined
   const timer = clock.every(checkIntervalMs, () => {
     const { lastConnectError, lastStreamFailure: failure } = connection
     const isFailing = failure !== undefined && clock.now() - failure.atMs < streamRetryMs
     const cause = lastConnectError ?? (isFailing ? failure.error : undefined)
     if (cause === undefined) {
-      if (outage?.isReported) onEnd()
+      if (outage?.reportedCauses.size) onEnd()
       outage = undefined
       return
     }
     const failedAtMs = isFailing ? failure.atMs : clock.now()
-    outage ??= { checkCount: 0, startMs: failedAtMs, isReported: false }
-    if (++outage.checkCount < checksBeforeNotice || outage.isReported) return
+    outage ??= {
+      startMs: failedAtMs,
+      checkCount: 0,
+      causeCounts: new Map(),
+      reportedCauses: new Set(),
+    }
+    const { causeCounts, reportedCauses } = outage
+    const causeCount = (causeCounts.get(cause.message) ?? 0) + 1
+    causeCounts.set(cause.message, causeCount)
+    const count = reportedCauses.size === 0 ? ++outage.checkCount : causeCount
+    if (count < checksBeforeNotice || reportedCauses.has(cause.message)) return
     // Several streams may each fail once within a short time, and continue on another member.
     if (lastConnectError === undefined && failedAtMs - outage.startMs < streamRetryMs) return
-    outage.isReported = true
-    onStart(cause)
+    reportedCauses.add(cause.message)
+    onCause(cause)
   })
   return { [Symbol.dispose]: () => timer.cancel() }
 }

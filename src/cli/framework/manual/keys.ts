@@ -60,8 +60,8 @@ $ tsctl put worker/3 http://10.0.0.7:80 --while -- ./serve
 code is 7.
 * With --while, the exit code is the command's, or 7 if the command was not started because the key
 exists. A key that is lost in an outage is written again. If this machine fails, the key expires
-after 10 seconds, or after --ttl. If the key has expired and the cluster refuses the user, the
-command is terminated, and the exit code is 1.
+after 10 seconds, or after --ttl. If the key has expired and the cluster refuses the user or the
+client certificate, the command is terminated, and the exit code is 1.
 
 # del
 Deletes a single key, the range from KEY up to RANGE_END, or, with --prefix, all keys that begin

@@ -1,7 +1,11 @@
 // This module decides which errors end the backup agent: those that a retry cannot fix. An operator
 // then has to intervene, for example by granting permissions or stopping a second agent.
 import { UnsupportedError } from '../../../connection/errors.js'
-import { isAccessRefused, isPermissionDenied } from '../../../connection/login.js'
+import {
+  isAccessRefused,
+  isAwaitingPassword,
+  isPermissionDenied,
+} from '../../../connection/login.js'
 import { BucketError } from '../../s3/errors.js'
 import type { BackupConnection } from '../cluster/cluster-queries.js'
 import { NewerFormatError } from '../format/segment-header.js'
@@ -32,11 +36,11 @@ export async function throwIfFatal(
   { connection, signal }: { connection: Pick<BackupConnection, 'auth'>; signal: AbortSignal },
 ): Promise<void> {
   if (isFatalStoreError(error) || error instanceof UnsupportedError) throw error
-  if (!isAccessRefused(error)) return
+  if (!isAccessRefused(error) || isAwaitingPassword(error)) return
   try {
     await connection.auth.roleList({ signal, deadlineMs: accessTestTimeoutMs })
   } catch (cause) {
-    if (!isAccessRefused(cause)) return
+    if (!isAccessRefused(cause) || isAwaitingPassword(cause)) return
     if (!isPermissionDenied(cause)) throw cause
     const problem = 'a backup reads the whole cluster, so it needs a user with the root role'
     throw new Error(problem, { cause })

@@ -5,7 +5,11 @@
 // next one resumes where the backup ends. A `BackupMonitor` checks the files meanwhile.
 
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
-import { isRenewable } from '../../../connection/login.js'
+import {
+  awaitingPasswordMessage,
+  isAwaitingPassword,
+  isRenewable,
+} from '../../../connection/login.js'
 import { pause } from '../../../connection/retry.js'
 import { LargeAnswerError } from '../../../connection/watch/change-stream.js'
 import { backoffMs } from '../../../platform/backoff.js'
@@ -94,7 +98,8 @@ async function runSessions(deps: BackupAgentDeps, journal: Journal): Promise<voi
       if (journal.position?.lastRevision !== startPosition?.lastRevision) failureCount = 0
       const isRenewal = isRenewable(error) && failureCount === 0
       const isPlanned = isFragmented || isRenewal || error instanceof RestartSession
-      if (!isPlanned) log.warn('backup interrupted; retrying', { error: errorMessage(error) })
+      if (isAwaitingPassword(error)) log.warn(awaitingPasswordMessage)
+      else if (!isPlanned) log.warn('backup interrupted; retrying', { error: errorMessage(error) })
       await pause({ clock }, backoffMs(retryBackoff, ++failureCount), { signal }).catch(() => {})
     }
   }

@@ -5,6 +5,7 @@
 import { ContextError, UnsupportedError } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
+import { awaitingPasswordMessage, isAwaitingPassword } from '../../../connection/login.js'
 import { pause } from '../../../connection/retry.js'
 import { backoffMs } from '../../../platform/backoff.js'
 import { errorMessage } from '../../../platform/error-message.js'
@@ -209,8 +210,9 @@ class MirrorAgent {
       (type) => error instanceof type,
     )
     if (isFatal || mirror.call.signal?.aborted) throw error
-    if (!isRetryable(error) && ++this.#rejectionCount >= maxRejections) throw error
-    log.warn('mirror interrupted; retrying', { error: errorMessage(error) })
+    if (isAwaitingPassword(error)) log.warn(awaitingPasswordMessage)
+    else if (!isRetryable(error) && ++this.#rejectionCount >= maxRejections) throw error
+    else log.warn('mirror interrupted; retrying', { error: errorMessage(error) })
     if (error instanceof ContextError && error.code === 'deadlineExceeded') this.#extendTimeout()
     await pause(mirror, backoffMs(retryBackoff, ++this.#failureCount), mirror.call)
   }

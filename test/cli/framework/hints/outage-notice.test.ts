@@ -48,6 +48,29 @@ test('brief failures of streams are not reported, but lasting ones are, once', (
   ])
 })
 
+test('each lasting cause of an outage is reported once', () => {
+  const clock = createManualClock()
+  const lines: string[] = []
+  const connection = {
+    lastConnectError: undefined as Error | undefined,
+    lastStreamFailure: undefined,
+  }
+  const record = (text: string): void => void lines.push(text)
+  using _outages = reportOutages({ clock, warning: record, hint: record }, connection)
+  const failFor = (seconds: number, cause: string): void => {
+    connection.lastConnectError = new Error(cause)
+    clock.advance(seconds * 1000)
+  }
+  failFor(5, 'connection refused')
+  failFor(1, 'connection reset')
+  failFor(5, 'refuses the client certificate')
+  failFor(5, 'connection refused')
+  expect(lines).toEqual([
+    'the cluster is unavailable, retrying: connection refused',
+    'the cluster is unavailable, retrying: refuses the client certificate',
+  ])
+})
+
 test('`watch` names the cause while it cannot reconnect, and continues afterwards', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   await using proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port: server.port } })
