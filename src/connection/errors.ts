@@ -73,7 +73,7 @@ export class CompactedError extends EtcdError {
   }
 }
 
-/** Thrown for a request that the server cannot execute because it is kine. It had no effect. */
+/** Thrown for a request that kine or etcd's gRPC proxy cannot execute. It had no effect. */
 export class UnsupportedError extends EtcdError {
   constructor(message: string) {
     super('unsupported', { message })

@@ -16,7 +16,7 @@ import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions, Calls } from './calls.js'
 import { ClockJumps, type ClockReading } from './clock-jumps.js'
 import type { KeepAliveOptions } from './connection.js'
-import { ContextError } from './errors.js'
+import { ContextError, UnsupportedError } from './errors.js'
 import { LeaseExpiry } from './lease-expiry.js'
 import { toCallSignal } from './lease-signal.js'
 import { LinkedAbortController } from './linked-abort.js'
@@ -62,6 +62,9 @@ const maxShareOfStreams = 1 / 4
 /** Without a reason, every abort would create an error with a stack trace, which is slow. */
 const endOfRound = 'the next renewal is due'
 
+/** etcd's gRPC proxy responds to the request that identifies it without calling a member. */
+const proxyCheckTimeoutMs = 1000
+
 interface LeaseKeeperDeps {
   calls: Calls
   dialTimeoutMs: number
@@ -91,6 +94,7 @@ export class LeaseKeeper {
   /**
    * Yields the response to every renewal. Ends when the lease is lost or the signal is aborted, and
    * throws if the cause is that the cluster refuses access, because the lease may then be alive.
+   * A proxy that omits the login counts as such a refusal.
    */
   async *keepAlive(
     leaseId: string,
@@ -111,6 +115,14 @@ export class LeaseKeeper {
     /** The last refusal of access since the last renewal. */
     let refusal: unknown
     let rejectionCount = 0
+    /** Only a lease that has never been renewed can be blocked by a proxy. */
+    let isRenewed = false
+    const reportProxy = async (): Promise<void> => {
+      const error = await findProxyError(calls, stopSignal)
+      if (error === undefined || isRenewed || stopSignal.aborted) return
+      refusal = error
+      onError?.(error)
+    }
     /** The timeout of the next renewal if the lease is unconfirmed. Each response sets it anew. */
     let confirmationAttemptMs = Number.POSITIVE_INFINITY
     const jumps = ClockJumps.of(clock)
@@ -150,6 +162,7 @@ export class LeaseKeeper {
           })
           refusal = undefined
           rejectionCount = 0
+          isRenewed = true
           confirmationAttemptMs = firstConfirmationTimeoutMs(clock.now() - sentAt.now)
           ttlMs = Number(response.TTL) * 1000
           if (ttlMs <= 0) return
@@ -172,6 +185,8 @@ export class LeaseKeeper {
             if (isAccessRefused(error) || isCertificateRefused(converted)) refusal = converted
             onError?.(converted)
           }
+          // The retry does not wait for this check, because the member may be the silent one.
+          if (!isRenewed && etcdErrorCode(error.details) === undefined) void reportProxy()
           nextAtMs = Math.max(earliestRetryAtMs, clock.now())
           earliestRetryAtMs = nextAtMs + retryIntervalMs(ttlMs)
         }
@@ -201,6 +216,26 @@ async function checkToken(calls: Calls, signal: AbortSignal | undefined): Promis
   } catch (error) {
     if (!signal?.aborted) throw calls.convertError(error)
   }
+}
+
+/**
+ * Returns the error for a renewal without a response, if it had a token and went to etcd's gRPC
+ * proxy. The proxy renews leases without the token, and does not pass the rejection on.
+ */
+async function findProxyError(
+  calls: Calls,
+  signal: AbortSignal,
+): Promise<UnsupportedError | undefined> {
+  if (calls.getToken() === undefined) return undefined
+  const options = { signal, deadlineMs: proxyCheckTimeoutMs }
+  const isProxy = await import('./watch/server-bugs.js')
+    .then(({ detectGrpcProxy }) => detectGrpcProxy(calls, options))
+    .catch(() => false)
+  if (!isProxy) return undefined
+  return new UnsupportedError(
+    'etcd grpc-proxy did not renew the lease: it omits the login, which newer servers require; ' +
+      'connect to a member instead',
+  )
 }
 
 const retryIntervalMs = (ttlMs: number): number => Math.min(retryDelayMs, ttlMs / minAttemptsPerTtl)
@@ -253,7 +288,7 @@ async function retryRenewal(
         error instanceof RpcError
           ? error.code === Status.deadlineExceeded
           : error instanceof ContextError && error.code === 'deadlineExceeded'
-      if (isTimedOut) throw lastServerError ?? error
+      if (isTimedOut) throw lastServerError ?? (await findProxyError(calls, signal)) ?? error
       if (!(error instanceof RpcError)) throw error
       if (!calls.isTokenRenewable(error) && !calls.recoverStream(error)) throw error
       if (etcdErrorCode(error.details) !== undefined) lastServerError = error

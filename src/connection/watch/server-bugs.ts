@@ -73,7 +73,7 @@ export async function fetchServerBugs(
 }
 
 /** The proxy forwards a status, but lists itself as the only member, and without a header. */
-async function detectGrpcProxy(
+export async function detectGrpcProxy(
   calls: Pick<Calls, 'unary'>,
   options: CallOptions,
 ): Promise<boolean> {

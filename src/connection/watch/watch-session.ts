@@ -23,6 +23,7 @@ import { attemptTimeoutMs, pause, waitAtMost } from '../retry.js'
 import { throwIfCompacted } from './compaction-check.js'
 import { correctKineEvents } from './kine-events.js'
 import { MergeGuard, revisionsPerBatch } from './merge-guard.js'
+import { ProxyTokenCheck } from './proxy-token-check.js'
 import type { ServerBugs } from './server-bugs.js'
 import { type SharedStream, StreamFailure } from './shared-stream.js'
 import { markCausedBySlowReader } from './slow-reader.js'
@@ -39,6 +40,9 @@ export { StreamPool } from './stream-pool.js'
  */
 const reconnectBackoff = { minMs: 10, maxMs: 1000 }
 
+/** A timer can fire slightly before the clock has reached its time. */
+const timerSlackMs = 10
+
 interface WatchDeps {
   readonly pool: StreamPool
   readonly kv: KvClient
@@ -53,6 +57,8 @@ export class WatchSession implements Watch {
   readonly #history: WatchHistory
   readonly #position: WatchPosition
   #mergeGuard = new MergeGuard()
+  /** Exists only while the create requests of the watch get no response. */
+  #proxyCheck: ProxyTokenCheck | undefined
   #stream: SharedStream | undefined
   #subscription: Subscription | undefined
   /** Whether the current subscription has been created and has passed its checks. */
@@ -102,6 +108,7 @@ export class WatchSession implements Watch {
     signal.addEventListener('abort', () => this.#releaseStream(), { once: true })
     try {
       while (!signal.aborted) {
+        const silentAtMs = calls.clock.now() + this.#timeoutMs
         try {
           const created = await this.#subscribe(signal)
           if (signal.aborted) return
@@ -117,11 +124,16 @@ export class WatchSession implements Watch {
         } catch (error) {
           if (signal.aborted) return
           const cause = error instanceof StreamFailure ? error.cause : error
+          const wasSilent = !this.#isRunning && calls.clock.now() >= silentAtMs - timerSlackMs
           this.#releaseStream()
           if (cause instanceof UnsupportedError) throw calls.convertError(cause)
           if (!this.#mayResume(error, cause)) {
             yield canceledResponse(calls.convertError(cause))
             return
+          }
+          if (wasSilent) {
+            this.#proxyCheck ??= new ProxyTokenCheck(calls, this.#deps.kv, this.#createRequest.key)
+            this.#proxyCheck.recordSilence(signal)
           }
           this.#isInterrupted = true
           this.#options.onInterrupt?.(calls.convertError(cause))
@@ -322,6 +334,7 @@ export class WatchSession implements Watch {
 
   #recordResponse(response: WatchResponse): void {
     this.#failureCount = 0
+    this.#proxyCheck = undefined
     this.#history.record(response)
     this.#options.onResponse?.()
   }
