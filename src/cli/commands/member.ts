@@ -3,6 +3,7 @@
 
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { ArgsDeclaration } from '../framework/arguments/parse.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {
@@ -137,10 +138,12 @@ export const memberCommand = defineGroup({
     async run(ctx, options) {
       const probes = await requireSingleCluster(ctx)
       const memberId = await resolveMemberId(ctx, options, invalidIdError)
-      // A follower of etcd 3.4 forwards the request without its user, and so it times out.
       const leader = probes.find(({ status }) => isLeaderStatus(status))
+      const { connectForPromotion } = await import('./member/promotion-target.js')
+      const { cluster } = await (leader
+        ? ctx.connect({ endpoints: [leader.endpoint] })
+        : connectForPromotion(ctx))
       const budget = ctx.startCommandTimeout()
-      const { cluster } = await ctx.connect(leader && { endpoints: [leader.endpoint] })
       const response = await cluster.memberPromote({ ID: memberId }, budget())
       await ctx.print({ kind: 'memberPromote', response, memberId })
     },
@@ -189,7 +192,22 @@ export const memberCommand = defineGroup({
       await confirmIfInteractive(ctx, { removeId: memberId }, options)
       const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
-      const response = await cluster.memberRemove({ ID: memberId }, budget())
+      const response = await cluster
+        .memberRemove({ ID: memberId }, budget())
+        .catch(async (error) => {
+          // A member of etcd that removes itself can stop before it has responded.
+          if (!isEtcdError(error, 'stopped')) throw error
+          const list = await cluster
+            .memberList({ linearizable: true }, budget())
+            .catch(() => undefined)
+          if (
+            list === undefined ||
+            isProxyList(list) ||
+            list.members.some(({ ID }) => ID === memberId)
+          )
+            throw error
+          return list
+        })
       await ctx.print({ kind: 'memberRemove', response, memberId })
     },
   }),

@@ -105,6 +105,9 @@ async function measureMemory(ctx: CommandContext, before?: Measurement): Promise
   throw new CommandExit(ExitCode.failure)
 }
 
+const proxyHint =
+  'behind a proxy that forwards only gRPC, give the address of a member in --endpoints'
+
 const memoryMetric = 'process_resident_memory_bytes'
 
 /** The resident memory in bytes, or etcdctl's message for why it could not be read. */
@@ -117,13 +120,12 @@ async function fetchResidentMemory(
   const { globals, env, clock } = ctx
   const options = { ...transportFromFlags(globals), env, clock, idleTimeoutMs }
   try {
-    const { text } = await httpGet(endpoint, '/metrics', options)
+    const { status, text } = await httpGet(endpoint, '/metrics', options)
+    // A member serves its metrics to every client that it lets connect.
+    if (status >= 400) ctx.hint(proxyHint)
     return { reading: parseResidentMemory(text), memberId: parseMemberMetrics(text)?.id }
   } catch (error) {
-    if (error instanceof HttpGetError && error.symptom === 'grpcOnly')
-      ctx.hint(
-        'behind a proxy that forwards only gRPC, give the address of a member in --endpoints',
-      )
+    if (error instanceof HttpGetError && error.symptom === 'grpcOnly') ctx.hint(proxyHint)
     const errorKind = error instanceof ConnectionError ? 'client certificate error' : 'fetch error'
     return { reading: { problem: `${errorKind}: ${errorMessage(error)}` } }
   }
