@@ -1,8 +1,10 @@
 // This module runs load balancers inside the test process. Each takes the members in turn: one for
 // every network connection, or one for every call.
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import http2 from 'node:http2'
 import net from 'node:net'
+import type { ServerTlsFiles } from './tls-fixture.js'
 
 export interface Balancer extends AsyncDisposable {
   /** 127.0.0.1:PORT */
@@ -35,16 +37,20 @@ export function startTcpBalancer(targets: readonly string[]): Promise<Balancer> 
 }
 
 /** Forwards each call of a connection to the next member, as nginx's `grpc_pass` does. */
-export async function startHttp2Proxy(targets: readonly string[]): Promise<Balancer> {
+export async function startHttp2Proxy(
+  targets: readonly string[],
+  tls?: ServerTlsFiles,
+): Promise<Balancer> {
   const sessions = targets.map((endpoint) =>
     http2.connect(`http://${endpoint}`).on('error', ignore),
   )
   const nextSession = inTurn(sessions)
-  const server = http2.createServer().on('stream', (call, headers) => {
+  const server: net.Server = tls === undefined ? http2.createServer() : createTlsServer(tls)
+  server.on('stream', (call: http2.ServerHttp2Stream, headers: http2.IncomingHttpHeaders) => {
     call.on('error', ignore)
     const session = nextSession()
     if (session.closed || session.destroyed) call.respond({ ':status': 502 }, { endStream: true })
-    else forwardCall(call, session.request(headers))
+    else forwardCall(call, session.request({ ...headers, ':scheme': 'http' }))
   })
   const listener = await listen(server)
   return {
@@ -55,6 +61,14 @@ export async function startHttp2Proxy(targets: readonly string[]): Promise<Balan
     },
   }
 }
+
+const createTlsServer = ({ ca, cert, key }: ServerTlsFiles): http2.Http2SecureServer =>
+  http2.createSecureServer({
+    ca: readFileSync(ca),
+    cert: readFileSync(cert),
+    key: readFileSync(key),
+    requestCert: true,
+  })
 
 function forwardCall(call: http2.ServerHttp2Stream, upstream: http2.ClientHttp2Stream): void {
   let trailers: http2.IncomingHttpHeaders = {}

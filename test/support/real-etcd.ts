@@ -12,6 +12,7 @@ import { describe } from 'vitest'
 import { findProgram } from './find-program.js'
 import { freePorts } from './free-ports.js'
 import { skipWhen } from './skipping.js'
+import { type ServerTlsFiles, serverTlsFlags } from './tls-fixture.js'
 
 export { freePorts } from './free-ports.js'
 
@@ -130,20 +131,24 @@ export interface EtcdProxy extends AsyncDisposable {
 }
 
 /** Starts etcd's own proxy (`etcd grpc-proxy start`) in front of a cluster. */
-export const startGrpcProxy = (cluster: string): Promise<EtcdProxy> =>
-  startProxy('grpc-proxy', cluster)
+export const startGrpcProxy = (cluster: string, tls?: ServerTlsFiles): Promise<EtcdProxy> =>
+  startProxy('grpc-proxy', cluster, tls && serverTlsFlags(tls))
 
 /** Starts etcd's TCP proxy (`etcd gateway start`) in front of a cluster. */
 export const startTcpGateway = (cluster: string): Promise<EtcdProxy> =>
   startProxy('gateway', cluster)
 
-async function startProxy(command: 'grpc-proxy' | 'gateway', cluster: string): Promise<EtcdProxy> {
+async function startProxy(
+  command: 'grpc-proxy' | 'gateway',
+  cluster: string,
+  flags: readonly string[] = [],
+): Promise<EtcdProxy> {
   const dir = await mkdtemp(path.join(tmpdir(), 'etcd-proxy-'))
   const [port] = await freePorts(1)
   const endpoint = `127.0.0.1:${port}`
   const args = [command, 'start', `--endpoints=${cluster}`, `--listen-addr=${endpoint}`]
   if (command === 'grpc-proxy') args.push(`--advertise-client-url=${endpoint}`, `--data-dir=${dir}`)
-  const child = await startProcess(args, dir)
+  const child = await startProcess([...args, ...flags], dir)
   const closed = once(child, 'close')
   return {
     endpoint,

@@ -1,7 +1,7 @@
 // Runs every scenario through every route, on members that run the bundled server.
 import { ignoreStalls } from '../../support/stalls.js'
 import { allowSlowTests } from '../../support/timeouts.js'
-import { testCell } from './cells.js'
+import { testCell, withoutLogin } from './cells.js'
 import { allRoutes } from './routes.js'
 import { scenarios } from './table.js'
 
@@ -9,5 +9,5 @@ allowSlowTests()
 ignoreStalls()
 
 for (const scenario of scenarios) {
-  for (const route of allRoutes) testCell(scenario, { server: 'tsctl', route })
+  for (const route of allRoutes) testCell(scenario, { server: 'tsctl', route, ...withoutLogin })
 }

@@ -1,18 +1,27 @@
 // This module turns a cell of the table, which is a scenario in a setting, into a test.
 import { expect, test } from 'vitest'
 import type { Program } from '../../support/cluster.js'
+import { canUseRoute, noLogin } from './logins.js'
 import { direct } from './routes.js'
-import type { Scenario } from './scenario.js'
+import { type Scenario, withoutNewWatches } from './scenario.js'
 import { type Setting, Trial } from './trial.js'
 
-/** The transcripts of the direct route, by server and scenario. */
+export const withoutLogin = { login: noLogin, source: 'flags' } as const
+
+/** The transcripts of the direct route without a login, by server and scenario. */
 const references = new Map<string, Promise<unknown[]>>()
 
-export const isRefused = ({ refusal }: Scenario, { route }: Setting): boolean =>
-  refusal?.on(route) === true
+export const isRefused = ({ refusal }: Scenario, setting: Omit<Setting, 'source'>): boolean =>
+  refusal?.on(setting.route, setting) === true
+
+/** Returns whether the scenario must give the reference result in the setting. */
+export const mustWork = (scenario: Scenario, setting: Omit<Setting, 'source'>): boolean =>
+  canUseRoute(setting.login, setting.route) &&
+  !isRefused(scenario, setting) &&
+  !(scenario.hasOverlappingWatches && withoutNewWatches(setting.route, setting))
 
 async function runScenario(scenario: Scenario, setting: Setting): Promise<unknown[]> {
-  await using trial = await Trial.open(setting)
+  await using trial = await Trial.open(setting, scenario)
   await (isRefused(scenario, setting) ? scenario.refusal : scenario)?.run(trial)
   const wasRun = (name: string) => trial.lines.some((line) => `${line} `.startsWith(`${name} `))
   expect(scenario.commands.filter(wasRun)).toEqual(scenario.commands)
@@ -21,16 +30,19 @@ async function runScenario(scenario: Scenario, setting: Setting): Promise<unknow
 
 function referenceOf(scenario: Scenario, server: Program): Promise<unknown[]> {
   const key = `${server} ${scenario.name}`
-  const reference = references.get(key) ?? runScenario(scenario, { server, route: direct })
+  const reference =
+    references.get(key) ?? runScenario(scenario, { server, route: direct, ...withoutLogin })
   references.set(key, reference)
   return reference
 }
 
 export function testCell(scenario: Scenario, setting: Setting): void {
-  const { route, server } = setting
+  const { route, server, login, source } = setting
+  const isPlain = login === withoutLogin.login && source === withoutLogin.source
   const outcome = isRefused(scenario, setting) ? 'is refused' : 'works'
-  test(`${scenario.name} ${outcome} through ${route.name}`, { ...route.needs }, async () => {
-    if (route === direct) {
+  const how = `through ${route.name}${isPlain ? '' : ` with ${login.name} from ${source}`}`
+  test(`${scenario.name} ${outcome} ${how}`, { ...route.needs }, async () => {
+    if (route === direct && isPlain) {
       await referenceOf(scenario, server)
       return
     }

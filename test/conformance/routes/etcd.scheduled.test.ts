@@ -2,7 +2,7 @@
 import { describeWithEtcd } from '../../support/real-etcd.js'
 import { ignoreStalls } from '../../support/stalls.js'
 import { allowSlowTests } from '../../support/timeouts.js'
-import { testCell } from './cells.js'
+import { testCell, withoutLogin } from './cells.js'
 import { allRoutes } from './routes.js'
 import { scenarios } from './table.js'
 
@@ -11,6 +11,6 @@ ignoreStalls()
 
 describeWithEtcd('on etcd', () => {
   for (const scenario of scenarios) {
-    for (const route of allRoutes) testCell(scenario, { server: 'etcd', route })
+    for (const route of allRoutes) testCell(scenario, { server: 'etcd', route, ...withoutLogin })
   }
 })

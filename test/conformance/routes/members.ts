@@ -1,6 +1,7 @@
 // This module starts the three members on which a scenario runs, and reads their state over
 // connections that bypass the route. m1 is the leader.
 import type { Connection } from '../../../src/connection/connect.js'
+import { isAccessRefused } from '../../../src/connection/login.js'
 import { connected } from '../../connection/connecting.js'
 import {
   type ClusterMember,
@@ -8,17 +9,20 @@ import {
   longElectionTimeoutFlag,
   type ProcessCluster,
   type Program,
-  waitForLeader,
 } from '../../support/cluster.js'
 import { createEmbeddedCluster } from '../../support/embedded-cluster.js'
 import { freePorts } from '../../support/free-ports.js'
+import { serverTlsFiles, serverTlsFlags, tlsFixture } from '../../support/tls-fixture.js'
+import { type Login, noLogin, root, usesTls } from './logins.js'
 
 export interface Member {
   readonly name: string
   /** The decimal ID, as in API messages. */
   readonly id: string
-  /** The address at which the member listens. */
+  /** The address at which the member listens without TLS. */
   readonly endpoint: string
+  /** The address for commands. It requires TLS if the login has a certificate. */
+  readonly clientEndpoint: string
   readonly advertisedUrl: string
   readonly process: ClusterMember
   connection: Connection
@@ -28,11 +32,11 @@ export interface Members extends AsyncDisposable {
   readonly all: readonly [Member, Member, Member]
   readonly cluster: ProcessCluster
   /** Makes the connections log in as root, which they need once authentication is enabled. */
-  logIn(password: string): Promise<void>
+  logIn(): Promise<void>
 }
 
 /** The strict check would reject changes of the membership for the first five seconds. */
-const flags = ['--strict-reconfig-check=false']
+const commonFlags = ['--strict-reconfig-check=false']
 
 /** An embedded member counts a stall of the machine as one tick, so it can elect quickly. */
 const timingFlags = {
@@ -40,11 +44,25 @@ const timingFlags = {
   etcdFlags: [longElectionTimeoutFlag, '--unsafe-no-fsync'],
 }
 
-export async function startMembers(options: {
-  server: Program
-  isOpen: boolean
-}): Promise<Members> {
-  const { server, isOpen } = options
+/** HS256 accepts any file as its secret. */
+const jwtFlag = (ttl: string): string =>
+  `--auth-token=jwt,sign-method=HS256,priv-key=${tlsFixture('server.key')},ttl=${ttl}`
+
+interface MembersOptions {
+  readonly server: Program
+  readonly login: Login
+  /** Whether the members advertise the URLs at which they listen. */
+  readonly isOpen: boolean
+  /** Whether the scenario creates root and enables authentication itself. */
+  readonly enablesAuth: boolean
+}
+
+/** The user root also exists without a login, so that the users are the same with every login. */
+export async function startMembers(options: MembersOptions): Promise<Members> {
+  const { server, login, isOpen, enablesAuth } = options
+  // A scenario that enables authentication prints a token and uses it, and cannot renew it.
+  const tokenFlags = login.hasShortTokens ? [jwtFlag(enablesAuth ? '10m' : '3s')] : []
+  const flags = [...commonFlags, ...tokenFlags]
   const programs = [server, server, server]
   const cluster = await createEmbeddedCluster({ programs, flags, ...timingFlags })
   const members: Member[] = []
@@ -54,14 +72,23 @@ export async function startMembers(options: {
   }
   async function start(process: ClusterMember): Promise<void> {
     const { name, endpoint, clientUrl } = process
-    const advertisedUrl = isOpen ? clientUrl : `http://127.0.0.1:${await freePorts(1)}`
+    const hasTls = usesTls(login)
+    const clientEndpoint = hasTls ? await freeEndpoint() : endpoint
+    const advertisedEndpoint = isOpen ? clientEndpoint : await freeEndpoint()
+    const advertisedUrl = `${hasTls ? 'https' : 'http'}://${advertisedEndpoint}`
+    const tlsFlags = [
+      `--listen-client-urls=${clientUrl},https://${clientEndpoint}`,
+      '--client-cert-auth',
+      ...serverTlsFlags(serverTlsFiles),
+    ]
     await process.start([
       `--initial-cluster=${cluster.initialCluster()}`,
       `--advertise-client-urls=${advertisedUrl}`,
+      ...(hasTls ? tlsFlags : []),
     ])
     const connection = await connected(endpoint)
     const id = (await connection.maintenance.status()).header?.member_id ?? ''
-    members.push({ name, id, endpoint, advertisedUrl, process, connection })
+    members.push({ name, id, endpoint, clientEndpoint, advertisedUrl, process, connection })
   }
   try {
     await Promise.all(cluster.members.map(start))
@@ -69,11 +96,17 @@ export async function startMembers(options: {
     if (m1 === undefined || m2 === undefined || m3 === undefined) throw new Error('too few members')
     await makeLeader(members, m1)
     await waitForClusterVersion(members)
-    const logIn = async (password: string): Promise<void> => {
-      const user = { name: 'root', password }
+    const logIn = async (): Promise<void> => {
       for (const member of members) {
         await member.connection.close()
-        member.connection = await connected(member.endpoint, { user })
+        member.connection = await connected(member.endpoint, { user: root })
+      }
+    }
+    if (!enablesAuth) {
+      await addRoot(m1.connection)
+      if (login !== noLogin) {
+        await m1.connection.auth.authEnable()
+        await logIn()
       }
     }
     return { all: [m1, m2, m3], cluster, logIn, [Symbol.asyncDispose]: close }
@@ -83,15 +116,36 @@ export async function startMembers(options: {
   }
 }
 
-export async function findLeader(members: readonly Member[]): Promise<Member | undefined> {
-  const leader = await waitForLeader(members.map(({ process }) => process))
-  return members.find(({ process }) => process === leader)
+const freeEndpoint = async (): Promise<string> => `127.0.0.1:${await freePorts(1)}`
+
+async function addRoot({ auth }: Connection): Promise<void> {
+  await auth.userAdd(root)
+  await auth.roleAdd({ name: 'root' })
+  await auth.userGrantRole({ user: root.name, role: 'root' })
 }
+
+/** Waits until the members reject every token that they have issued so far. */
+export async function waitForTokenExpiry({ connection, endpoint }: Member): Promise<void> {
+  const { token } = await connection.auth.authenticate(root)
+  await using probe = await connected(endpoint, { token })
+  await eventually('the expiry of a token', () =>
+    probe.kv.range({ key: Buffer.from('k'), serializable: true }).then(
+      () => undefined,
+      (error) => isAccessRefused(error) || undefined,
+    ),
+  )
+}
+
+export const findLeader = (members: readonly Member[]): Promise<Member> =>
+  eventually('a leader that all members agree on', async () => {
+    const statuses = await Promise.all(members.map((it) => it.connection.maintenance.status()))
+    return members.find(({ id }) => statuses.every(({ leader }) => leader === id))
+  })
 
 export async function makeLeader(members: readonly Member[], target: Member): Promise<void> {
   const leader = await findLeader(members)
   if (leader === target) return
-  await leader?.connection.maintenance.moveLeader({ targetID: target.id })
+  await leader.connection.maintenance.moveLeader({ targetID: target.id })
   await findLeader(members)
 }
 

@@ -4,6 +4,7 @@ import { startConnectProxy, startSocksProxy } from '../../support/forward-proxie
 import { needsHaproxy, needsNginx, startHaproxy, startNginx } from '../../support/real-balancers.js'
 import { needsEtcd, startGrpcProxy } from '../../support/real-etcd.js'
 import type { SkipOptions } from '../../support/skipping.js'
+import type { ServerTlsFiles } from '../../support/tls-fixture.js'
 import type { Member } from './members.js'
 
 /**
@@ -23,8 +24,11 @@ export interface Route {
   readonly hasOpenMembers?: true
   /** Whether HTTP requests, such as those for /metrics, fail at the endpoint. */
   readonly isGrpcOnly?: boolean
+  /** Whether a client's TLS ends at the route, which then calls the members without TLS. */
+  readonly terminatesTls?: boolean
   readonly needs?: SkipOptions
-  open(members: readonly Member[]): Promise<OpenRoute>
+  /** `tls` is set if the client uses TLS. */
+  open(members: readonly Member[], tls: ServerTlsFiles | undefined): Promise<OpenRoute>
 }
 
 export interface OpenRoute extends AsyncDisposable {
@@ -32,15 +36,26 @@ export interface OpenRoute extends AsyncDisposable {
   readonly flags: { readonly endpoints: string; readonly 'proxy-url'?: string }
 }
 
+const openAt = (balancer: Balancer, tls: ServerTlsFiles | undefined): OpenRoute => ({
+  flags: { endpoints: `${tls ? 'https' : 'http'}://${balancer.endpoint}` },
+  [Symbol.asyncDispose]: () => balancer[Symbol.asyncDispose](),
+})
+
+/** The route forwards bytes, so a client's TLS ends at a member. */
 const through =
   (start: (targets: string[]) => Promise<Balancer>): Route['open'] =>
-  async (members) => {
-    const balancer = await start(members.map(({ endpoint }) => endpoint))
-    return {
-      flags: { endpoints: `http://${balancer.endpoint}` },
-      [Symbol.asyncDispose]: () => balancer[Symbol.asyncDispose](),
-    }
-  }
+  async (members, tls) =>
+    openAt(await start(members.map(({ clientEndpoint }) => clientEndpoint)), tls)
+
+const terminatingTls = (
+  start: (targets: string[], tls?: ServerTlsFiles) => Promise<Balancer>,
+): Pick<Route, 'open' | 'terminatesTls'> => ({
+  terminatesTls: true,
+  async open(members, tls) {
+    const targets = members.map(({ endpoint }) => endpoint)
+    return openAt(await start(targets, tls), tls)
+  },
+})
 
 const advertisedUrls = (members: readonly Member[]): string =>
   members.map(({ advertisedUrl }) => advertisedUrl).join()
@@ -49,7 +64,7 @@ const advertisedUrls = (members: readonly Member[]): string =>
 const throughForwardProxy =
   (start: typeof startSocksProxy): Route['open'] =>
   async (members) => {
-    const hosts = members.map((it) => [new URL(it.advertisedUrl).host, it.endpoint])
+    const hosts = members.map((it) => [new URL(it.advertisedUrl).host, it.clientEndpoint])
     const proxy = await start({ hosts: Object.fromEntries(hosts) })
     return {
       flags: { endpoints: advertisedUrls(members), 'proxy-url': proxy.url },
@@ -87,20 +102,20 @@ export const basicRoutes: readonly Route[] = [
     name: 'an HTTP/2 proxy',
     reach: 'any member',
     isGrpcOnly: true,
-    open: through(startHttp2Proxy),
+    ...terminatingTls(startHttp2Proxy),
   },
   {
     name: 'an HTTP/2 proxy beside open members',
     reach: 'every member',
     hasOpenMembers: true,
     isGrpcOnly: true,
-    open: through(startHttp2Proxy),
+    ...terminatingTls(startHttp2Proxy),
   },
   {
     name: 'etcd grpc-proxy',
     reach: 'grpc-proxy',
     needs: needsEtcd,
-    open: through((targets) => startGrpcProxy(targets.join())),
+    ...terminatingTls((targets, tls) => startGrpcProxy(targets.join(), tls)),
   },
   { name: 'a SOCKS5 proxy', reach: 'every member', open: throughForwardProxy(startSocksProxy) },
   { name: 'a CONNECT proxy', reach: 'every member', open: throughForwardProxy(startConnectProxy) },
@@ -113,15 +128,19 @@ export const allRoutes: readonly Route[] = [
     reach: 'any member',
     isGrpcOnly: true,
     needs: needsNginx,
-    open: through(startNginx),
+    ...terminatingTls(startNginx),
   },
-  ...(['tcp', 'h2'] as const).map(
-    (mode): Route => ({
-      name: `HAProxy in mode ${mode}`,
-      reach: mode === 'tcp' ? 'every member' : 'any member',
-      isGrpcOnly: mode === 'h2',
-      needs: needsHaproxy,
-      open: through((targets) => startHaproxy(targets, mode)),
-    }),
-  ),
+  {
+    name: 'HAProxy in mode tcp',
+    reach: 'every member',
+    needs: needsHaproxy,
+    open: through((targets) => startHaproxy(targets, 'tcp')),
+  },
+  {
+    name: 'HAProxy in mode h2',
+    reach: 'any member',
+    isGrpcOnly: true,
+    needs: needsHaproxy,
+    ...terminatingTls((targets, tls) => startHaproxy(targets, 'h2', tls)),
+  },
 ]

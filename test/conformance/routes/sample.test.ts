@@ -1,11 +1,14 @@
 // Checks that the table covers every command, and runs a seeded sample of it: one scenario through
-// each route. The scheduled files of this folder run the whole table.
+// each route, and one with each login. The scheduled files of this folder run the rest.
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../server/raft/seeded-random.js'
 import { listCommandNames } from '../../support/command-names.js'
 import { ignoreStalls } from '../../support/stalls.js'
-import { testCell } from './cells.js'
-import { basicRoutes } from './routes.js'
+import { mustWork, testCell, withoutLogin } from './cells.js'
+import { selectLoginCells } from './login-cells.js'
+import { canUseRoute, logins, noLogin, sources } from './logins.js'
+import { allRoutes, basicRoutes } from './routes.js'
+import type { Scenario } from './scenario.js'
 import { commandsWithoutCluster, scenarios } from './table.js'
 
 // The UIs, `top` and `member replace` have short timeouts that no flag sets.
@@ -17,18 +20,46 @@ test('every command has a scenario or contacts no cluster', async () => {
   expect(uncovered.sort()).toEqual([...commandsWithoutCluster].sort())
 })
 
+const seed = Number(process.env.SEED ?? 1)
+const loginCells = selectLoginCells(seed)
+
+test.for([noLogin, ...logins])('the full suite covers $name', (login) => {
+  const cells = loginCells.filter(
+    ({ scenario, setting }) => setting.login === login && mustWork(scenario, setting),
+  )
+  const possibleRoutes = allRoutes.filter((route) => canUseRoute(login, route))
+  expect(new Set(cells.map(({ scenario }) => scenario))).toEqual(new Set(scenarios))
+  expect(new Set(cells.map(({ setting }) => setting.route))).toEqual(new Set(possibleRoutes))
+  expect(new Set(cells.map(({ setting }) => setting.source))).toEqual(new Set(sources))
+})
+
 /** Each scenario of the sample also runs on the direct route, so several routes share one. */
 const routesPerScenario = 3
 
-const below = seededRandom(Number(process.env.SEED ?? 1))
+const below = seededRandom(seed)
 const candidates = scenarios.filter(({ isSlow }) => !isSlow)
+const sampled: Scenario[] = []
 const routes = [...basicRoutes]
 while (routes.length > 0) {
   for (const scenario of candidates.splice(below(candidates.length), 1)) {
+    sampled.push(scenario)
     for (let count = 0; count < routesPerScenario; count++) {
       for (const route of routes.splice(below(routes.length), 1)) {
-        testCell(scenario, { server: 'tsctl', route })
+        testCell(scenario, { server: 'tsctl', route, ...withoutLogin })
       }
     }
+  }
+}
+
+// The logins use the same scenarios, whose results without a login are already known.
+for (const [at, login] of logins.entries()) {
+  const scenario = sampled[at % sampled.length]
+  const source = sources[(seed + at) % sources.length]
+  if (scenario === undefined || source === undefined) throw new Error('the sample is empty')
+  const usable = basicRoutes.filter((it) =>
+    mustWork(scenario, { server: 'tsctl', route: it, login }),
+  )
+  for (const route of usable.splice(below(usable.length), 1)) {
+    testCell(scenario, { server: 'tsctl', route, login, source })
   }
 }

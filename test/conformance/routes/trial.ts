@@ -13,13 +13,17 @@ import { connected } from '../../connection/connecting.js'
 import type { Program } from '../../support/cluster.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { isEtcdSince } from '../../support/etcd-version.js'
-import { type Members, readKeys, readState, startMembers } from './members.js'
+import { serverTlsFiles } from '../../support/tls-fixture.js'
+import { type Login, root, type Source, usesTls } from './logins.js'
+import { type Members, readKeys, readState, startMembers, waitForTokenExpiry } from './members.js'
 import type { OpenRoute, Reach, Route } from './routes.js'
 
 /** Everything about a trial that must not change its result. */
 export interface Setting {
   readonly server: Program
   readonly route: Route
+  readonly login: Login
+  readonly source: Source
 }
 
 export interface CommandOptions {
@@ -60,6 +64,22 @@ const routePatterns: Readonly<Record<Reach, RegExp>> = {
 /** Matches the IDs of leases, of clusters and of new members, which differ between trials. */
 const randomIdPattern = /\b[0-9a-f]{12,16}\b/g
 
+const printedFlagsPattern =
+  /(--context (?:routed|first) )?--endpoints (\S+)((?: --(?:cacert|cert|key|user|proxy-url) \S+)*)/g
+
+type Flags = Readonly<Record<string, string>>
+
+const toArgs = (flags: Flags): string[] =>
+  Object.entries(flags).map(([name, value]) => `--${name}=${value}`)
+
+const toVariables = (flags: Flags): Record<string, string> =>
+  Object.fromEntries(
+    Object.entries(flags).map(([name, value]) => [
+      `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`,
+      value,
+    ]),
+  )
+
 export class Trial implements AsyncDisposable {
   /** What must be equal in all settings. */
   readonly transcript: unknown[] = []
@@ -72,13 +92,22 @@ export class Trial implements AsyncDisposable {
   readonly #route: OpenRoute
   readonly #cleanUps: (() => PromiseLike<unknown>)[] = []
   #other: { readonly url: string; readonly connection: Connection } | undefined
+  /** Whether a command has started since the tokens last expired. */
+  #hasNewCommand = false
 
-  static async open(setting: Setting): Promise<Trial> {
-    const { server, route } = setting
-    const members = await startMembers({ server, isOpen: route.hasOpenMembers === true })
+  static async open(setting: Setting, { enablesAuth = false } = {}): Promise<Trial> {
+    const { server, route, login } = setting
+    const isOpen = route.hasOpenMembers === true
+    const members = await startMembers({ server, login, isOpen, enablesAuth })
     try {
-      const openRoute = await route.open(members.all)
-      return new Trial(setting, members, openRoute, await mkdtemp(path.join(tmpdir(), 'routes-')))
+      const openRoute = await route.open(members.all, usesTls(login) ? serverTlsFiles : undefined)
+      const dir = await mkdtemp(path.join(tmpdir(), 'routes-'))
+      const trial = new Trial(setting, members, openRoute, dir)
+      if (setting.source === 'a context') {
+        await trial.#setContext('routed', trial.#flags())
+        await trial.#setContext('first', trial.#flags({ hasOneEndpoint: true }))
+      }
+      return trial
     } catch (error) {
       await members[Symbol.asyncDispose]()
       throw error
@@ -108,8 +137,16 @@ export class Trial implements AsyncDisposable {
     return { code: 1, varying: /^.*(?= does not implement)/gm }
   }
 
+  /** If tokens are short, lets that of each running command expire once. */
+  async expireTokens(): Promise<void> {
+    if (!this.setting.login.hasShortTokens || !this.#hasNewCommand) return
+    this.#hasNewCommand = false
+    await waitForTokenExpiry(this.members.all[0])
+  }
+
   /** Writes a key without the route. */
   async put(key: string, value: string, lease = '0'): Promise<void> {
+    await this.expireTokens()
     await this.direct.kv.put({ key: Buffer.from(key), value: Buffer.from(value), lease })
   }
 
@@ -141,8 +178,7 @@ export class Trial implements AsyncDisposable {
   /** Runs a command to its end, without checking or recording anything. */
   async attempt(line: string, options: CommandOptions = {}): Promise<Output> {
     const { stdin = '', clock = systemClock } = options
-    const env = { ...this.#env, ...options.env }
-    const argv = this.#argv(line, options)
+    const { argv, env } = this.#invocation(line, options)
     const { code, stdout, stderr } = await run(argv, { stdin, env, clock, connection: 'real' })
     return { code, stdout: `${stdout}`, stderr }
   }
@@ -150,7 +186,9 @@ export class Trial implements AsyncDisposable {
   /** Starts a command that keeps running. The end of the trial interrupts it. */
   start(line: string): RunningCommand {
     const connections: Connection[] = []
-    const command = liveRun(this.#argv(line), this.#env, {
+    const { argv, env } = this.#invocation(line)
+    this.#hasNewCommand = true
+    const command = liveRun(argv, env, {
       async connect(options, deps) {
         const connection = await connect(options, deps)
         connections.push(connection)
@@ -169,6 +207,7 @@ export class Trial implements AsyncDisposable {
 
   /** Interrupts a command that handles Ctrl-C, and records its exit code and its result. */
   async stop(command: RunningCommand, options: CommandOptions = {}): Promise<void> {
+    await this.expireTokens()
     command.interrupt()
     this.record('exit code', await command.code)
     await this.#recordResult({ stdout: command.stdout(), stderr: command.stderr() }, options)
@@ -183,7 +222,9 @@ export class Trial implements AsyncDisposable {
 
   startOnTerminal(line: string): BrowseSession {
     const size = { columns: 120, rows: 30 }
-    const session = runOnTerminal(this.#argv(line), { size, env: this.#env })
+    const { argv, env } = this.#invocation(line)
+    this.#hasNewCommand = true
+    const session = runOnTerminal(argv, { size, env })
     this.#cleanUps.push(() => {
       session.interrupt()
       return session.ended
@@ -203,11 +244,8 @@ export class Trial implements AsyncDisposable {
       () => connection.close(),
     )
     this.#other = { url: `http://${server.endpoint}`, connection }
-    const contexts = { other: [`--endpoints=${this.#other.url}`], routed: this.#flags() }
-    for (const [name, flags] of Object.entries(contexts)) {
-      const result = await run(['context', 'set', name, ...flags], { env: this.#env })
-      expect(result.code, result.stderr).toBe(0)
-    }
+    await this.#setContext('other', { endpoints: this.#other.url })
+    await this.#setContext('routed', this.#flags())
     return connection
   }
 
@@ -246,11 +284,16 @@ export class Trial implements AsyncDisposable {
     await this.recordState()
   }
 
-  /** The flags and `#env` are all that a command is told about the setting. */
-  #flags({ hasOneEndpoint }: CommandOptions = {}): string[] {
+  async #setContext(name: string, flags: Flags): Promise<void> {
+    const result = await run(['context', 'set', name, ...toArgs(flags)], { env: this.#env })
+    expect(result.code, result.stderr).toBe(0)
+  }
+
+  /** These values are all that a command receives of the setting. */
+  #flags({ hasOneEndpoint }: CommandOptions = {}): Flags {
     const { flags } = this.#route
-    const endpoints = hasOneEndpoint ? flags.endpoints.split(',')[0] : flags.endpoints
-    return Object.entries({ ...flags, endpoints }).map(([name, value]) => `--${name}=${value}`)
+    const endpoints = hasOneEndpoint ? flags.endpoints.replace(/,.*/, '') : flags.endpoints
+    return { ...flags, endpoints, ...this.setting.login.flags }
   }
 
   get #env(): Record<string, string> {
@@ -258,12 +301,22 @@ export class Trial implements AsyncDisposable {
     return { PATH: process.env.PATH ?? '', XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir }
   }
 
-  /** Arguments are separated by single spaces. A line that names a context gets no flags. */
-  #argv(line: string, options: CommandOptions = {}): string[] {
+  /** Arguments are separated by single spaces. A line that names a context gets nothing else. */
+  #invocation(line: string, options: CommandOptions = {}) {
     const hasContext = line.includes('--context ')
     if (!hasContext || line.includes('routed')) this.lines.push(line)
     const args = line.split(' ').map((arg) => arg.replace('DIR', this.dir))
-    return hasContext ? args : [...this.#flags(options), ...args]
+    const env = { ...this.#env, ...options.env }
+    if (hasContext) return { argv: args, env }
+    const flags = this.#flags(options)
+    switch (this.setting.source) {
+      case 'flags':
+        return { argv: [...toArgs(flags), ...args], env }
+      case 'variables':
+        return { argv: args, env: { ...toVariables(flags), ...env } }
+      case 'a context':
+        return { argv: [`--context=${options.hasOneEndpoint ? 'first' : 'routed'}`, ...args], env }
+    }
   }
 
   /** Replaces the addresses, IDs and paths of this trial with names that all trials share. */
@@ -285,15 +338,26 @@ export class Trial implements AsyncDisposable {
 
   /** Replaces the connection flags of printed commands, but only if they work from here. */
   #replaceFlags(text: string): string {
-    const { endpoints, 'proxy-url': proxyUrl } = this.#route.flags
+    const { endpoints = '', user, ...rest } = this.#flags()
     const openMembers = this.setting.route.hasOpenMembers ? this.members.all : []
     const working = [...endpoints.split(','), ...openMembers.map((it) => it.advertisedUrl)]
-    return text.replace(
-      /--endpoints (\S+)(?: --proxy-url (\S+))?/g,
-      (flags, urls: string, proxy) => {
-        const areWorking = urls.split(',').every((url) => working.includes(url))
-        return areWorking && proxy === proxyUrl ? 'FLAGS' : flags
-      },
-    )
+    // A printed command names the user, but never the password.
+    const needed = toArgs({ ...rest, ...(user && { user: root.name }) }).sort()
+    return text
+      .replace(
+        printedFlagsPattern,
+        (flags, context: string | undefined, urls: string, others: string) => {
+          const given = others
+            .split(' --')
+            .slice(1)
+            .map((it) => `--${it.replace(' ', '=')}`)
+          const isComplete =
+            given.sort().join() === needed.join() || (context !== undefined && given.length === 0)
+          return isComplete && urls.split(',').every((url) => working.includes(url))
+            ? 'FLAGS'
+            : flags
+        },
+      )
+      .replace(/--context (routed|first)(?! --endpoints)/g, 'FLAGS')
   }
 }

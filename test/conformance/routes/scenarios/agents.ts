@@ -4,6 +4,7 @@ import type { Connection } from '../../../../src/connection/connect.js'
 import { connected } from '../../../connection/connecting.js'
 import { eventually } from '../../../support/cluster.js'
 import { startEmbedded } from '../../../support/embedded.js'
+import { root } from '../logins.js'
 import { readKeys } from '../members.js'
 import type { Scenario } from '../scenario.js'
 import type { Trial } from '../trial.js'
@@ -13,10 +14,10 @@ import { timePattern, writeAppKeys } from './app-keys.js'
 async function expectRestorable(trial: Trial, source: string): Promise<void> {
   await trial.tsctl(`snapshot restore ${source} --data-dir DIR/restored`, {
     hasOwnOutput: true,
-    varying: timePattern,
+    varying: new RegExp(`${timePattern.source}|(?<=with authentication )\\w+`, 'g'),
   })
   await using server = await startEmbedded({ dataDir: `${trial.dir}/restored` })
-  await using connection = await connected(server.endpoint)
+  await using connection = await connected(server.endpoint, { user: root })
   expect(await readKeys(connection)).toEqual((await trial.state()).keys)
 }
 
@@ -38,6 +39,7 @@ async function runMirror(
   await put(source, '/app/a', 'first')
   const agent = trial.start(`mirror follow ${args}`)
   await agent.waitForOutput(/following the source/)
+  await trial.expireTokens()
   await put(source, '/app/a', 'second')
   await waitForKey(copy, '/standby/a=second')
   await trial.tsctl(`mirror status ${flags} -w csv --columns state,keys`)
@@ -77,6 +79,7 @@ export const agentScenarios: readonly Scenario[] = [
   {
     name: 'keeping a continuous backup',
     commands: ['backup follow', 'backup verify'],
+    hasOverlappingWatches: true,
     isSlow: true,
     async run(trial) {
       const waitForBackup = (value: string) =>
@@ -103,6 +106,7 @@ export const agentScenarios: readonly Scenario[] = [
   {
     name: 'mirroring from the cluster',
     commands: mirrorCommands,
+    hasOverlappingWatches: true,
     isSlow: true,
     async run(trial) {
       const copy = await trial.startOther()
@@ -134,6 +138,7 @@ export const agentScenarios: readonly Scenario[] = [
         'make-mirror routed --context other --prefix /app/ --dest-prefix /b/',
       )
       await waitForKey(trial.direct, '/b/leased=l')
+      await trial.expireTokens()
       await put(other, '/app/a', 'inward')
       await waitForKey(trial.direct, '/b/a=inward')
       await trial.kill(inward)

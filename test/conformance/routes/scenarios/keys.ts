@@ -1,7 +1,7 @@
 // The scenarios of the commands that read, write, watch and transfer keys.
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'vitest'
-import type { Scenario } from '../scenario.js'
+import { type Scenario, withoutNewWatches } from '../scenario.js'
 import { writeAppKeys } from './app-keys.js'
 
 /** An export names the endpoints from which it was read. */
@@ -108,6 +108,7 @@ export const keyScenarios: readonly Scenario[] = [
   {
     name: 'watching keys',
     commands: ['watch', 'wait'],
+    hasOverlappingWatches: true,
     async run(trial) {
       await writeAppKeys(trial)
       await trial.tsctl('watch /app/ --prefix --rev 2 --count 6 --prev-kv')
@@ -129,6 +130,7 @@ export const keyScenarios: readonly Scenario[] = [
       const watch = trial.start('watch -i')
       watch.type('watch /app/dir/b --rev 2\n')
       await watch.waitForOutput(/b\n3\n/)
+      await trial.expireTokens()
       watch.type('watch /zebra --rev 2\n')
       await watch.waitForOutput(/zebra\n4\n/)
       await trial.put('/app/dir/b', '5')
@@ -136,6 +138,19 @@ export const keyScenarios: readonly Scenario[] = [
       await trial.put('/zebra', '6')
       await watch.waitForOutput(/zebra\n6\n/)
       await trial.kill(watch)
+    },
+    refusal: {
+      on: withoutNewWatches,
+      async run(trial) {
+        await writeAppKeys(trial)
+        const watch = trial.start('watch /app/dir/b --rev 2')
+        await watch.waitForOutput(/b\n3\n/)
+        await trial.expireTokens()
+        // The proxy does create such a watch in some runs, and its result must then be right.
+        const { code, stdout, stderr } = await trial.attempt('watch /zebra --rev 2 --count 1')
+        const refusal = [1, '', expect.stringMatching(/grpc-proxy .* creates no watch/)]
+        expect([code, stdout, stderr]).toEqual(code === 0 ? [0, 'PUT\n/zebra\n4\n', ''] : refusal)
+      },
     },
   },
   {

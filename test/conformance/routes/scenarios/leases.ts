@@ -1,12 +1,20 @@
 // The scenarios of leases, and of the commands that hold one.
 import { expect } from 'vitest'
 import { eventually } from '../../../support/cluster.js'
-import type { Scenario } from '../scenario.js'
+import { type Scenario, withoutRenewals } from '../scenario.js'
 import type { Trial } from '../trial.js'
 import { appLease, timePattern, writeAppKeys } from './app-keys.js'
 
 const waitForKeyCount = (trial: Trial, count: number) =>
   eventually(`${count} keys`, async () => (await trial.state()).keys.length === count || undefined)
+
+/** The command warns while it retries, long before its lease can expire. */
+const warnsOfProxy = (line: string): NonNullable<Scenario['refusal']> => ({
+  on: withoutRenewals,
+  async run(trial) {
+    await trial.start(line).waitForOutput(/cannot renew .*grpc-proxy/)
+  },
+})
 
 export const leaseScenarios: readonly Scenario[] = [
   {
@@ -26,6 +34,18 @@ export const leaseScenarios: readonly Scenario[] = [
       await trial.tsctl(`lease timetolive ${appLease}`)
       await trial.tsctl(`lease keep-alive ${appLease} --once`, { code: 2 })
     },
+    refusal: {
+      on: withoutRenewals,
+      async run(trial) {
+        await writeAppKeys(trial)
+        for (const rest of ['list', 'grant 600', `timetolive ${appLease}`]) {
+          await trial.tsctl(`lease ${rest}`)
+        }
+        await trial.refused(`lease keep-alive ${appLease} --once --command-timeout 3s`, { code: 2 })
+        await warnsOfProxy(`lease keep-alive ${appLease}`).run(trial)
+        await trial.tsctl(`lease revoke ${appLease}`)
+      },
+    },
   },
   {
     name: 'writing keys that expire',
@@ -38,10 +58,12 @@ export const leaseScenarios: readonly Scenario[] = [
       await trial.stop(registration)
       expect((await trial.state()).keys).toEqual(['/session=1, version 1, leased'])
     },
+    refusal: warnsOfProxy('put /service up --ttl 1h --while -- sleep 600'),
   },
   {
     name: 'handing over a lock',
     commands: ['lock'],
+    hasOverlappingWatches: true,
     async run(trial) {
       const holder = trial.start('lock job --ttl 600')
       await holder.waitForOutput(/job\/\w+\n/)
@@ -55,10 +77,12 @@ export const leaseScenarios: readonly Scenario[] = [
       await trial.tsctl('lock job --ttl 600 -- true')
       expect((await trial.state()).keys).toEqual([])
     },
+    refusal: warnsOfProxy('lock job --ttl 600'),
   },
   {
     name: 'electing a leader',
     commands: ['elect'],
+    hasOverlappingWatches: true,
     async run(trial) {
       const first = trial.start('elect chief ann')
       await first.waitForOutput(/ann\n/)
@@ -73,5 +97,6 @@ export const leaseScenarios: readonly Scenario[] = [
       await trial.stop(second)
       expect((await trial.state()).keys).toEqual([])
     },
+    refusal: warnsOfProxy('elect chief ann'),
   },
 ]

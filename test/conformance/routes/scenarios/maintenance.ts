@@ -99,7 +99,7 @@ export const maintenanceScenarios: readonly Scenario[] = [
     commands: ['move-leader'],
     async run(trial) {
       await trial.tsctl('move-leader m3')
-      expect((await findLeader(trial.members.all))?.name).toBe('m3')
+      expect((await findLeader(trial.members.all)).name).toBe('m3')
     },
     refusal: {
       on: withoutMembers,
@@ -107,7 +107,7 @@ export const maintenanceScenarios: readonly Scenario[] = [
         // The code is that of etcdctl for endpoints without the leader.
         const code = trial.setting.route.reach === 'one member' ? 128 : 1
         await trial.refused('move-leader m3', { code })
-        expect((await findLeader(trial.members.all))?.name).toBe('m1')
+        expect((await findLeader(trial.members.all)).name).toBe('m1')
       },
     },
   },

@@ -1,7 +1,9 @@
 // The scenarios of the commands that list and change the members.
 import { expect } from 'vitest'
 import { eventually } from '../../../support/cluster.js'
+import { isEtcdSince } from '../../../support/etcd-version.js'
 import { freePorts } from '../../../support/free-ports.js'
+import { noLogin } from '../logins.js'
 import { grpcProxy, type Scenario } from '../scenario.js'
 import type { Trial } from '../trial.js'
 
@@ -54,7 +56,12 @@ export const membershipScenarios: readonly Scenario[] = [
       expect((await trial.state()).members).toEqual(['m1', 'm2', 'm3', 'm4'])
     },
     refusal: {
-      on: grpcProxy,
+      // A follower forwards neither a certificate's name nor, in etcd 3.4, a token.
+      on({ reach }, { server, login }) {
+        const dropsTokens = server === 'etcd' && !isEtcdSince('3.5')
+        const needsLeader = login !== noLogin && (login.flags.user === undefined || dropsTokens)
+        return reach === 'grpc-proxy' || (needsLeader && reach !== 'every member')
+      },
       async run(trial) {
         await trial.refused(`member promote ${await addLearner(trial)}`)
       },

@@ -31,10 +31,10 @@ export const reportScenarios: readonly Scenario[] = [
     commands: ['endpoint health', 'endpoint status', 'endpoint hashkv'],
     async run(trial) {
       await writeAppKeys(trial)
-      await trial.tsctl('endpoint health --cluster', { varying: /http:\S+|took = .*/g })
+      await trial.tsctl('endpoint health --cluster', { varying: /https?:\S+|took = .*/g })
       const { stdout } = await trial.tsctl('endpoint status --cluster', { hasOwnOutput: true })
       for (const { id } of trial.members.all) expect(stdout).toContain(BigInt(id).toString(16))
-      await trial.tsctl('endpoint hashkv --cluster', { varying: /http:\S+/g })
+      await trial.tsctl('endpoint hashkv --cluster', { varying: /https?:\S+/g })
     },
     refusal: {
       on: withoutMembers,

@@ -9,6 +9,7 @@ import { writeAppKeys } from './app-keys.js'
 async function startWebUi(trial: Trial) {
   const command = trial.start('ui --no-open --write')
   await command.waitForOutput(/#token=\S+\n/)
+  await trial.expireTokens()
   return createWebUiCaller(command.stdout().trim())
 }
 
@@ -16,6 +17,7 @@ export const uiScenarios: readonly Scenario[] = [
   {
     name: 'browsing keys on a terminal',
     commands: ['browse'],
+    hasOverlappingWatches: true,
     async run(trial) {
       await writeAppKeys(trial)
       const session = trial.startOnTerminal('browse /app/a')
@@ -30,6 +32,7 @@ export const uiScenarios: readonly Scenario[] = [
   {
     name: 'browsing and restoring keys in the web UI',
     commands: ['ui'],
+    hasOverlappingWatches: true,
     async run(trial) {
       await writeAppKeys(trial)
       const call = await startWebUi(trial)

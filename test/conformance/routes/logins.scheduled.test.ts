@@ -1,0 +1,22 @@
+// Runs every scenario with every login, on the bundled server and on the etcd on the PATH.
+import { describe } from 'vitest'
+import type { Program } from '../../support/cluster.js'
+import { describeWithEtcd } from '../../support/real-etcd.js'
+import { ignoreStalls } from '../../support/stalls.js'
+import { allowSlowTests } from '../../support/timeouts.js'
+import { testCell } from './cells.js'
+import { selectLoginCells } from './login-cells.js'
+
+allowSlowTests()
+ignoreStalls()
+
+const cells = selectLoginCells(Number(process.env.SEED ?? 1))
+
+function testCellsOf(server: Program): void {
+  for (const { scenario, setting } of cells) {
+    if (setting.server === server) testCell(scenario, setting)
+  }
+}
+
+describe('on the bundled server', () => testCellsOf('tsctl'))
+describeWithEtcd('on etcd', () => testCellsOf('etcd'))
