@@ -225,7 +225,7 @@ export const clusterScenarios: readonly Scenario[] = [
   {
     name: 'a user without any role',
     args: ['put', "it's", '1'],
-    get: 'permissionDenied',
+    get: 'noRole',
     doctor: 'permissionDenied',
     setUp: withUser(startBundled, ['--user=carol:secret']),
   },

@@ -122,7 +122,6 @@ describe('the diagnosis table', () => {
       'loginTokenRejected',
       'loginTimeout',
       'slowLogin',
-      'noRole',
       'noSuchUser',
       'overlappingClusters',
       'memberCopies',

@@ -10,7 +10,9 @@ export const explanationPattern = (sign: Symptom): RegExp => toPattern(templateO
 
 function templateOf(sign: Symptom): string {
   const { cause, remedy } = diagnosisTable[sign]
-  return `${cause}${remedy.includes('\n') ? '\n' : '; '}${remedy}`
+  // These remedies always have several commands, each on a line of its own.
+  const hasLines = remedy.includes('\n') || sign === 'noRole' || sign === 'noSuchUser'
+  return `${cause}${hasLines ? '\n' : '; '}${remedy}`
 }
 
 function toPattern(template: string): RegExp {
@@ -18,7 +20,7 @@ function toPattern(template: string): RegExp {
     .replace(/\{(\w+)\}/g, (placeholder, name) => connectionFlags[name] ?? placeholder)
     .split(/\{\w+\}/)
     .map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, (letter) => `\\${letter}`))
-  return new RegExp(`^${parts.join('.*')}$`)
+  return new RegExp(`^${parts.join('.*')}(\\n  tsctl .*)*$`)
 }
 
 /**
