@@ -81,6 +81,7 @@ export async function withRetry<T>(
       return await call()
     } catch (error) {
       if (signals.some((signal) => signal?.aborted)) throw error
+      const isUnexplainedTimeout = hasTimedOut(error) && error.cause === undefined
       let waitMs = 0
       if (isLeaderless(error) && (needsLeader || error.unprocessed)) {
         deps.switchAddress(error)
@@ -88,7 +89,12 @@ export async function withRetry<T>(
       } else {
         if (!options.isTokenRenewable?.(error)) {
           // Any other error is not the outcome of an attempt, but for example a passed deadline.
-          if (!(error instanceof RpcError)) throw error
+          if (!(error instanceof RpcError)) {
+            const isExplained = !isUnexplainedTimeout || previousError === undefined
+            throw isExplained
+              ? error
+              : new ContextError('deadlineExceeded', { cause: previousError })
+          }
           const recovery = chooseRecovery(error, traits)
           if (recovery === 'giveUp') throw error
           if (recovery === 'switch') deps.switchAddress(error)
@@ -104,10 +110,16 @@ export async function withRetry<T>(
         stop.abort()
       }
       if (isPastDeadline()) throw deadlineError(error, previousError)
-      previousError = error
+      // The server can end the last attempt just before the deadline has passed here.
+      if (!isUnexplainedTimeout || previousError === undefined) previousError = error
     }
   }
 }
+
+const hasTimedOut = (error: unknown): error is Error =>
+  error instanceof RpcError
+    ? isDeadlineExceeded(error)
+    : error instanceof ContextError && error.code === 'deadlineExceeded'
 
 const isLeaderless = (error: unknown): error is RpcError =>
   error instanceof RpcError && classifyFailure(error) === 'noLeader'

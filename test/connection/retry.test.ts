@@ -1,6 +1,7 @@
 // Tests which failed calls are retried, how often, and after what delay.
 
 import { expect, test } from 'vitest'
+import { ContextError } from '../../src/connection/errors.js'
 import { pause, withRetry } from '../../src/connection/retry.js'
 import { withJitter } from '../../src/platform/backoff.js'
 import type { Random } from '../../src/platform/random.js'
@@ -146,4 +147,30 @@ test('a retry delay ends at the deadline, and rejects on abort', async () => {
   controller.abort()
   expect((await aborted).message).toBe('context canceled')
   expect(clock.pending()).toEqual([])
+})
+
+const timedOut = new RpcError(Status.deadlineExceeded, 'context deadline exceeded')
+
+test.each([
+  ['just before an attempt is sent', [noLeader, new ContextError('deadlineExceeded')]],
+  ['at the server first', [noLeader, timedOut, timedOut]],
+])('a deadline that passes %s keeps the last rejection as its cause', async (_when, errors) => {
+  const clock = createManualClock()
+  const remaining = [...errors]
+  const call = () => Promise.reject(remaining.shift())
+  const instantClock = {
+    ...clock,
+    now: () => (remaining.length > 0 ? 0 : 1000),
+    after(_ms: number, callback: () => void) {
+      queueMicrotask(callback)
+      return { cancel() {} }
+    },
+  }
+  const deps = { clock: instantClock, random: midpointRandom, endpointCount: 1, switchAddress() {} }
+  await expect(withRetry(call, deps, { deadline: 1000, isRepeatable: true })).rejects.toMatchObject(
+    {
+      code: 'deadlineExceeded',
+      cause: noLeader,
+    },
+  )
 })
