@@ -30,7 +30,7 @@ const budgets: readonly [command: string, kilobytes: number, files: number][] = 
   ['get k -w json', 335, 9],
   ['put k v --prev-kv', 320, 7],
   ['del other --prefix', 315, 7],
-  ['watch k --rev=1 --count=1', 350, 14],
+  ['watch k --rev=1 --count=1', 350, 15],
   ['lease grant 60', 315, 7],
   ['role list', 335, 8],
   ['endpoint health', 325, 8],

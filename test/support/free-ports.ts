@@ -9,7 +9,8 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import net from 'node:net'
 
-const portMin = 10_000
+// `fetch` and browsers refuse the port 10080.
+const portMin = 10_100
 /** The port range of the SDK's test clusters starts here. */
 const portEnd = 20_000
 
