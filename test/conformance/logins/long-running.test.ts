@@ -16,7 +16,7 @@ import { firstSeeds, isFullSuite, repetitions } from '../../support/repetitions.
 import { needsLinux } from '../../support/skipping.js'
 import { allowSlowTests } from '../../support/timeouts.js'
 import { tlsFixture } from '../../support/tls-fixture.js'
-import { commandWorkers, leaseTtlSeconds, libraryWorkers, type Worker } from './workers.js'
+import { clientLibraryWorkers, commandWorkers, leaseTtlSeconds, type Worker } from './workers.js'
 
 allowSlowTests()
 
@@ -175,7 +175,7 @@ async function runScenario(program: Program, seed: number): Promise<void> {
 
   try {
     await writeKey()
-    await startWorkers('fixed', { ...commandWorkers, ...libraryWorkers })
+    await startWorkers('fixed', { ...commandWorkers, ...clientLibraryWorkers })
     await apply('toggleAuthentication')
     await startWorkers('rotated', commandWorkers)
     const routine = ['expireTokens', 'changeRoles', 'restartMembers'] as const

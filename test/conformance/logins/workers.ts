@@ -204,7 +204,7 @@ export const commandWorkers: Readonly<Record<string, StartWorker>> = {
 const describe = (error: unknown): string =>
   error instanceof Error ? `${error.message}: ${describe(error.cause)}` : ''
 
-export const libraryWorkers: Readonly<Record<string, StartWorker>> = {
+export const clientLibraryWorkers: Readonly<Record<string, StartWorker>> = {
   async clientWatch({ createClient }) {
     const etcd = createClient()
     const received = [...(await etcd.getAll('/data/')).keys()]
