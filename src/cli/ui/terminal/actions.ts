@@ -14,7 +14,7 @@ import {
   restoreIntent,
   toggleDeletedKey,
 } from './restore-views.js'
-import { withCursor, withFailuresRetried } from './results.js'
+import { withCursor, withFailuresRetried, withPreviewsReloaded } from './results.js'
 import {
   cachedResult,
   draftOfPlan,
@@ -130,7 +130,7 @@ function handleRestoreViewKey(state: State, keyName: string): Transition | undef
   // The key may exist on only one side, so it is opened like a search result.
   const row = { key, size: 0, revision: 0, value: undefined }
   const search = { text: undefined, rows: [row], scannedCount: 1, isDone: true }
-  const opened = withCursor({ ...withView(state, 'keys'), search }, 0)
+  const opened = withCursor({ ...withView(withPreviewsReloaded(state), 'keys'), search }, 0)
   return { ...opened, focus: 'history', selectedRevision: 0 }
 }
 

@@ -177,8 +177,8 @@ export function entryGroupAt(entries: readonly DirectoryEntry[], index: number):
 /** Returns the queries for the key counts and value previews of the visible entries. */
 function summaryQueries(state: State): Query[] {
   const { at, cursor, size, search } = state
-  // Search results already include their previews.
-  if (search !== undefined) return []
+  // Search results include their previews, which only in the latest state can become outdated.
+  if (search !== undefined && at !== undefined) return []
   const entries = listedEntries(state)
   const last = Math.min(entries.length, cursor.top + computeLayout(size).height) - 1
   const queries: Query[] = []

@@ -2,12 +2,13 @@
 // Entries are inserted and removed in place and the cursor stays on its entry, so the list does not
 // jump while the user reads it.
 import { affectsDeletedList } from '../model/history/deleted-view.js'
-import { compareKeys } from '../model/keys/listing.js'
+import { compareKeys, withChangedMatches } from '../model/keys/listing.js'
 import type {
   DeletedList,
   DirectoryEntry,
   EntryPage,
   LiveUpdate,
+  Methods,
   ReloadHint,
 } from '../model/protocol.js'
 import { computeLayout, scrollTopFor } from './layout.js'
@@ -42,12 +43,30 @@ export function withResult(state: State, query: Query, result: unknown): State {
       removedPaths.size === 0 ? state.list.names : withoutPaths(state.list.names, removedPaths)
     return names === state.list.names ? next : withList(next, { ...state.list, names })
   }
+  if (query.method === 'previews' && query.params.at === undefined) {
+    // The cast is safe because the method is `previews`.
+    return withSearchPreviews(next, query.params.keys, result as Methods['previews']['result'])
+  }
   if (query.method !== 'names') return next
   const { prefix, at, after, before } = query.params
   if (prefix !== state.prefix || at !== state.at) return next
   if (before !== undefined) return withEntriesBefore(next, before, result as EntryPage)
   // The cast is safe because the method is `names`.
   return withEntries(next, after, result as EntryPage)
+}
+
+/** Updates the search results with the latest previews of `keys`. */
+function withSearchPreviews(
+  state: State,
+  keys: readonly string[],
+  { rows }: Methods['previews']['result'],
+): State {
+  const { search, at } = state
+  if (search === undefined || at !== undefined) return state
+  const latest = keys.map(
+    (key, index) => rows[index] ?? { key, size: 0, revision: 0, value: undefined },
+  )
+  return { ...state, search: { ...search, rows: withChangedMatches(search.rows, latest) } }
 }
 
 type Failure = Required<Pick<CachedResult, 'query' | 'problem' | 'isTransient'>>
@@ -278,6 +297,10 @@ export const withTick = (state: State, now: number): State => ({
  */
 export const withFailuresRetried = (state: State): State =>
   markStaleWhere(state, ({ problem }) => problem !== undefined)
+
+/** Reloads the previews, because only a new result is merged into the search results. */
+export const withPreviewsReloaded = (state: State): State =>
+  markStaleWhere(state, ({ query }) => query.method === 'previews')
 
 /** Reloads the slow queries without their delay, so that the user's own write shows at once. */
 export const withSlowQueriesReloaded = (state: State): State =>

@@ -7,10 +7,12 @@ import {
   indexOfKey,
   isFullyLoaded,
   type Listing,
+  loadedRows,
   markStale,
   nextPageToLoad,
   pageToLoadForKey,
   rowsBetween,
+  withChangedMatches,
   withChanges,
   withCount,
   withPage,
@@ -92,6 +94,8 @@ export function useListing(
 /** The defaults for a page built from search results, which have no revision. */
 const pageDefaults = { hasMore: false, revision: 0, skipped: 0, after: undefined }
 
+const searchListing = (rows: Row[]): Listing => withPage(emptyListing, 0, { ...pageDefaults, rows })
+
 const emptyFields = { listing: emptyListing, revision: 0, search: undefined, error: undefined }
 const emptyState: ListingState = { ...emptyFields, id: '' }
 
@@ -152,7 +156,7 @@ class ListingLoader {
     const { find } = this.#query
     // If there are rows already, they came with the server's `start` response. `setVisibleRange()`
     // loads further pages once those rows are rendered.
-    if (this.#state.listing !== emptyListing) return
+    if (this.#state.listing !== emptyListing && find === undefined) return
     const loading = find === undefined ? this.#loadMissingPages() : this.#search(find)
     loading.catch((error: Error) => {
       if (this.#abortController.signal.aborted) return
@@ -191,27 +195,31 @@ class ListingLoader {
 
   applyLiveUpdate(liveUpdate: LiveUpdate): void {
     if (this.#isLoading) this.#updatesDuringLoad.push(liveUpdate)
-    if (this.#state.listing === emptyListing) return
+    const { in: prefix, at, find } = this.#query
+    if (this.#state.listing === emptyListing || (this.#isLoading && find !== undefined)) return
     if (liveUpdate.restoreCount !== this.#restoreCount) {
       // The revision of the rows belongs to the history before the restore.
       this.#restoreCount = liveUpdate.restoreCount
       this.#state = { ...this.#state, revision: 0 }
     }
-    const { in: prefix, at, find } = this.#query
     const { revision, rows = revision > this.#state.revision ? undefined : [] } = liveUpdate
     this.#state = { ...this.#state, revision: Math.max(this.#state.revision, revision) }
-    const changedRows = rows?.filter(({ key }) => key.startsWith(prefix))
+    const changedRows = rows?.filter(({ key }) =>
+      find === undefined ? key.startsWith(prefix) : this.#hasKey(key),
+    )
     if (changedRows?.length === 0) return
     if (changedRows !== undefined && at === undefined) {
-      // In search results, update the existing matches but do not add new keys.
-      const applicableRows =
-        find === undefined ? changedRows : changedRows.filter(({ key }) => this.#hasKey(key))
-      this.#updateState({ listing: withChanges(this.#state.listing, applicableRows) })
-    } else if (find === undefined && !this.#isReloadScheduled) {
+      const listing =
+        find === undefined
+          ? withChanges(this.#state.listing, changedRows)
+          : searchListing(withChangedMatches(loadedRows(this.#state.listing), changedRows))
+      this.#updateState({ listing })
+    } else if (!this.#isReloadScheduled) {
       this.#isReloadScheduled = true
       setTimeout(
         () => {
           this.#isReloadScheduled = false
+          if (find !== undefined) return this.start()
           this.#updateState({ listing: markStale(this.#state.listing) })
           this.setVisibleRange(this.#visibleRange)
           if (!isFullyLoaded(this.#state.listing)) void this.#loadCount()
@@ -242,8 +250,7 @@ class ListingLoader {
           isOnlyChanged && at !== undefined
             ? await this.#loadChangedPage(index, { prefix, ...pageBounds, at })
             : await callMethod('rows', { prefix, ...pageBounds, at }, this.#abortController.signal)
-        this.#nextReloadAtMs =
-          performance.now() + reloadBackoffFactor * (performance.now() - requestedAtMs)
+        this.#delayNextReload(requestedAtMs)
         const listing = withPage(this.#state.listing, index, result)
         // The row of the target key is about to be scrolled into view, so treat it as visible
         // already. Otherwise the next iteration would load the page at the old position.
@@ -308,18 +315,32 @@ class ListingLoader {
   }
 
   async #search(text: string): Promise<void> {
+    if (this.#isLoading) return
     const { in: prefix, at } = this.#query
-    let rows: readonly Row[] = []
-    for await (const batch of callStream(
-      'find',
-      { prefix, text, at },
-      this.#abortController.signal,
-    )) {
-      rows = [...rows, ...batch.rows]
-      const listing = withPage(emptyListing, 0, { ...pageDefaults, rows: [...rows] })
-      const { rows: _, ...search } = batch
-      this.#updateState({ listing, search, error: undefined })
+    const { signal } = this.#abortController
+    // When a search is repeated, its old rows stay until the new result is complete.
+    const isNew = this.#state.listing === emptyListing
+    const requestedAtMs = performance.now()
+    let rows: Row[] = []
+    this.#isLoading = true
+    this.#updatesDuringLoad = []
+    try {
+      for await (const batch of callStream('find', { prefix, text, at }, signal)) {
+        rows = [...rows, ...batch.rows]
+        const { rows: _, ...search } = batch
+        if (isNew || search.isDone)
+          this.#updateState({ listing: searchListing(rows), search, error: undefined })
+      }
+    } finally {
+      this.#isLoading = false
     }
+    this.#delayNextReload(requestedAtMs)
+    for (const liveUpdate of this.#updatesDuringLoad.splice(0)) this.applyLiveUpdate(liveUpdate)
+  }
+
+  #delayNextReload(requestedAtMs: number): void {
+    const nowMs = performance.now()
+    this.#nextReloadAtMs = nowMs + reloadBackoffFactor * (nowMs - requestedAtMs)
   }
 
   #hasKey(key: string): boolean {

@@ -71,6 +71,7 @@ test('finds a key by its value, restores an old value, and undoes the restore', 
   screen.type('y')
   await screen.waitForScreen(/done at revision \d+; press u to undo/)
   expect(await run('get', '/app/mode', '--print-value-only')).toBe('live\n')
+  await screen.waitForScreen(/▸ \/app\/mode +live/)
   screen.type('u')
   await screen.waitForScreen(/Undo: .*[\s\S]*live → broken/)
   screen.type('y')

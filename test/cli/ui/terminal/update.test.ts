@@ -211,3 +211,22 @@ test('the b key restores the revision that the value is compared with', () => {
     { do: 'plan', intent: { what: 'restore', key: '/k', at: '17' } },
   ])
 })
+
+test.each(['lists', 'omits'])('search results follow a live update that %s its keys', (kind) => {
+  const rowOf = (text: string | undefined) => {
+    const value = text === undefined ? undefined : { text, isDescription: false }
+    return { key: 'k', size: 1, revision: 1, value }
+  }
+  const search = { text: 'k', rows: [rowOf('old')], scannedCount: 1, isDone: true }
+  let state: State = { ...stateAfter([]), search }
+  const lines = ['old', 'new', undefined, 'back'].map((text, index) => {
+    const row = rowOf(text)
+    const liveUpdate = { revision: index + 2, rows: kind === 'lists' ? [row] : undefined }
+    state = update(state, { what: 'news', liveUpdate }) as State
+    const query = pendingQueries(state).find(({ method }) => method === 'previews')
+    const result = { rows: [text === undefined ? null : row] }
+    if (query !== undefined) state = update(state, { what: 'answered', query, result }) as State
+    return renderFrame(state, noPaint).lines[2]?.[0]?.text.trim()
+  })
+  expect(lines).toEqual(['▸ k  old', '▸ k  new', '▸ k  (deleted) new', '▸ k  back'])
+})

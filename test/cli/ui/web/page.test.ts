@@ -1,6 +1,8 @@
 // These tests run the web UI (`tsctl ui`) in a real browser. They cover the main user task and the
 // safety of the page. page.scheduled.test.ts covers the other tasks.
 import { describe, expect, test } from 'vitest'
+import { connected } from '../../../connection/connecting.js'
+import { put } from '../../../data/backup/random-writes.js'
 import { describeWithBrowser } from '../../../support/browser.js'
 import { allowSlowTests } from '../../../support/timeouts.js'
 import { useWebPage } from './page-fixture.js'
@@ -40,6 +42,27 @@ describeWithBrowser('the web UI', () => {
       await page.getByRole('button', { name: 'Write 1 key' }).click()
       await expect.poll(() => value('/app/checkout/limits')).toBe('{"burst":1200}')
     })
+  })
+
+  test('keeps search results up to date', async () => {
+    const { page, run, row } = web
+    await page.getByRole('searchbox').fill('cart/mode')
+    await page.getByText(/1 key found, \d+ searched$/).waitFor()
+    await run('put', '/app/cart/mode', 'test')
+    await row(/mode.*test/).waitFor()
+    await run('del', '/app/cart/mode')
+    await row(/mode.*test.*deleted/).waitFor()
+    await run('put', '/app/cart/mode', 'back')
+    await row(/mode.*back/).waitFor()
+    // A live update does not list the keys of so large a deletion.
+    const connection = await connected(web.env.ETCDCTL_ENDPOINTS ?? '')
+    for (let batch = 0; batch < 5; batch++) {
+      const success = Array.from({ length: 101 }, (_, index) => put(`/app/${batch}-${index}`, ''))
+      await connection.kv.txn({ success })
+    }
+    await connection.close()
+    await run('del', '/app/', '--prefix')
+    await row(/mode.*back.*deleted/).waitFor()
   })
 
   test('renders markup in keys and values as text', async () => {

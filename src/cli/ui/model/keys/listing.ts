@@ -213,6 +213,21 @@ export function withChanges({ pages, hasMore }: Listing, changedRows: readonly R
 }
 
 /**
+ * Applies changes to search results. The matches keep their order and no key is added. A deleted
+ * key stays with its last value, as if it had been found among the deleted keys.
+ */
+export function withChangedMatches(matches: readonly Row[], changedRows: readonly Row[]): Row[] {
+  const changedByKey = new Map(changedRows.map((row) => [row.key, row]))
+  return matches.map((match) => {
+    const changed = changedByKey.get(match.key)
+    if (changed === undefined) return match
+    if (changed.value !== undefined) return changed
+    const oldValue = match.value ?? match.oldValue
+    return { ...match, revision: changed.revision, value: undefined, oldValue, mark: 'deleted' }
+  })
+}
+
+/**
  * Compares two keys in etcd's order, which is by bytes. For UTF-8 text this equals the order of
  * code points.
  */
