@@ -1,7 +1,7 @@
 // This module renders the right pane of the terminal UI. For a key it shows the value, or a diff
 // between two revisions, above the history. For a directory it shows the entries.
 import { formatCount, formatNumber } from '../../../platform/plural.js'
-import { shortenKey } from '../../output/fitting.js'
+import { fitColumns, shortenKey } from '../../output/fitting.js'
 import { wrapText } from '../../output/text-width.js'
 import { formatSize, formatTime } from '../model/format.js'
 import type {
@@ -13,7 +13,14 @@ import type {
 } from '../model/protocol.js'
 import { historyHeight } from './layout.js'
 import { selectedChangeBounds, selectedChangeIndex } from './queries.js'
-import { alignLeftAndRight, escapeToOneLine, fitKeys, type StyledLine, wrapWords } from './spans.js'
+import {
+  alignLeftAndRight,
+  escapeToOneLine,
+  fitKeys,
+  lineWidth,
+  type StyledLine,
+  wrapWords,
+} from './spans.js'
 import { cachedResult, type State, selectedEntry } from './state.js'
 
 interface PaneSize {
@@ -86,13 +93,24 @@ function renderKeyHeader(
   value: ValueDetails | undefined,
   columns: number,
 ): StyledLine {
-  const metadata =
-    value === undefined
-      ? ''
-      : [value.kind, formatSize(value.size), `revision ${value.revision}`]
-          .concat(value.lease === undefined ? [] : [`lease ${value.lease.id}`])
-          .join('  ')
-  const title = shortenKey(escapeToOneLine(key), columns)
+  const fields = value && {
+    kind: value.kind,
+    size: formatSize(value.size),
+    revision: `revision ${value.revision}`,
+    ...(value.lease && { lease: `lease ${value.lease.id}` }),
+  }
+  const demands = [
+    { name: 'key', text: key, width: lineWidth([key]), minWidth: 8 },
+    ...Object.entries(fields ?? {}).map(([name, text]) => ({
+      name,
+      text,
+      width: lineWidth([text]),
+    })),
+  ]
+  const space = { width: columns, gap: 2, minorNames: ['lease', 'kind'] }
+  const [keyColumn, ...shownFields] = fitColumns(demands, space).shown
+  const title = shortenKey(escapeToOneLine(key), keyColumn?.width ?? columns)
+  const metadata = shownFields.map(({ text }) => text).join('  ')
   return alignLeftAndRight([['heading', title]], [['faint', metadata]], columns)
 }
 

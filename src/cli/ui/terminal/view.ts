@@ -135,13 +135,18 @@ function renderHeader(state: State): StyledLine {
     at === undefined ? [] : ['   ', ['past', `AT ${at}`] as const],
   ].flat() as StyledLine
   const canChange = sessionInfo.canWrite && sessionInfo.refusal === undefined
-  const guards = [
-    ...(canChange ? [] : ['READ ONLY']),
-    ...sessionInfo.protected.map((prefix) => `PROTECTED ${prefix}`),
-  ]
-  const right = [`${guards.join('  ')} `]
-  // A long list of endpoints must not push the health or the guards off the screen.
-  const nameWidth = Math.max(12, size.columns - lineWidth(status) - lineWidth(right) - 3)
+  const formatGuards = (paths: readonly string[]): string => {
+    const guards = [...(canChange ? [] : ['READ ONLY']), ...paths.map((it) => `PROTECTED ${it}`)]
+    return `${guards.join('  ')} `
+  }
+  // Long prefixes or a long list of endpoints must not push the guards off the screen.
+  const freeWidth = size.columns - lineWidth(status) - 3
+  const minNameWidth = Math.min(12, lineWidth([sessionInfo.name]))
+  const prefixes = sessionInfo.protected.map(escapeToOneLine)
+  const labelsWidth = formatGuards(prefixes.map(() => '')).length
+  const prefixWidth = Math.floor((freeWidth - minNameWidth - labelsWidth) / prefixes.length)
+  const right = [formatGuards(prefixes.map((it) => shortenKey(it, Math.max(8, prefixWidth))))]
+  const nameWidth = Math.max(minNameWidth, freeWidth - lineWidth(right))
   const name = truncateToWidth(escapeToOneLine(sessionInfo.name), nameWidth)
   return alignLeftAndRight([' ', ['heading', name], ...status], right, size.columns)
 }

@@ -230,3 +230,26 @@ test.each(['lists', 'omits'])('search results follow a live update that %s its k
   })
   expect(lines).toEqual(['▸ k  old', '▸ k  new', '▸ k  (deleted) new', '▸ k  back'])
 })
+
+const longKeys = [`/${'long-'.repeat(20)}end`, `/${'名前'.repeat(30)}end`]
+
+test.each([80, 40].flatMap((columns) => longKeys.map((key) => ({ columns, key }))))(
+  'the headers shorten a long key to keep what follows it in $columns columns',
+  ({ columns, key }) => {
+    const rows = [{ key, size: 4, revision: 1234567, value: undefined }]
+    const search = { text: 'end', rows, scannedCount: 1, isDone: true }
+    const sessionInfo = { ...start, protected: [key] }
+    const size = { columns, rows: 24 }
+    const state: State = { ...stateAfter([]), sessionInfo, size, search, focus: 'value' }
+    const query = { method: 'value', params: { key, at: undefined, isRevealed: false } } as const
+    for (const lease of [undefined, { id: '694d8a1b2c3d4e5f' }]) {
+      const result = { kind: 'text', size: 4, revision: 1234567, stored: 'live', lease }
+      const loaded = update(state, { what: 'answered', query, result }) as State
+      const { lines } = renderFrame({ ...loaded, prefix: key }, noPaint)
+      const [header, location, keyHeader] = lines.map((segments) => segments.at(-1)?.text)
+      expect(keyHeader).toMatch(/….*end +4 B {2}revision 1234567$/)
+      expect(location).toMatch(/Search results: .*….*end /)
+      expect(header).toMatch(/revision 1 +PROTECTED .*….*end $/)
+    }
+  },
+)
