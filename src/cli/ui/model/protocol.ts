@@ -86,7 +86,8 @@ export interface Methods {
 export interface StreamMethods {
   /**
    * Searches below a prefix for keys whose name or value contains the text. In the latest state,
-   * the matching deleted keys follow the existing ones.
+   * the matching deleted keys follow the existing ones. The matches at a past moment are
+   * compared with the latest state, as in `rows`.
    */
   find: { params: { prefix: string; text: string; at: Moment }; result: SearchBatch }
   /**

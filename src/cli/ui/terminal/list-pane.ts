@@ -17,7 +17,7 @@ interface PaneSize {
 const summaryWidthMin = 9
 
 export function renderListPane(state: State, { columns, height }: PaneSize): StyledLine[] {
-  const { search, cursor, list, prefix, focus } = state
+  const { search, cursor, list, prefix, focus, at } = state
   const entries = listedEntries(state).slice(cursor.top, cursor.top + height)
   if (entries.length === 0) return [[' ', ['faint', emptyMessage(state)]]]
   const nameOffset = search === undefined ? prefix.length : 0
@@ -27,7 +27,8 @@ export function renderListPane(state: State, { columns, height }: PaneSize): Sty
     { name: 'summary', width: summaryWidthMin },
   ]
   // Only the summary shows that a search result has been deleted.
-  const minorNames = search?.rows.some(({ mark }) => mark === 'deleted') ? [] : ['summary']
+  const hasDeleted = at === undefined && search?.rows.some(({ mark }) => mark === 'deleted')
+  const minorNames = hasDeleted ? [] : ['summary']
   // The cursor takes two columns, and one stays free before the divider.
   const { shown } = fitColumns(demands, { width: columns - 3, gap: 2, minorNames })
   const nameColumns = shown[0]?.width ?? 0
@@ -75,6 +76,7 @@ function entrySummary(state: State, { path, isDirectory }: DirectoryEntry, index
   const { search, at } = state
   if (search !== undefined) {
     const { mark, value, oldValue } = search.rows[index] ?? {}
+    if (at !== undefined) return formatPreview(oldValue)
     return mark === 'deleted' ? `(deleted) ${formatPreview(oldValue)}` : formatPreview(value)
   }
   const { directories, keys } = entryGroupAt(state.list.names, index)

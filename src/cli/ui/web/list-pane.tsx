@@ -139,22 +139,27 @@ function ChangesSinceBar({ at }: { at: string }): JSX.Element {
   const isLoaded = rowList.isLoaded && error === undefined
   const changedCount = loadedRows(listing).filter(({ mark }) => mark !== undefined).length
   const since = timeline === undefined ? `revision ${at}` : formatMoment(at, timeline, Date.now())
+  // The filter and the restore apply to the whole directory, so a search does not offer them.
+  const isSearch = route.find !== undefined
   return (
     <div class="bar past">
       <span>
         Since <b>{since}</b>
         {isLoaded && `: ${changedCount === 0 ? 'nothing' : formatNumber(changedCount)} changed`}
         {isLoaded && !isFullyLoaded(listing) && ' among the loaded keys'}
+        {isLoaded && isSearch && ' among the matches'}
       </span>
-      <label>
-        <input
-          type="checkbox"
-          checked={route.isOnlyChanged === true}
-          onChange={() => navigate({ isOnlyChanged: route.isOnlyChanged ? undefined : true })}
-        />
-        Changed only
-      </label>
-      {sessionInfo.canWrite && changedCount > 0 && (
+      {!isSearch && (
+        <label>
+          <input
+            type="checkbox"
+            checked={route.isOnlyChanged === true}
+            onChange={() => navigate({ isOnlyChanged: route.isOnlyChanged ? undefined : true })}
+          />
+          Changed only
+        </label>
+      )}
+      {sessionInfo.canWrite && !isSearch && changedCount > 0 && (
         <button
           type="button"
           onClick={() => setIntent({ what: 'restore', key: undefined, prefix: route.in, at })}

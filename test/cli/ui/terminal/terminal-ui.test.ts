@@ -163,6 +163,17 @@ test('compares a prefix with the past, and finds a deleted key by its value', as
   await screen.waitForScreen(/Restore \/cmp\/gone[\s\S]*Write 1 key/)
 })
 
+test('a search at a past revision lists the values of that revision', async () => {
+  for (const name of ['changed', 'gone']) await run('put', name, 'then')
+  const { revision } = JSON.parse(await run('get', 'nothing', '-w', 'json')).header
+  await run('put', 'changed', 'now')
+  await run('del', 'gone')
+  const screen = startBrowse()
+  await screen.waitForScreen(/▸ changed +now/)
+  screen.type(`@${revision}\r/then\r`)
+  await screen.waitForScreen(/Search results.*\n▸ changed +then.*\n {2}gone +then/)
+})
+
 test('writes nothing without confirmation, and ignores pasted text as commands', async () => {
   await run('put', 'k', 'v')
   const screen = startBrowse()

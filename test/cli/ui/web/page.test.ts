@@ -65,6 +65,19 @@ describeWithBrowser('the web UI', () => {
     await row(/mode.*back.*deleted/).waitFor()
   })
 
+  test('compares the matches of a search at a past revision with now', async () => {
+    const { page, run, row } = web
+    const { revision } = JSON.parse(await run('get', 'nothing', '-w', 'json')).header
+    await run('put', '/app/cart/mode', 'test')
+    await page.goto(`${web.uiServer.origin}/#keys?find=mode&at=${revision}`)
+    await page.getByText(': 1 changed among the matches').waitFor()
+    await row(/cart.*live.*test/).waitFor()
+    await row(/checkout.*live.*unchanged/).waitFor()
+    expect(await page.locator('.bar.past').locator('button, input').count()).toBe(0)
+    await run('del', '/app/checkout/mode')
+    await page.getByText(': 2 changed among the matches').waitFor()
+  })
+
   test('renders markup in keys and values as text', async () => {
     const { page, run, row } = web
     const markup = '<img src=x onerror="document.title=1"><script>document.title=1</script>'

@@ -169,13 +169,20 @@ export const maxMatches = 500
 /** The interval between progress reports. */
 const progressIntervalMs = 250
 
+interface SearchQuery {
+  readonly prefix: string
+  readonly text: string
+  /** If a past state is searched, this reads the latest state, to compare the matches with it. */
+  readonly getLatest?: Source['get'] | undefined
+}
+
 /**
  * Streams the keys below `prefix` whose name or value contains `text`. The match ignores case if
  * `text` is ASCII.
  */
 export async function* searchRows(
   source: Pick<Source, 'keyValues'>,
-  { prefix, text }: { prefix: string; text: string },
+  { prefix, text, getLatest }: SearchQuery,
   { now }: { now(): number },
 ): AsyncGenerator<SearchBatch, void, undefined> {
   const matches = createTextMatcher({ prefix, text })
@@ -190,7 +197,7 @@ export async function* searchRows(
   const range = prefixRange(argToBytes(prefix))
   for await (const kvs of source.keyValues(range, { detail: 'values', isWanted: countAndMatch })) {
     const newMatches = kvs.slice(0, maxMatches - count)
-    rows.push(...newMatches.map(toRow))
+    rows.push(...(await toMatchRows(newMatches, getLatest)))
     count += newMatches.length
     if (count >= maxMatches) break
     if (now() - reportedAtMs < progressIntervalMs) continue
@@ -199,6 +206,17 @@ export async function* searchRows(
     reportedAtMs = now()
   }
   yield { rows, scannedCount, isDone: true }
+}
+
+async function toMatchRows(
+  kvs: readonly KeyValueView[],
+  getLatest: SearchQuery['getLatest'],
+): Promise<Row[]> {
+  if (getLatest === undefined || kvs.length === 0) return kvs.map(toRow)
+  const latest = await getLatest(kvs.map(({ key }) => key))
+  return kvs.map((before, index) =>
+    toComparedRow({ key: before.key, before, after: latest[index] }),
+  )
 }
 
 /**

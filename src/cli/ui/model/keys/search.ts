@@ -19,7 +19,9 @@ export async function* searchKeys(
   { clock, signal }: { clock: Clock; signal: AbortSignal },
 ): AsyncGenerator<SearchBatch, void, undefined> {
   let [scannedCount, remainingCount] = [0, maxMatches]
-  for await (const batch of searchRows(await cache.at(at), query, clock)) {
+  const getLatest = (keys: readonly Buffer[]) => cache.withLatest((source) => source.get(keys))
+  const rowQuery = at === undefined ? query : { ...query, getLatest }
+  for await (const batch of searchRows(await cache.at(at), rowQuery, clock)) {
     scannedCount = batch.scannedCount
     remainingCount -= batch.rows.length
     yield { ...batch, isDone: batch.isDone && (at !== undefined || remainingCount === 0) }

@@ -56,6 +56,24 @@ test('stops reading when the consumer stops iterating', async () => {
   expect(now.seen.batches).toBeLessThan(5)
 })
 
+test('a search of a past state marks the matches that have changed since', async () => {
+  const { source } = slowSource(() => 'then')
+  const getLatest = async (keys: readonly Buffer[]) =>
+    keys.map((key, index) => {
+      const text = ['then', 'now'][index]
+      return text ? createKeyValue({ key, value: Buffer.from(text), lease: 0n }) : undefined
+    })
+  const query = { prefix: '/a/', text: 'then', getLatest }
+  const found: unknown[] = []
+  for await (const { rows } of searchRows(source, query, { now: () => 0 }))
+    found.push(...rows.map(({ mark, oldValue, value }) => [mark, oldValue?.text, value?.text]))
+  expect(found.slice(0, 3)).toEqual([
+    [undefined, 'then', 'then'],
+    ['changed', 'then', 'now'],
+    ['deleted', 'then', undefined],
+  ])
+})
+
 test('a search that reports no progress still returns 500 matches', async () => {
   const { source } = slowSource(() => 'match')
   const query = { prefix: '/a/', text: 'match' }
