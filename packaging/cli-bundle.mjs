@@ -22,6 +22,7 @@ const commonModules = [
   'src/cli/framework/cluster/single-cluster.ts',
   'src/cli/framework/flags/source-flag.ts',
   'src/cli/framework/hints/shows-hints.ts',
+  'src/cli/output/changes/load-comparer.ts',
   'src/cli/output/column-selection.ts',
   'src/cli/output/terminal.ts',
   'src/protocol/etcd/range-summary.ts',
@@ -44,6 +45,7 @@ export function cliGroups(moreModules = []) {
     ...['auth', 'cluster', 'lease', 'maintenance'].map((service) =>
       chunkGroup(`${service}-codecs`, [`src/connection/codecs/${service}.ts`]),
     ),
+    chunkGroup('cells', ['src/cli/output/result-tables.ts', 'src/cli/output/table-cells.ts']),
     chunkGroup('location', ['src/cli/framework/sources/location.ts']),
   ]
 }

@@ -25,10 +25,10 @@ import {
 import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
 import { type NamedKeys, type Side, withSide } from '../framework/sources/diff-sides.js'
 import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
-import { changeColumns, createChangeWriter } from '../output/change-rows.js'
+import { changeColumns, createChangeWriter, noChanges } from '../output/changes/change-rows.js'
+import { loadValueComparer } from '../output/changes/load-comparer.js'
+import type { ValueChange } from '../output/changes/value-change.js'
 import { displayText } from '../output/display-text.js'
-import type { Decode } from '../output/value.js'
-import type { ValueChange, ValueDiff } from '../output/value-diff.js'
 
 export interface DiffOptions extends DecodeOptions, Pick<Side, 'format' | 'lists' | 'force'> {
   /** The prefix on the new side, and also on the old side unless `before` is set. */
@@ -124,7 +124,7 @@ export const diffCommand = defineCommand({
   async run(ctx, options) {
     const { keysOnly, failsOnDifference } = options
     const { decode, decodeForDisplay } = (await loadValueDecoder(ctx, options)) ?? {}
-    const valueDiff = keysOnly ? undefined : await loadValueDiff({ decode: decodeForDisplay })
+    const comparer = keysOnly ? undefined : await loadValueComparer(decodeForDisplay)
     let count = 0
     const { directory, filePrefix: toPrefix, acceptsPlainFolder, format, lists, force } = options
     const fileOptions = { toPrefix, acceptsPlainFolder, format, lists, force }
@@ -143,8 +143,8 @@ export const diffCommand = defineCommand({
             }
           }
         }
-        const columns = changeColumns({ names: changeNames, hasValues: !keysOnly, decode })
-        await ctx.printRows(columns, rows(), createChangeWriter(valueDiff))
+        const columns = changeColumns({ names: changeNames, comparer, decode })
+        await ctx.printRows(columns, rows(), createChangeWriter(comparer), noChanges)
         if (ignored.count > 0)
           ctx.warning(
             'files named .* or *~ are ignored, so these keys are not compared: ' +
@@ -230,6 +230,3 @@ const toValueChange = ({ key, before, after }: Difference): ValueChange => ({
   before: before?.value,
   after: after?.value,
 })
-
-const loadValueDiff = async (settings: { decode: Decode | undefined }): Promise<ValueDiff> =>
-  (await import('../output/value-diff.js')).createValueDiff(settings)

@@ -1,7 +1,8 @@
 // `edit <key>` opens a value in the user's editor and stores the result, unless the key was
 // modified concurrently. An edit that cannot be stored is kept in its temporary file.
 
-import { isUtf8 } from 'node:buffer'
+import { indentForEditing } from '../../data/values/json-layout.js'
+import { textOf } from '../../data/values/value-kind.js'
 import { startChild } from '../../platform/child-process.js'
 import {
   argToBytes,
@@ -17,7 +18,7 @@ import { openDestination } from '../framework/sources/destination.js'
 import { kubectlEditHint } from '../output/decode.js'
 import { displayText } from '../output/display-text.js'
 import { createDraft, type Draft } from './edit/draft.js'
-import { createJsonLayout, detectSyntax, type ValueSyntax } from './edit/value-syntax.js'
+import { detectSyntax, type ValueSyntax } from './edit/value-syntax.js'
 
 export const editCommand = defineCommand({
   declareArgs: (command) =>
@@ -78,14 +79,13 @@ export async function editValue<T>(
   save: (editedValue: Buffer) => Promise<T>,
 ): Promise<T> {
   const syntax = await detectSyntax(value)
-  const isJson = isDecoded && syntax?.name === 'JSON'
-  const layout = isJson ? createJsonLayout(value.toString()) : undefined
-  const initialContent = layout === undefined ? value : Buffer.from(layout.prettyText)
+  const layout = isDecoded ? indentForEditing(value.toString()) : undefined
+  const initialContent = layout === undefined ? value : Buffer.from(layout.text)
   const draft = await createDraft(ctx, { key, value: initialContent, extension: syntax?.extension })
   let result: T
   try {
     const text = await editUntilValid(ctx, draft, syntax)
-    const newValue = layout === undefined ? text : Buffer.from(layout.toStoredText(text.toString()))
+    const newValue = layout === undefined ? text : Buffer.from(layout.toStored(text.toString()))
     // Update the file, so that if it is kept, it holds exactly what `tsctl put` should store.
     if (!newValue.equals(value)) await draft.write(newValue)
     result = await save(newValue)
@@ -120,7 +120,7 @@ function requireEditable({ key, value }: { key: Buffer; value: Buffer }): void {
       `${message}, which must be edited through the API server: ${kubectlCommand}`,
     )
   }
-  if (isUtf8(value) && !value.includes(0)) return
+  if (textOf(value) !== undefined) return
   const hint = '`tsctl put KEY < FILE` replaces it'
   throw new CommandError(`the value of ${displayText(key)} is not text; ${hint}`)
 }

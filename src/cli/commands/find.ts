@@ -110,7 +110,7 @@ export const findCommand = defineCommand({
     let unreadableCount = 0
     const onUnreadable = (): number => unreadableCount++
     const read: Search['decodeValue'] =
-      decoding && ((value, key) => decoding.renderText(value, key, onUnreadable))
+      decoding && ((value, key) => decoding.searchableText(value, key, onUnreadable))
     const search = { ...options.search, decodeValue: read }
     const outputColumns = [
       ...columns,
@@ -219,6 +219,7 @@ const sizeColumn: Column<FoundKey> = {
 
 const valueColumn = ({ decode }: ValueDecoder): Column<FoundKey> => ({
   name: 'value',
+  isStoredValue: true,
   fit: { narrowing: 'end' },
   isLeftAligned: true,
   value: ({ key, value }) => decode(value, key) ?? value,

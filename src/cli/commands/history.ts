@@ -3,11 +3,10 @@
 
 import { prefixRange } from '../../connection/key-range.js'
 import { formatChangeTime } from '../../data/keyspace/sources/time-spec.js'
-import { KeyValue } from '../../protocol/etcd/gen/kv.js'
-import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import type { Change } from '../../protocol/etcd/key-value-view.js'
 import {
   argToBytes,
-  CommandError,
+  type CommandContext,
   decodeFlagHelp,
   defineCommand,
   UsageError,
@@ -29,14 +28,23 @@ import {
   withSource,
 } from '../framework/sources/sources.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
-import { diffLineSpan } from '../output/colors.js'
-import { displayText, previewText } from '../output/display-text.js'
+import {
+  createHistoryWriter,
+  formatHistoryHeader,
+  type HistoryRow,
+  valueWidthMin,
+} from '../output/changes/history-lines.js'
+import { loadValueComparer } from '../output/changes/load-comparer.js'
+import { previewBytes } from '../output/changes/value-change.js'
+import { displayText } from '../output/display-text.js'
 import { type EventRow, eventColumns } from '../output/key-value-columns.js'
-import { humanSize } from '../output/numbers.js'
-import { loadTerminal, type Terminal } from '../output/terminal.js'
-import type { Decode } from '../output/value.js'
-import type { ValueDiff } from '../output/value-diff.js'
-import { type AuthoredRow, authorColumn, loadAuthorLookup } from './history/authors.js'
+import { loadTerminal } from '../output/terminal.js'
+import { authorColumn, loadAuthorLookup } from './history/authors.js'
+import {
+  type PreviousValues,
+  rememberAllValues,
+  rememberRecentValues,
+} from './history/previous-values.js'
 import { findRevisionBefore } from './history/since.js'
 
 export const historyCommand = defineCommand({
@@ -89,8 +97,7 @@ export const historyCommand = defineCommand({
     const isPrefix = range.range_end.length > 0
     const decoding = await loadValueDecoder(ctx, options)
     const terminal = await loadTerminal(ctx.terminalWidth)
-    const decode = decoding?.decode
-    const diff = withDiff ? await loadValueDiff({ decode: decoding?.decodeForDisplay }) : undefined
+    const comparer = await loadValueComparer(decoding?.decodeForDisplay)
     const from = await resolveLocation(ctx, options.from)
     const addAuthors = options.withAuthors
       ? await loadAuthorLookup(ctx, { ...options, from })
@@ -99,70 +106,30 @@ export const historyCommand = defineCommand({
       printNotices(ctx, source.describeMissingChanges?.())
       const afterRevision =
         since === undefined ? 0 : await findRevisionBefore(ctx, source, { range, since })
-      const previousValues = new PreviousValues()
+      const previousValues = choosePreviousValues(ctx, options)
       let isEmpty = true
       let isPeriodEmpty = true
-      async function* rows(): AsyncGenerator<Iterable<AuthoredRow>> {
+      async function* rows(): AsyncGenerator<Iterable<HistoryRow>> {
         for await (const changes of source.changes(range)) {
           isEmpty &&= changes.length === 0
           isPeriodEmpty &&= !changes.some(({ revision }) => revision > afterRevision)
-          const eventRows = toEventRows(
-            changes,
-            withDiff ? previousValues : undefined,
-            afterRevision,
-          )
+          const eventRows = toEventRows(changes, previousValues, afterRevision)
           yield addAuthors?.(eventRows) ?? eventRows
         }
       }
-      const columns = eventColumns({
-        withPrevious: withDiff,
-        withTime: source.hasChangeTimes === true,
-        decode,
-      })
-      const timeTitle = source.hasChangeTimes === true ? ` ${'TIME'.padStart(timeWidth)}` : ''
-      const titles = [
-        `  REVISION${timeTitle} EVENT     SIZE`,
-        isPrefix && 'KEY',
-        diff === undefined && decoding === undefined && 'VALUE',
-      ]
+      const withTime = source.hasChangeTimes === true
+      const decode = decoding?.decode
+      const columns = eventColumns({ withPrevious: withDiff, withTime, decode, comparer })
+      const timeOf = withTime ? formatTime : undefined
+      const layout = { comparer, withDiff, withKey: isPrefix, timeOf, decoder: decoding, terminal }
       await printRowsWithHeader(
         ctx,
         {
           columns: addAuthors === undefined ? columns : [...columns, authorColumn],
-          header: titles.filter(Boolean).join('  '),
+          header: formatHistoryHeader(layout),
         },
         rows(),
-        (out, row: AuthoredRow) => {
-          const { event, kv, previousKv, time, author } = row
-          if (kv === undefined) return
-          const { key, value, modRevision } = kv
-          const isPut = event === 'PUT'
-          const size = isPut ? humanSize(value.length) : ''
-          const timeSuffix = source.hasChangeTimes === true ? ` ${formatTimeCell(time)}` : ''
-          const revisionText = `${String(modRevision).padStart(10)}${timeSuffix}`
-          const summary = `${revisionText} ${event.padEnd(6)} ${size.padStart(7)}`
-          const showsValue = isPut && diff === undefined
-          const authorSuffix = author === undefined ? '' : `  by ${author}`
-          const availableWidth = ({ width, textWidth }: Terminal): number => {
-            const keyWidth = isPrefix ? textWidth(displayText(key)) + columnGap : 0
-            return width - summary.length - keyWidth - columnGap - textWidth(authorSuffix)
-          }
-          const fit = terminal && {
-            availableWidth: availableWidth(terminal),
-            truncateText: terminal.truncateText,
-          }
-          const text = showsValue && decoding === undefined ? `  ${previewValue(value, fit)}` : ''
-          const suffix = `${text}${authorSuffix}`
-          // Writing one string is faster than writing its parts.
-          if (isPrefix) out.text(`${summary}  `).keyOrValue(key).text(`${suffix}\n`)
-          else out.text(`${isPut ? summary : summary.trimEnd()}${suffix}\n`)
-          if (showsValue && decoding !== undefined)
-            out.text(indent(decoding.renderText(value, key)))
-          const versions = { key, before: previousKv?.value, after: isPut ? value : undefined }
-          for (const line of diff?.(versions) ?? []) {
-            out.styled(['    ', diffLineSpan(line), '\n'])
-          }
-        },
+        createHistoryWriter(layout),
       )
       const directory = { prefix: name, separator }
       if (isPrefix && isEmpty) await reportNoKeys(ctx, source, directory)
@@ -179,35 +146,19 @@ export const historyCommand = defineCommand({
   },
 })
 
-/** The number of spaces between the columns of a line. */
-const columnGap = 2
-
-/** The maximum number of bytes of a value that are shown if the terminal width is unknown. */
-const previewBytesMax = 60
-
-/** The minimum number of columns for a value, however long the key is. */
-const previewWidthMin = 8
-
-function previewValue(
-  value: Uint8Array,
-  fit: { availableWidth: number; truncateText: Terminal['truncateText'] } | undefined,
-): string {
-  if (fit === undefined) return previewText(value, previewBytesMax)
-  const width = Math.max(previewWidthMin, fit.availableWidth)
-  // A UTF-8 character takes at most 4 bytes.
-  return fit.truncateText(previewText(value, 4 * width), width)
+/** Without --diff, previous values serve only to show what has changed in a shortened value. */
+function choosePreviousValues(
+  { globals: { writeOut }, terminalWidth }: CommandContext,
+  { withDiff, shouldDecode }: { withDiff: boolean; shouldDecode: boolean },
+): PreviousValues | undefined {
+  if (withDiff) return rememberAllValues()
+  const isShortened =
+    writeOut === 'simple' ? !shouldDecode : ['table', 'markdown'].includes(writeOut)
+  if (!isShortened) return undefined
+  return rememberRecentValues(terminalWidth === undefined ? previewBytes : valueWidthMin)
 }
 
-const formatTimeCell = (time: Change['time']): string =>
-  (time === undefined ? '' : formatChangeTime(time)).padStart(timeWidth)
-
-const timeWidth = 'by 2026-12-23 14:05:01'.length
-
-/** Indents text to go under the line of its change. */
-const indent = (lines: string): string => lines.replace(/^(?=.)/gm, '    ')
-
-const loadValueDiff = async (settings: { decode: Decode | undefined }): Promise<ValueDiff> =>
-  (await import('../output/value-diff.js')).createValueDiff(settings)
+const formatTime = ({ time }: EventRow): string => (time ? formatChangeTime(time) : '')
 
 /** Yields the rows lazily, because one batch may contain a hundred thousand changes. */
 function* toEventRows(
@@ -237,37 +188,3 @@ function toEventRow(change: Change, previousValues: PreviousValues | undefined):
 
 /** The field values of a deleted key. */
 const tombstoneFields = { value: Buffer.alloc(0), createRevision: 0, version: 0, lease: 0n }
-
-/**
- * The memory limit for the previous values that --diff keeps. Only a prefix that covers much of a
- * database reaches this limit. The command then fails and asks for a longer prefix.
- */
-const previousValuesBytesMax = 256 * 1024 * 1024
-
-/** Remembers the latest value of each key, so that its next change can be compared with it. */
-class PreviousValues {
-  /**
-   * The encoded KeyValue of each key as a latin1 string. Decoded messages would take three times
-   * the memory.
-   */
-  readonly #encodedKvs = new Map<string, string>()
-  #sizeBytes = 0
-
-  /**
-   * Stores `kv` as the latest state of `key`, or forgets the key if `kv` is undefined. Returns the
-   * key's previous KeyValue.
-   */
-  exchange(key: Buffer, kv: KeyValueView | undefined): KeyValue | undefined {
-    const name = key.toString('latin1')
-    const encodedKv = this.#encodedKvs.get(name)
-    const previous =
-      encodedKv === undefined ? undefined : KeyValue.decode(Buffer.from(encodedKv, 'latin1'))
-    if (kv === undefined) this.#encodedKvs.delete(name)
-    else this.#encodedKvs.set(name, kv.bytes.toString('latin1', kv.from, kv.to))
-    this.#sizeBytes += (kv?.valueSize ?? 0) - (previous?.value.length ?? 0)
-    if (this.#sizeBytes <= previousValuesBytesMax) return previous
-    throw new CommandError(
-      'too much data to compare with --diff: specify a key or a narrower prefix',
-    )
-  }
-}

@@ -34,7 +34,7 @@ export const watchCommand = defineCommand({
       const { runInteractiveWatch } = await import('./watch/interactive.js')
       return runInteractiveWatch(ctx, options.interactive)
     }
-    const { createRequest, command, resumable, withTime } = options.watch
+    const { createRequest, resumable, withTime } = options.watch
     if (withTime) checkFormatSupportsTime(ctx.globals.writeOut)
     const isSimpleWatch = !Object.values(resumable).some(
       (option) => option !== undefined && option !== false,
@@ -56,7 +56,7 @@ export const watchCommand = defineCommand({
           { connection, createRequest },
           { ...resumable, timeoutMs: timeoutMs && remainingMs },
         )
-    const followOptions = { command, withPrevious: createRequest.prev_kv === true, withTime }
+    const followOptions = { ...options.watch, withPrevious: createRequest.prev_kv === true }
     const { cancellation } = await followWatch(ctx, watch, followOptions)
     // A watch with --count or --timeout can finish normally. A simple watch, which has none of the
     // `resumable` options, ends only if it is interrupted or the server cancels it.

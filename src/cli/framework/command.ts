@@ -13,7 +13,7 @@ import type { Random } from '../../platform/random.js'
 import type { Paint, StyledText } from '../output/colors.js'
 import type { Column } from '../output/column.js'
 import type { RangeOptions, Result } from '../output/result.js'
-import type { Batches, SimpleRowWriter } from '../output/row-list.js'
+import type { Batches, RowList, SimpleRowWriter } from '../output/row-list.js'
 import { goQuote } from './arguments/argument.js'
 import type { ArgsDeclaration, ArgsDeclarer } from './arguments/parse.js'
 import { UsageError } from './errors.js'
@@ -107,6 +107,7 @@ export interface CommandContext extends HostDeps {
     columns: readonly Column<Row>[],
     batches: Batches<Row>,
     writeSimpleRow: SimpleRowWriter<Row>,
+    options?: Pick<RowList<Row>, 'emptyReport'>,
   ): Promise<void>
   /** Writes raw data to standard output. Resolves when the stream can accept more data. */
   write(data: string | Uint8Array): Promise<void>

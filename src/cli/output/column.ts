@@ -19,10 +19,19 @@ export interface Column<Row> {
   readonly isLeftAligned?: boolean
   /** Whether tables omit the column if no row has a value for it. */
   readonly isOptional?: boolean
+  /** Whether the column's bytes are stored values, which are displayed less strictly than keys. */
+  readonly isStoredValue?: boolean
   readonly fit?: ColumnFit
   value(row: Row): Value
   /** Returns the human-readable form of the value. Bytes are rendered like any key or value. */
   cell?(row: Row): Value
+  /** Whether `cell` shortens the value, so that a format with complete values cannot use it. */
+  readonly isCellPartial?: boolean
+  /**
+   * For the old or new value of a change: returns the rendered cell, which shows what differs and
+   * is therefore never cut. Returns undefined if the row has nothing to compare.
+   */
+  comparedCell?(row: Row, renderer: CellRenderer): string | undefined
 }
 
 /**
@@ -50,6 +59,8 @@ export interface TextColumn {
   readonly isLeftAligned: boolean
   readonly fit: ColumnFit
   readonly cells: readonly string[]
+  /** The indexes of the cells that `Column.comparedCell` has rendered. */
+  readonly comparedIndexes?: ReadonlySet<number> | undefined
 }
 
 export const toTextColumn = (column: Column<never>, cells: readonly string[]): TextColumn => ({
@@ -66,14 +77,32 @@ export const columnTitle = ({ name, title }: Pick<Column<never>, 'name' | 'title
 
 /** The functions with which a format renders the bytes and strings in a cell. */
 export interface CellRenderer {
-  /** Renders a key or value. */
+  /** Renders a key or other bytes. */
   bytes(bytes: Uint8Array): string
+  /** Renders a stored value. The default is `bytes`. */
+  storedValue?(value: Uint8Array): string
   text(text: string): string
+  /** Whether the cells must fit a terminal. */
+  readonly isNarrow?: boolean
 }
 
 /** Returns the text of a cell, which may have several lines. */
 export const cellText = <Row>(column: Column<Row>, row: Row, renderer: CellRenderer): string =>
-  renderValue(column.cell === undefined ? column.value(row) : column.cell(row), renderer)
+  column.comparedCell?.(row, renderer) ?? uncomparedCellText(column, row, renderer)
+
+export function uncomparedCellText<Row>(
+  column: Column<Row>,
+  row: Row,
+  renderer: CellRenderer,
+): string {
+  const value = column.cell === undefined ? column.value(row) : column.cell(row)
+  return column.isStoredValue ? renderStoredValue(value, renderer) : renderValue(value, renderer)
+}
+
+/** Renders a stored value, or its decoded form. */
+export const renderStoredValue = (value: Value, renderer: CellRenderer): string =>
+  (value instanceof Uint8Array ? renderer.storedValue?.(value) : undefined) ??
+  renderValue(value, renderer)
 
 /** Renders any value as the text of a cell. */
 export function renderValue(value: Value, renderer: CellRenderer): string {

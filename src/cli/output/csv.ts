@@ -51,8 +51,8 @@ export const createCsvFormat = ({ hex }: FormatSettings): RowFormat => {
 function csvValue<Row>(column: Column<Row>, row: Row): Value {
   const value = column.value(row)
   const isObject = typeof value === 'object' && value !== null && !isList(value)
-  if (!isObject || value instanceof Uint8Array || column.cell === undefined) return value
-  return column.cell(row)
+  if (!isObject || value instanceof Uint8Array || column.isCellPartial) return value
+  return column.cell === undefined ? value : column.cell(row)
 }
 
 function formatField(value: Value, renderer: CellRenderer): string {

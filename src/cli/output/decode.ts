@@ -4,15 +4,22 @@
 
 import { decryptValue, type EncryptionKeys } from '../../data/kubernetes/encryption.js'
 import { describeEncryptionHeader, isEncrypted } from '../../data/kubernetes/envelope.js'
-import { isJsonObject, type Json, parseExactJson } from '../../data/kubernetes/json.js'
+import { isJsonObject, type Json, stringAt } from '../../data/kubernetes/json.js'
 import {
   decodeKubernetesObject,
   decodeKubernetesType,
   isKubernetesObject,
 } from '../../data/kubernetes/object.js'
-import { bufferView, isPrintable } from '../../protocol/etcd/quote.js'
-import type { Decode, Value } from './value.js'
+import { isStoredByApiServer } from '../../data/kubernetes/recognize.js'
+import { tryParseObject } from '../../data/kubernetes/stored-object.js'
+import { JsonText } from '../../data/values/json-text.js'
+import { classifyValue, textOf } from '../../data/values/value-kind.js'
+import { bufferView } from '../../protocol/etcd/quote.js'
+import type { Decode } from './value.js'
 import { formatYaml } from './yaml.js'
+
+/** A Kubernetes object, a JSON value, or the description of an encrypted or damaged value. */
+type Decoded = Json | JsonText
 
 /** The functions that decode stored values for commands with --decode. */
 export interface ValueDecoder {
@@ -20,14 +27,19 @@ export interface ValueDecoder {
    * Returns the object that the value contains, or a string that describes an encrypted or damaged
    * value. Returns undefined if the value has no decoded form.
    */
-  readonly decode: (value: Uint8Array, key: Uint8Array) => Json | undefined
+  readonly decode: (value: Uint8Array, key: Uint8Array) => Decoded | undefined
   /** Like `decode`, for a comparison that a person reads: `managedFields` may be hidden. */
   readonly decodeForDisplay: Decode
   /**
    * Renders the value as lines that each end with a newline. Kubernetes objects look as kubectl
-   * prints them. `onUnreadable` is called if the value is encrypted or damaged.
+   * prints them.
    */
-  readonly renderText: (value: Uint8Array, key: Uint8Array, onUnreadable?: () => void) => string
+  readonly renderText: (value: Uint8Array, key: Uint8Array) => string
+  /**
+   * Like `renderText`, but without needless escapes in JSON, so that `&` finds `\u0026`.
+   * `onUnreadable` is called if the value is encrypted or damaged.
+   */
+  readonly searchableText: (value: Uint8Array, key: Uint8Array, onUnreadable: () => void) => string
   /** Returns the plaintext of an encrypted value, or the value itself if there is no key for it. */
   readonly decrypt: (value: Buffer, key: Buffer) => Buffer
 }
@@ -56,9 +68,20 @@ export function createValueDecoder({
       throw error
     }
   }
-  const decode = (value: Uint8Array, key: Uint8Array): Json | undefined => {
+  const decode = (value: Uint8Array, key: Uint8Array): Decoded | undefined => {
     const plaintextOrError = tryDecrypt(value, key)
     return typeof plaintextOrError === 'string' ? plaintextOrError : decodeValue(plaintextOrError)
+  }
+  const decrypt = (value: Uint8Array, key: Uint8Array): Buffer => {
+    const plaintextOrError = tryDecrypt(value, key)
+    return bufferView(typeof plaintextOrError === 'string' ? value : plaintextOrError)
+  }
+  const render = (value: Uint8Array, key: Uint8Array, decoded: Decoded | undefined): string => {
+    if (decoded === undefined) return renderBytes(decrypt(value, key))
+    if (typeof decoded === 'string') return `${decoded}\n`
+    const isHidden = managedFields ? managedFields === 'hidden' : !(decoded instanceof JsonText)
+    const shown = isHidden ? withoutManagedFields(decoded) : decoded
+    return shown instanceof JsonText ? `${shown.toIndented()}\n` : formatYaml(shown)
   }
   return {
     decode,
@@ -66,17 +89,13 @@ export function createValueDecoder({
       const decoded = decode(value, key)
       return managedFields === 'hidden' && decoded ? withoutManagedFields(decoded) : decoded
     },
-    renderText(value, key, onUnreadable) {
-      const plaintextOrError = tryDecrypt(value, key)
-      if (typeof plaintextOrError !== 'string')
-        return renderDecodedValue(plaintextOrError, { managedFields, onUnreadable })
-      onUnreadable?.()
-      return `${plaintextOrError}\n`
+    renderText: (value, key) => render(value, key, decode(value, key)),
+    searchableText(value, key, onUnreadable) {
+      const decoded = decode(value, key)
+      if (typeof decoded === 'string') onUnreadable()
+      return render(value, key, decoded instanceof JsonText ? decoded.unescaped() : decoded)
     },
-    decrypt(value, key) {
-      const plaintextOrError = tryDecrypt(value, key)
-      return typeof plaintextOrError === 'string' ? value : bufferView(plaintextOrError)
-    },
+    decrypt,
   }
 }
 
@@ -84,36 +103,25 @@ export function createValueDecoder({
  * Returns the object that a value contains, or a description of an encrypted or damaged value.
  * Returns undefined for any other value.
  */
-export const decodeValue = (bytes: Uint8Array): Json | undefined =>
-  parseObject(bytes) ?? describeUnreadable(bytes)
-
-/** Implements `ValueDecoder.renderText` for a value that needs no decryption. */
-export function renderDecodedValue(
-  bytes: Uint8Array,
-  {
-    managedFields,
-    onUnreadable,
-  }: Pick<DecoderOptions, 'managedFields'> & { onUnreadable?: (() => void) | undefined } = {},
-): string {
-  const object = parseObject(bytes)
-  if (object !== undefined) {
-    const isYaml = isKubernetesObject(bytes)
-    const isHidden = managedFields === undefined ? isYaml : managedFields === 'hidden'
-    const shown = isHidden ? withoutManagedFields(object) : object
-    return isYaml ? formatYaml(shown) : `${formatIndentedJson(shown)}\n`
+export function decodeValue(bytes: Uint8Array): Decoded | undefined {
+  const value = classifyValue(bytes)
+  if (value.kind !== 'kubernetes') return value.kind === 'json' ? value.json : undefined
+  if (isEncrypted(bytes)) {
+    const { provider, version, keyName } = describeEncryptionHeader(bytes)
+    return `encrypted by Kubernetes: provider ${provider} ${version}, key ${keyName}`
   }
-  const description = describeUnreadable(bytes)
-  if (description !== undefined) {
-    onUnreadable?.()
-    return `${description}\n`
+  try {
+    return decodeKubernetesObject(bytes).object
+  } catch (error) {
+    if (error instanceof RangeError) return `a damaged object of Kubernetes: ${error.message}`
+    throw error
   }
-  return renderBytes(bytes)
 }
 
 /** Renders bytes without interpreting them: as text, or as a hex dump if they are binary. */
 export function renderBytes(bytes: Uint8Array): string {
-  if (!isText(bytes)) return hexDump(bytes)
-  const text = bufferView(bytes).toString()
+  const text = textOf(bytes)
+  if (text === undefined) return hexDump(bytes)
   return text.endsWith('\n') ? text : `${text}\n`
 }
 
@@ -129,76 +137,26 @@ export function kubernetesTypeOf(bytes: Uint8Array): string | undefined {
   return `${apiVersion} ${kind}`
 }
 
-function withoutManagedFields(object: Json): Json {
+function withoutManagedFields(object: Decoded): Decoded {
+  if (object instanceof JsonText) {
+    const isManaged = object.text.includes('"managedFields"') && object.children().has('apiVersion')
+    return isManaged ? object.without(['metadata', 'managedFields']) : object
+  }
   if (!isJsonObject(object) || !isJsonObject(object.metadata) || !object.apiVersion) return object
   const { managedFields: _, ...metadata } = object.metadata
   return { ...object, metadata }
 }
 
-function parseObject(bytes: Uint8Array): Json | undefined {
-  try {
-    if (isKubernetesObject(bytes)) return decodeKubernetesObject(bytes).object
-  } catch (error) {
-    if (error instanceof RangeError) return undefined
-    throw error
-  }
-  // A lone number or word is valid JSON, but most users regard it as text. Only a value that starts
-  // with `{` or `[` is therefore parsed as JSON.
-  const firstByte = bytes.find((byte) => byte > 0x20)
-  const startsWithBracket = firstByte === 0x7b || firstByte === 0x5b
-  return startsWithBracket ? parseExactJson(bufferView(bytes).toString()) : undefined
-}
-
-/** Describes a value that is encrypted or damaged. Returns undefined for any other value. */
-function describeUnreadable(bytes: Uint8Array): string | undefined {
-  if (isEncrypted(bytes)) {
-    const { provider, version, keyName } = describeEncryptionHeader(bytes)
-    return `encrypted by Kubernetes: provider ${provider} ${version}, key ${keyName}`
-  }
-  if (!isKubernetesObject(bytes)) return undefined
-  try {
-    decodeKubernetesObject(bytes)
-    return undefined
-  } catch (error) {
-    if (error instanceof RangeError) return `a damaged object of Kubernetes: ${error.message}`
-    throw error
-  }
-}
-
-/** Returns whether the bytes are printable, also allowing tabs and line breaks. */
-const isText = (bytes: Uint8Array): boolean =>
-  isPrintable(
-    bytes.some(isTabOrLineBreak) ? bytes.filter((byte) => !isTabOrLineBreak(byte)) : bytes,
-  )
-
-const isTabOrLineBreak = (byte: number): boolean => byte === 0x0a || byte === 0x09 || byte === 0x0d
-
-/** Formats indented JSON. `JSON.stringify()` is not used because it cannot serialize a bigint. */
-function formatIndentedJson(value: Json, indent = ''): string {
-  if (typeof value === 'bigint') return String(value)
-  if (typeof value !== 'object' || value === null) return JSON.stringify(value)
-  const childIndent = `${indent}  `
-  const isList = Array.isArray(value)
-  const items = isList
-    ? value.map((item: Json) => formatIndentedJson(item, childIndent))
-    : Object.entries(value).map(
-        ([name, child]) => `${JSON.stringify(name)}: ${formatIndentedJson(child, childIndent)}`,
-      )
-  const [open, close] = isList ? '[]' : '{}'
-  if (items.length === 0) return `${open}${close}`
-  return `${open}\n${items.map((item) => childIndent + item).join(',\n')}\n${indent}${close}`
-}
-
 const hexDumpLineBytes = 16
 
 /**
- * Formats bytes as `hexdump -C` does:
+ * Formats the bytes from `start` as `hexdump -C` does:
  *
  *     00000000  6b 65 79 00 ff ...  |key..|
  */
-function hexDump(bytes: Uint8Array): string {
+export function hexDump(bytes: Uint8Array, start = 0): string {
   const lines: string[] = []
-  for (let offset = 0; offset < bytes.length; offset += hexDumpLineBytes) {
+  for (let offset = start; offset < bytes.length; offset += hexDumpLineBytes) {
     const line = bufferView(bytes.subarray(offset, offset + hexDumpLineBytes))
     const hexPairs = line
       .toString('hex')
@@ -222,27 +180,11 @@ export function kubectlEditHint({
   key: Buffer
   value: Buffer
 }): string | undefined {
-  const hasKubernetesPrefix =
-    value.toString('latin1', 0, 4) === 'k8s:' || value.indexOf('k8s\0') === 0
-  const decoded = decodeValue(value)
-  const kind = getField(decoded, 'kind')
-  const metadata = getField(decoded, 'metadata')
-  const [name, uid] = [getField(metadata, 'name'), getField(metadata, 'uid')]
-  if (typeof kind !== 'string' || typeof name !== 'string') {
-    return hasKubernetesPrefix ? 'use `kubectl edit`' : undefined
-  }
-  // Custom resources are stored as JSON. They are recognized by their uid and by a key that ends
-  // with their name, both of which only the API server assigns.
-  if (!hasKubernetesPrefix && (typeof uid !== 'string' || !key.toString().endsWith(`/${name}`))) {
-    return undefined
-  }
-  const namespace = getField(metadata, 'namespace')
-  const namespaceFlag =
-    typeof namespace === 'string' && namespace !== '' ? ` --namespace ${namespace}` : ''
+  if (!isStoredByApiServer(key, value)) return undefined
+  const object = tryParseObject({ key, value }, [])
+  const [kind, name] = [stringAt(object, 'kind'), stringAt(object, 'metadata', 'name')]
+  if (kind === undefined || name === undefined) return 'use `kubectl edit`'
+  const namespace = stringAt(object, 'metadata', 'namespace')
+  const namespaceFlag = namespace ? ` --namespace ${namespace}` : ''
   return `use \`kubectl edit ${kind.toLowerCase()} ${name}${namespaceFlag}\``
 }
-
-const getField = (value: Value, name: string): Value =>
-  typeof value === 'object' && value !== null && Object.hasOwn(value, name)
-    ? (value as { readonly [name: string]: Value })[name]
-    : undefined

@@ -2,15 +2,8 @@
 // the cursor, break a line unexpectedly or change the direction of the text.
 
 import { bufferView, displayText, quoteGoString } from '../../protocol/etcd/quote.js'
-import type { CellRenderer } from './column.js'
 
 export { displayText }
-
-/** Returns the `CellRenderer` for tables. */
-export const createTableCellRenderer = ({ hex }: { hex: boolean }): CellRenderer => ({
-  bytes: hex ? hexText : displayText,
-  text: escapeControlCharacters,
-})
 
 /** Formats each byte as `\xHH`, as --hex requires. */
 export const hexText = (bytes: Uint8Array): string =>
@@ -36,16 +29,8 @@ const terminalControlPattern = new RegExp(`(?!\\t|\\r\\n)${controlPattern.source
 export const escapeForTerminal = (text: string): string =>
   text.replace(terminalControlPattern, escapeControlCharacters)
 
-/** Returns the start of a value on one line. Only the first `maxBytes` bytes are examined. */
-export function previewText(value: Uint8Array, maxBytes: number): string {
-  let end = maxBytes
-  // Do not cut in the middle of a UTF-8 character.
-  while (end > maxBytes - 4 && ((value[end] ?? 0) & 0xc0) === 0x80) end--
-  return value.length > end ? `${displayText(value.subarray(0, end))}…` : displayText(value)
-}
-
 /** The limit on the length of a cell, which is more than any terminal shows. */
-const maxCellLength = 10_000
+export const maxCellLength = 10_000
 
 /**
  * Truncates text that is too long for a cell, and appends its full length. Pass `length` if `text`

@@ -3,7 +3,9 @@ import { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { type Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { type FieldSpan, locateField, rangeTag } from '../../protocol/etcd/wire.js'
-import type { Column } from './column.js'
+import { previewBytes, type ValueChange, type ValueComparer } from './changes/value-change.js'
+import { type Column, renderStoredValue } from './column.js'
+import { maxCellLength } from './display-text.js'
 import { zeroPaddedId } from './numbers.js'
 import { OutputBuffer } from './output-buffer.js'
 import { eventName, progressRevision } from './response-text.js'
@@ -47,8 +49,9 @@ export const keyValueColumns = (
   {
     name: 'value',
     isLeftAligned: true,
+    isStoredValue: true,
     fit: { narrowing: 'end' },
-    value: (row) => displayValue(row, settings),
+    value: (row) => decodedValue(row, settings),
   },
   { name: 'createRevision', fit: { minorRank: 1 }, value: ({ createRevision }) => createRevision },
   { name: 'modRevision', fit: { minorRank: 4 }, value: ({ modRevision }) => modRevision },
@@ -60,7 +63,10 @@ export const keyValueColumns = (
   },
 ]
 
-function displayValue({ key, value }: KeyValueRow, { decode, keysOnly }: KeyValueSettings): Value {
+function decodedValue(
+  { key, value }: Pick<KeyValueRow, 'key' | 'value'>,
+  { decode, keysOnly }: KeyValueSettings,
+): Value {
   if (keysOnly === true) return undefined
   return decode?.(value, key) ?? value
 }
@@ -90,21 +96,34 @@ export interface EventRow {
 
 /**
  * Returns the columns for events. `withPrevious` is false if previous values were not requested.
- * `withTime` is true if the time of an event may be known.
+ * `withTime` is true if the time of an event may be known. With `comparer`, a value that must be
+ * shortened shows how it differs from the previous one.
  */
 export function eventColumns({
   withPrevious = true,
   withTime = false,
+  comparer,
   ...settings
 }: KeyValueSettings & {
   withPrevious?: boolean | undefined
   withTime?: boolean
+  comparer?: ValueComparer | undefined
 } = {}): readonly Column<EventRow>[] {
+  const compare = (side: 'before' | 'after'): Pick<Column<EventRow>, 'comparedCell'> => ({
+    comparedCell(row, renderer) {
+      const change = toValueChange(row)
+      const maxBytes = renderer.isNarrow ? previewBytes : maxCellLength
+      const whole = (value: Uint8Array): string =>
+        renderStoredValue(decodedValue({ key: change.key, value }, settings), renderer)
+      return comparer?.cell(change, { side, maxBytes, renderer, whole })
+    },
+  })
   const columns: Column<EventRow>[] = [
     { name: 'event', isLeftAligned: true, value: ({ event }) => event },
     ...keyValueColumns(settings).map(({ name, isLeftAligned = false, fit = {}, value }) => ({
       name,
       isLeftAligned,
+      ...(name === 'value' && { isStoredValue: true, ...compare('after') }),
       // The revision identifies an event, so it is not a minor column here.
       fit: name === 'modRevision' ? {} : fit,
       value: ({ event, kv: row }: EventRow) =>
@@ -112,8 +131,16 @@ export function eventColumns({
     })),
     ...(withTime ? timeColumns : []),
   ]
-  return withPrevious ? [...columns, previousColumn(settings)] : columns
+  return withPrevious
+    ? [...columns, { ...previousColumn(settings), ...compare('before') }]
+    : columns
 }
+
+export const toValueChange = ({ event, kv, previousKv }: EventRow): ValueChange => ({
+  key: kv?.key ?? new Uint8Array(),
+  before: previousKv?.value,
+  after: event === 'PUT' ? kv?.value : undefined,
+})
 
 /**
  * The columns for the interval in which an event from a continuous backup occurred. The interval is
@@ -136,9 +163,10 @@ const previousColumn = (settings: KeyValueSettings): Column<EventRow> => ({
   title: 'PREVIOUS VALUE',
   isLeftAligned: true,
   isOptional: true,
+  isStoredValue: true,
   fit: { narrowing: 'end' },
   value: ({ previousKv }) => previousKv && toKeyValueObject(previousKv, settings),
-  cell: ({ previousKv }) => previousKv && displayValue(toKeyValueRow(previousKv), settings),
+  cell: ({ previousKv }) => previousKv && decodedValue(toKeyValueRow(previousKv), settings),
 })
 
 function eventHasField(event: string, name: string): boolean {

@@ -18,10 +18,12 @@ import {
 } from './display-text.js'
 import type { OutputBuffer } from './output-buffer.js'
 import type { FormatSettings, RowFormat, RowWriter } from './result.js'
+import { displayValue } from './value-text.js'
 
 export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
   const renderer: CellRenderer = {
     bytes: (bytes) => formatCode(hex ? hexText(bytes) : textOrQuoted(bytes)),
+    storedValue: (value) => formatCode(hex ? hexText(value) : textOrQuoted(value, displayValue)),
     text: (text) =>
       plainWordPattern.test(text) ? text : formatCode(escapeControlCharacters(text)),
   }
@@ -43,7 +45,10 @@ export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
         writeHeader(out, [row])
         out.text(formatRow(columns.map((column) => cellText(column, row, renderer))))
       },
-      end: (out) => writeHeader(out, []),
+      end(out, emptyReport) {
+        if (hasWrittenHeader || emptyReport === undefined) writeHeader(out, [])
+        else out.text(`${emptyReport}\n`)
+      },
     }
   }
 }
@@ -63,9 +68,12 @@ const plainWordPattern = /^(?:[A-Za-z]+|-?\d+(?:\.\d+)*(?:%| [kMGTPE]?B|[nµm]?s
  * Returns valid text unchanged, even if it has several lines. Any other bytes are quoted on one
  * line.
  */
-function textOrQuoted(bytes: Uint8Array): string {
+function textOrQuoted(
+  bytes: Uint8Array,
+  quote: (bytes: Uint8Array) => string = quoteGoString,
+): string {
   const text = bufferView(bytes).toString()
-  return isUtf8(bytes) && !hasControlCharacters(text) ? text : quoteGoString(bytes)
+  return isUtf8(bytes) && !hasControlCharacters(text) ? text : quote(bytes)
 }
 
 const formatCode = (text: string): string =>

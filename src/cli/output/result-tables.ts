@@ -84,8 +84,8 @@ const tableBuilders = {
     countOnly === true
       ? tableOf([{ name: 'count', value: ({ count }) => parseInteger(count) }], [response])
       : tableOf(keyValueColumns({ ...settings, keysOnly }), response.kvs.map(toKeyValueRow)),
-  watch: ({ response, withPrevious, time }, settings) => {
-    const columns = eventColumns({ ...settings, withPrevious })
+  watch: ({ response, withPrevious, comparer, time }, settings) => {
+    const columns = eventColumns({ ...settings, withPrevious, comparer })
     const rows = eventRows(response)
     if (time === undefined) return tableOf(columns, rows)
     const timeColumn: Column<EventRow> = {

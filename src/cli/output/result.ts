@@ -12,6 +12,7 @@ import type {
 import { OperatingError } from '../../platform/operating-error.js'
 import type * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
+import type { ValueComparer } from './changes/value-change.js'
 import type { Paint, StyledText } from './colors.js'
 import type { Column } from './column.js'
 import type { Notice } from './notice.js'
@@ -36,6 +37,7 @@ export type Result =
       kind: 'watch'
       response: rpc.WatchResponse
       withPrevious?: boolean | undefined
+      comparer?: ValueComparer | undefined
       /**
        * The time at which the response was received. `at` is in milliseconds since the Unix epoch,
        * and `text` is its human-readable form.
@@ -251,8 +253,11 @@ export type FormatName = (typeof formatNames)[number]
 export interface RowWriter<Row> {
   /** Writes a row, preceded by any header if it is the first. */
   writeRow(out: OutputBuffer, row: Row): unknown
-  /** Writes whatever follows the last row. */
-  end(out: OutputBuffer): unknown
+  /**
+   * Writes whatever follows the last row. If there was none, a format for people may write the
+   * sentence `emptyReport` instead.
+   */
+  end(out: OutputBuffer, emptyReport?: string): unknown
 }
 
 /** Creates a `RowWriter` for a set of columns. */

@@ -35,6 +35,8 @@ export interface RowList<Row> {
   columns: readonly Column<Row>[]
   batches: Batches<Row>
   writeSimpleRow: SimpleRowWriter<Row>
+  /** The sentence that Markdown has in place of a table without rows. */
+  emptyReport?: string
 }
 
 /**
@@ -42,7 +44,7 @@ export interface RowList<Row> {
  * requested.
  */
 export async function* formatRowList<Row>(
-  { columns, batches, writeSimpleRow }: RowList<Row>,
+  { columns, batches, writeSimpleRow, emptyReport }: RowList<Row>,
   formatName: string,
   settings: FormatSettings,
 ): AsyncGenerator<Buffer> {
@@ -60,7 +62,7 @@ export async function* formatRowList<Row>(
     }
     if (out.sizeBytes > 0) yield out.take()
   }
-  writer.end(out)
+  writer.end(out, emptyReport)
   if (out.sizeBytes > 0) yield out.take()
 }
 

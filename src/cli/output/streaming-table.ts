@@ -9,9 +9,9 @@ import {
   type TableAppearance,
   toTableText,
 } from './box.js'
-import { type Column, cellText, type TextColumn, toTextColumn } from './column.js'
-import { createTableCellRenderer, truncateCell } from './display-text.js'
+import type { Column, TextColumn } from './column.js'
 import type { FormatSettings } from './result.js'
+import { ColumnCells, createTableCellRenderer } from './table-cells.js'
 import type { FittedTable, Omissions } from './table-fitting.js'
 import type { Terminal } from './terminal.js'
 
@@ -46,20 +46,13 @@ export function createStreamingTable(
   options: StreamingOptions,
 ): StreamingTable {
   const { hex, isSelection, terminal } = options
-  const renderer = createTableCellRenderer({ hex })
-  const singleLineCell = (column: Column<unknown>, row: unknown): string =>
-    truncateCell(cellText(column, row, renderer))
-      .replaceAll('\n', ' ')
-      .trim()
+  const renderer = createTableCellRenderer({ hex, isNarrow: true })
   let drawRows: RowDrawer | undefined
   return {
     add(rows) {
-      const textColumns = columns.map((column) =>
-        toTextColumn(
-          column,
-          rows.map((row) => singleLineCell(column, row)),
-        ),
-      )
+      const cellsByColumn = columns.map((column) => new ColumnCells(column, renderer))
+      for (const row of rows) for (const cells of cellsByColumn) cells.add(row)
+      const textColumns = cellsByColumn.map((cells) => cells.toTextColumn())
       if (drawRows === undefined) {
         const space = { ...spaceInBox(terminal.width), isSelection, reservedWidth }
         const fitted = terminal.fitTable(textColumns, space)
@@ -107,8 +100,14 @@ function createBoxRowDrawer(
   return (columns) => {
     const reportedCount = shortenedTitles.size
     const narrowed = shown.map((column, index) => {
-      const cells = columns.find(({ name }) => name === column.name)?.cells ?? []
-      return { ...column, cells: cells.map((cell) => narrowCell(column, cell, widths[index] ?? 0)) }
+      const { cells = [], comparedIndexes } = columns.find(({ name }) => name === column.name) ?? {}
+      const cellWidth = widths[index] ?? 0
+      const narrowedCells = cells.map((cell, row) =>
+        comparedIndexes?.has(row)
+          ? terminal.wrapComparedCell(cell, cellWidth)
+          : narrowCell(column, cell.replaceAll('\n', ' '), cellWidth),
+      )
+      return { ...column, cells: narrowedCells }
     })
     const header = isFirst ? drawer.header + drawer.separator : ''
     const shortened = [...shortenedTitles].slice(reportedCount)

@@ -3,7 +3,7 @@
 import type { ColumnFit, TextColumn } from './column.js'
 import { fitColumns, shortenKeys } from './fitting.js'
 import type { Notice } from './notice.js'
-import { textWidth, truncateText, wrapAtSpaces } from './text-width.js'
+import { textWidth, truncateText, wrapAtSpaces, wrapText } from './text-width.js'
 
 export interface FittedColumn extends TextColumn {
   readonly width: number
@@ -114,7 +114,9 @@ function narrowColumn(
   width: number,
 ): { column: FittedColumn; isShortened: boolean } {
   const narrowing = narrowingOf(column)
-  const cellLines = column.cells.map((cell) => cell.split('\n'))
+  const cellLines = column.cells.map((cell, index) =>
+    (column.comparedIndexes?.has(index) ? wrapComparedCell(cell, width) : cell).split('\n'),
+  )
   const lines = cellLines.flat()
   const narrowedLines =
     narrowing === 'middle'
@@ -131,6 +133,23 @@ function narrowColumn(
     narrowing !== 'wrap' && narrowedLines.some((line, index) => line !== lines[index])
   return { column: { ...column, cells, width }, isShortened }
 }
+
+/**
+ * Wraps a cell that shows what has changed. A line that does not fit breaks after its label if that
+ * takes no more lines, so that a short value stays whole.
+ */
+export const wrapComparedCell = (cell: string, width: number): string =>
+  cell
+    .split('\n')
+    .flatMap((line) => {
+      const wrapped = wrapText(line, width)
+      const labelEnd = line.indexOf(': ') + 1
+      if (wrapped.length === 1 || labelEnd === 0) return wrapped
+      const parts = [line.slice(0, labelEnd), line.slice(labelEnd)]
+      const afterLabel = parts.flatMap((part) => wrapText(part, width))
+      return afterLabel.length <= wrapped.length ? afterLabel : wrapped
+    })
+    .join('\n')
 
 /**
  * Returns the hint that names what a table does not show, or undefined if it shows everything.

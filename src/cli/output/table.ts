@@ -10,8 +10,7 @@ import { oldGenerationLimitBytes } from '../../platform/heap-limit.js'
 import { emptyRangeResponse } from '../../protocol/etcd/range-summary.js'
 import { drawRecords, drawTable, spaceInBox, type TableAppearance, toTableText } from './box.js'
 import { loadPaint } from './colors.js'
-import { cellText, columnTitle, type TextColumn, toTextColumn } from './column.js'
-import { createTableCellRenderer, truncateCell } from './display-text.js'
+import { columnTitle, type TextColumn } from './column.js'
 import { createRowRangePrinter } from './key-value-columns.js'
 import { OutputBuffer } from './output-buffer.js'
 import { formatUserDetail, progressLine } from './response-text.js'
@@ -23,6 +22,7 @@ import {
 } from './result.js'
 import { buildResultTable } from './result-tables.js'
 import { createStreamingTable, type StreamingTable } from './streaming-table.js'
+import { ColumnCells, createTableCellRenderer } from './table-cells.js'
 import { loadTerminal, type Terminal } from './terminal.js'
 
 export async function createTableFormat(settings: FormatSettings): Promise<Format> {
@@ -102,9 +102,9 @@ export async function createTableRowFormat(settings: FormatSettings): Promise<Ro
   const { hex, tableStyle, color, width } = settings
   const appearance = { tableStyle, paint: await loadPaint(color) }
   const terminal = await loadTerminal(width)
-  const renderer = createTableCellRenderer({ hex })
+  const renderer = createTableCellRenderer({ hex, isNarrow: terminal !== undefined })
   return (columns) => {
-    const cellsByColumn = columns.map((): string[] => [])
+    const cellsByColumn = columns.map((column) => new ColumnCells(column, renderer))
     let rowCount = 0
     let usedBytes = 0
     let maxBytes = smallTableBytes
@@ -112,13 +112,10 @@ export async function createTableRowFormat(settings: FormatSettings): Promise<Ro
     const widths = columns.map((column) => columnTitle(column).length)
     return {
       writeRow(_out, row) {
-        const cells = columns.map((column) =>
-          trimLines(truncateCell(cellText(column, row, renderer))),
-        )
+        const cells = cellsByColumn.map((columnCells) => columnCells.add(row))
         columns.forEach((column, index) => {
           isUsed[index] ||= column.value(row) !== undefined
           widths[index] = Math.max(widths[index] ?? 0, cells[index]?.length ?? 0)
-          cellsByColumn[index]?.push(cells[index] ?? '')
         })
         rowCount++
         usedBytes += cells.reduce((sum, cell) => sum + cell.length + cellOverheadBytes, 0)
@@ -131,8 +128,8 @@ export async function createTableRowFormat(settings: FormatSettings): Promise<Ro
         }
       },
       end(out) {
-        const textColumns = columns
-          .map((column, index) => toTextColumn(column, cellsByColumn[index] ?? []))
+        const textColumns = cellsByColumn
+          .map((columnCells) => columnCells.toTextColumn())
           .filter((_, index) => isUsed[index])
         const chunks =
           terminal === undefined
@@ -162,9 +159,3 @@ function drawFitted(
   if (notice !== undefined) settings.onNotice?.(notice)
   return drawTable(toTableText(fitted.columns), appearance, terminal.textWidth)
 }
-
-const trimLines = (cell: string): string =>
-  cell
-    .split('\n')
-    .map((line) => line.trim())
-    .join('\n')

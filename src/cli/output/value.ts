@@ -9,6 +9,7 @@
 // A program that reads `value` therefore never mistakes base64 for text. A list is encoded entirely
 // as text or entirely as base64.
 import { isUtf8 } from 'node:buffer'
+import type { JsonText } from '../../data/values/json-text.js'
 import { bufferView } from '../../protocol/etcd/quote.js'
 
 export type Value =
@@ -19,6 +20,8 @@ export type Value =
   | null
   /** A key or a stored value. Each format decides how to write bytes that are not text. */
   | Uint8Array
+  /** A stored JSON value, whose numbers keep their text. */
+  | JsonText
   /** No value: the field is omitted, or the cell is empty. */
   | undefined
   | readonly Value[]
@@ -39,6 +42,10 @@ const maxExactDigits = 15
 
 /** A type guard for lists, needed because `Array.isArray()` does not narrow readonly arrays. */
 export const isList = (value: Value): value is readonly Value[] => Array.isArray(value)
+
+/** Unlike `instanceof`, this does not make every command load the class. */
+const isJsonText = (value: object): value is JsonText =>
+  'toLine' in value && typeof value.toLine === 'function'
 
 /**
  * Converts the bytes in a field to UTF-8 or base64 strings. Returns the field's name, with the
@@ -65,7 +72,10 @@ const bytesToString = (value: Value, encoding: 'utf8' | 'base64'): Value =>
 export function formatJson(value: Value): string {
   if (typeof value === 'string') return jsonString(value)
   if (value === undefined || value === null) return 'null'
+  // JSON has no NaN or Infinity.
+  if (typeof value === 'number' && !Number.isFinite(value)) return `"${value}"`
   if (typeof value !== 'object') return String(value)
+  if (isJsonText(value)) return escapeUnsafe(value.toLine())
   if (isList(value)) return `[${value.map(formatJson).join(',')}]`
   if (value instanceof Uint8Array) return formatJson(encodeField('', value)[1])
   const fields = Object.entries(value).filter(([, item]) => item !== undefined)
@@ -83,12 +93,12 @@ export function formatJson(value: Value): string {
 const unsafeCharacterPattern =
   /[\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff\ufffe\uffff]/
 
-function jsonString(value: string): string {
-  const text = JSON.stringify(value)
-  return unsafeCharacterPattern.test(text)
-    ? text.replace(new RegExp(unsafeCharacterPattern, 'g'), unicodeEscape)
-    : text
-}
+const jsonString = (value: string): string => escapeUnsafe(JSON.stringify(value))
+
+const escapeUnsafe = (json: string): string =>
+  unsafeCharacterPattern.test(json)
+    ? json.replace(new RegExp(unsafeCharacterPattern, 'g'), unicodeEscape)
+    : json
 
 const unicodeEscape = (character: string): string =>
   `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`

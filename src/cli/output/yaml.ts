@@ -9,6 +9,7 @@
 // The module does not use the YAML library, for two reasons. The library takes a hundred times as
 // long per row. It also leaves strings such as `=` and `0o7` unquoted, and YAML 1.1 parsers then do
 // not read them as strings.
+import { JsonText } from '../../data/values/json-text.js'
 import type { RowFormat } from './result.js'
 import { encodeField, formatJson, isList, type Value } from './value.js'
 
@@ -42,9 +43,9 @@ function formatField(name: string, value: Value, indent: string): string {
 }
 
 function formatFieldValue(value: Value, indent: string): string {
-  if (typeof value !== 'object' || value === null)
-    return ` ${formatScalar(value, indent + indentStep)}\n`
-  if (isList(value)) return value.length === 0 ? ' []\n' : `\n${indent}${formatItem(value, indent)}`
+  if (isScalar(value)) return ` ${formatScalar(value, indent + indentStep)}\n`
+  const items = itemsOf(value)
+  if (items) return items.length === 0 ? ' []\n' : `\n${indent}${formatItem(items, indent)}`
   const text = formatItem(value, indent + indentStep)
   return text === '{}\n' ? ` ${text}` : `\n${indent}${indentStep}${text}`
 }
@@ -54,22 +55,36 @@ function formatFieldValue(value: Value, indent: string): string {
  * line.
  */
 function formatItem(value: Value, indent: string): string {
-  if (typeof value !== 'object' || value === null) return `${formatScalar(value, indent)}\n`
+  if (isScalar(value)) return `${formatScalar(value, indent)}\n`
   if (value instanceof Uint8Array) return formatItem(encodeField('', value)[1], indent)
-  if (isList(value)) {
-    const items = value.map((item) => `- ${formatItem(item, indent + indentStep)}`)
-    return items.length === 0 ? '[]\n' : items.join(indent)
-  }
-  const fields = Object.entries(value).map(([name, item]) => formatField(name, item, indent))
+  const items = itemsOf(value)?.map((item) => `- ${formatItem(item, indent + indentStep)}`)
+  if (items) return items.length === 0 ? '[]\n' : items.join(indent)
+  const entries = value instanceof JsonText ? [...value.children()] : Object.entries(value ?? {})
+  const fields = entries.map(([name, item]) => formatField(name, item, indent))
   return fields.filter((text) => text !== '').join(indent) || '{}\n'
+}
+
+const isScalar = (value: Value): boolean =>
+  value instanceof JsonText ? value.type === 'scalar' : typeof value !== 'object' || value === null
+
+/** Returns undefined if the value is not a list. */
+function itemsOf(value: Value): readonly Value[] | undefined {
+  if (isList(value)) return value
+  const isArray = value instanceof JsonText && value.type === 'array'
+  return isArray ? [...value.children().values()] : undefined
 }
 
 /** Formats a scalar. A block scalar's lines are indented by `indent`. */
 export function formatScalar(value: Value, indent: string): string {
   if (typeof value === 'string')
     return canUseBlockScalar(value) ? formatBlockScalar(value, indent) : formatString(value)
-  // YAML 1.1 requires a decimal point before an exponent, so 1e+21 would be read as a string.
-  return typeof value === 'number' ? String(value).replace(/^(-?\d+)e/, '$1.0e') : formatJson(value)
+  if (value instanceof JsonText && value.text.startsWith('"'))
+    return formatScalar(String(JSON.parse(value.text)), indent)
+  // YAML 1.1 reads 1e21 as a string. It requires a decimal point, and a sign in the exponent.
+  return formatJson(value).replace(
+    /^(-?\d+)(\.\d+)?(e)([+-])?/i,
+    (_match, digits, fraction = '.0', e, sign = '+') => digits + fraction + e + sign,
+  )
 }
 
 /**

@@ -3,7 +3,8 @@
 import { bufferView } from '../../protocol/etcd/quote.js'
 import { isCbor } from './cbor.js'
 import { decodeEnvelopeType, isEncrypted, isProtobuf } from './envelope.js'
-import { isJsonObject, type JsonObject, objectAt, parseExactJson } from './json.js'
+import { isJsonObject, type JsonObject, objectAt, parseExactJson, stringAt } from './json.js'
+import { splitApiVersion } from './kinds.js'
 
 /** The API server's --etcd-prefix in Kubernetes and in OpenShift. */
 export const wellKnownRoots = ['/registry', '/kubernetes.io'] as const
@@ -13,17 +14,31 @@ const rootPrefixes = wellKnownRoots.map((root) => Buffer.from(`${root}/`))
 const isBelowWellKnownRoot = (key: Buffer): boolean =>
   rootPrefixes.some((prefix) => key[1] === prefix[1] && key.indexOf(prefix) === 0)
 
+/** Returns whether a value is encrypted by the API server, or in one of its binary encodings. */
+export const hasKubernetesEncoding = (value: Uint8Array): boolean =>
+  isProtobuf(value) || isEncrypted(value) || isCbor(value)
+
 /**
  * Returns whether only the API server should write this key: it lies below a well-known root, or
  * its value is an object that an API server has stored.
  */
-export function belongsToKubernetes(key: Buffer, value: Uint8Array | undefined): boolean {
-  if (isBelowWellKnownRoot(key)) return true
-  if (value === undefined) return false
-  if (isProtobuf(value) || isEncrypted(value) || isCbor(value)) return true
-  // Other programs store manifests too, but only the API server assigns a uid.
-  const { uid, name } = objectAt(parseJsonObject(value, '"uid"'), 'metadata') ?? {}
-  return typeof uid === 'string' && typeof name === 'string' && key.toString().endsWith(`/${name}`)
+export const belongsToKubernetes = (key: Buffer, value: Uint8Array | undefined): boolean =>
+  isBelowWellKnownRoot(key) || (value !== undefined && isStoredByApiServer(key, value))
+
+/** Returns whether the value is an object that an API server has stored, also as JSON. */
+export function isStoredByApiServer(key: Buffer, value: Uint8Array): boolean {
+  if (hasKubernetesEncoding(value)) return true
+  // Other programs store manifests too, but those have no uid.
+  const object = parseJsonObject(value, '"uid"') ?? {}
+  const { uid, name, managedFields } = objectAt(object, 'metadata') ?? {}
+  if (typeof uid !== 'string' || typeof name !== 'string') return false
+  if (!key.toString().endsWith(`/${name}`)) return false
+  if (isBelowWellKnownRoot(key) || managedFields !== undefined) return true
+  // Some programs, such as Calico, use Kubernetes' types for their own records. Those begin with
+  // `kind`, whereas the API server sorts the fields of every kind that is not built in.
+  const { group } = splitApiVersion(stringAt(object, 'apiVersion') ?? '')
+  const isBuiltIn = !group.includes('.') || group.endsWith('.k8s.io')
+  return isBuiltIn || Object.keys(object)[0] !== 'kind'
 }
 
 /**

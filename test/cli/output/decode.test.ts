@@ -2,22 +2,21 @@
 // Kubernetes object in the snapshot of a real cluster.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
+import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import {
-  createValueDecoder,
-  decodeValue,
-  renderDecodedValue,
-} from '../../../src/cli/output/decode.js'
+import { createValueDecoder, decodeValue } from '../../../src/cli/output/decode.js'
 import { loadFormat } from '../../../src/cli/output/format.js'
 import type { FormatSettings } from '../../../src/cli/output/result.js'
+import { formatJson } from '../../../src/cli/output/value.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { bytes } from '../../support/bytes.js'
+import { jsonTexts, withoutLayout } from '../../support/json-texts.js'
 import { run } from '../framework/run.js'
 
 const fixtures = path.join(import.meta.dirname, '../../../fixtures/kubernetes')
 
 test.each([
-  ['JSON', '{"a":[1,12345678901234567890,{}]}', { a: [1, 12345678901234567890n, {}] }],
+  ['JSON', '{"a":[1.0,{}]}', { text: '{"a":[1.0,{}]}' }],
   ['a number stays text', '80', undefined],
   ['invalid JSON stays text', '{"a":', undefined],
   ['text', 'a: 1\n', undefined],
@@ -74,8 +73,35 @@ describe('human-readable output', () => {
         '00000010  6e 64 20 6d 6f 72 65                              |nd more|\n',
     ],
   ])('renders %j', (value, expected) => {
-    expect(renderDecodedValue(bytes(value))).toBe(expected)
+    expect(createValueDecoder().renderText(bytes(value), bytes('k'))).toBe(expected)
   })
+})
+
+test('changes only the white space of any JSON', () => {
+  const { renderText } = createValueDecoder()
+  fc.assert(
+    fc.property(jsonTexts, (text) => {
+      expect(withoutLayout(renderText(Buffer.from(text), bytes('k')))).toBe(withoutLayout(text))
+    }),
+  )
+})
+
+test('writes one line of valid JSON for any value in -w jsonl', async () => {
+  const settings = { hex: false, tableStyle: 'ascii', color: false, decode: decodeValue } as const
+  const format = await loadFormat('jsonl', settings)
+  const print = (value: Buffer): string => {
+    const response = RangeResponse.fromPartial({ kvs: [{ key: bytes('k'), value }] })
+    const line = format.print({ kind: 'get', response }).stdout.toString()
+    expect(line).toMatch(/^.*\n$/)
+    return line
+  }
+  fc.assert(
+    fc.property(jsonTexts, fc.uint8Array(), (text, other) => {
+      expect(JSON.parse(print(Buffer.from(text))).value).toEqual(JSON.parse(text))
+      expect(JSON.parse(print(Buffer.from(other))).key).toBe('k')
+    }),
+  )
+  expect(formatJson([Number.POSITIVE_INFINITY])).toBe('["Infinity"]')
 })
 
 const snapshot = ['--snapshot', path.join(fixtures, 'cluster.db')]

@@ -5,6 +5,9 @@ import { encodeDataObject, jsonObject } from './objects.js'
 
 const encode = (kind: 'Secret' | 'ConfigMap') => encodeDataObject(kind, { name: 'a', data: {} })
 
+const kindFirst = (apiVersion: string, metadata = {}) =>
+  JSON.stringify({ kind: 'Pool', apiVersion, metadata: { name: 'a', uid: '1', ...metadata } })
+
 test.each([
   ['/registry/secrets/n/a', 'text', true, true],
   ['/kubernetes.io/secrets/n/a', 'text', true, true],
@@ -17,6 +20,9 @@ test.each([
   ['/other/configmaps/n/a', 'k8s:enc:aescbc:v1:k:x', true, false],
   ['/other/secrets/n/a', encode('Secret').subarray(0, -1), true, true],
   ['/manifests/a', '{"apiVersion":"v1","kind":"Secret","metadata":{"name":"a"}}', false, true],
+  ['/calico/pools/a', kindFirst('projectcalico.org/v3'), false, false],
+  ['/other/pools/a', kindFirst('example.com/v1', { managedFields: [] }), true, false],
+  ['/other/pools/a', kindFirst('apiextensions.k8s.io/v1'), true, false],
   ['/app/secrets/a', '{"kind":"Secret"', false, false],
   ['/registry-mirror/a', 'text', false, false],
 ])('%s with value %#', (key, value, ...expected) => {

@@ -7,7 +7,7 @@ import { toRangeNotation } from '../../../data/access/access-document.js'
 import type { AccessChange } from '../../../data/access/access-plan.js'
 import type { Grant } from '../../../data/access/access-state.js'
 import type { CommandContext } from '../../framework/command.js'
-import type { ChangeMark } from '../../output/change-rows.js'
+import { type ChangeMark, noChanges } from '../../output/changes/change-rows.js'
 import { diffLineSpan } from '../../output/colors.js'
 import type { Column } from '../../output/column.js'
 import { selectColumns } from '../../output/column-selection.js'
@@ -114,7 +114,10 @@ export async function printChanges(
   ctx: CommandContext,
   changes: readonly AccessChange[],
 ): Promise<void> {
-  await ctx.printRows(changeColumns, [changes.map(toChangeRow)], (out, row) =>
-    out.styled([diffLineSpan(row.mark), ` ${formatAccessRow(row)}\n`]),
+  await ctx.printRows(
+    changeColumns,
+    [changes.map(toChangeRow)],
+    (out, row) => out.styled([diffLineSpan(row.mark), ` ${formatAccessRow(row)}\n`]),
+    noChanges,
   )
 }

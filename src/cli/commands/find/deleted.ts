@@ -81,6 +81,7 @@ const formatDeletion = (deletion: Deletion): string =>
 const toDeletedColumn = ({
   value,
   cell = value,
+  comparedCell: _,
   ...column
 }: Column<FoundKey>): Column<DeletedKey> => ({
   ...column,

@@ -3,23 +3,21 @@
 // objects the output also names the field manager that made the change, if the object records one.
 
 import { FieldManagerTracker } from '../../../data/kubernetes/field-managers.js'
+import { parseExactJson } from '../../../data/kubernetes/json.js'
 import { readAuthors } from '../../../data/snapshot/wal/authors.js'
 import { openMemberRecords } from '../../../data/snapshot/wal/member-records.js'
+import { JsonText } from '../../../data/values/json-text.js'
 import type { CommandContext } from '../../framework/command.js'
 import { type DecodeOptions, loadValueDecoder } from '../../framework/flags/decode-flags.js'
 import type { Location } from '../../framework/sources/location.js'
+import type { HistoryRow } from '../../output/changes/history-lines.js'
 import type { Column } from '../../output/column.js'
 import type { EventRow } from '../../output/key-value-columns.js'
 
-export interface AuthoredRow extends EventRow {
-  /** It is undefined if the author is unknown. */
-  readonly author?: string | undefined
-}
-
 /** Adds the author to each row. It must receive every change once, oldest first. */
-export type AuthorLookup = (rows: Iterable<EventRow>) => Iterable<AuthoredRow>
+export type AuthorLookup = (rows: Iterable<EventRow>) => Iterable<HistoryRow>
 
-export const authorColumn: Column<AuthoredRow> = {
+export const authorColumn: Column<HistoryRow> = {
   name: 'who',
   isLeftAligned: true,
   value: ({ author }) => author,
@@ -44,7 +42,9 @@ export async function loadAuthorLookup(
     const user = users.userOf(Number(kv.modRevision))
     const isUpdate = kv.createRevision > 0 && kv.createRevision < kv.modRevision
     const lacksPrevious = isUpdate && !managers.hasVersionOf(kv.key)
-    const manager = managers.attribute(kv.key, decoder?.decode(kv.value, kv.key))
+    const decoded = decoder?.decode(kv.value, kv.key)
+    const object = decoded instanceof JsonText ? parseExactJson(decoded.text) : decoded
+    const manager = managers.attribute(kv.key, object)
     if (manager !== undefined && lacksPrevious && !hasWarned) {
       hasWarned = true
       ctx.warning(unconfirmedManagerWarning(String(kv.modRevision)))

@@ -1,8 +1,8 @@
 // This module lays out a table of `top` as lines without borders, for the report and the screen.
 
 import { type Column, cellText, columnTitle } from '../../output/column.js'
-import { createTableCellRenderer } from '../../output/display-text.js'
 import { fitColumns, shortenKeys } from '../../output/fitting.js'
+import { createTableCellRenderer } from '../../output/table-cells.js'
 import { minorNamesOf, type Omissions } from '../../output/table-fitting.js'
 import { textWidth } from '../../output/text-width.js'
 import { escapeToOneLine, fitToWidth } from '../../ui/terminal/spans.js'

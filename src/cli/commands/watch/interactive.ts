@@ -72,11 +72,11 @@ export async function runInteractiveWatch(
    * reads the next line, because a `progress` request has no effect on a watch that is not
    * established yet.
    */
-  const startWatch = ({ createRequest, command }: WatchOptions): Promise<void> => {
-    const watch = connection.watch(createRequest, { signal })
+  const startWatch = (options: WatchOptions): Promise<void> => {
+    const watch = connection.watch(options.createRequest, { signal })
     watches.add(watch)
     return new Promise((resolve) => {
-      const task = followWatch(ctx, watch, { command, onResponse: () => resolve() })
+      const task = followWatch(ctx, watch, { ...options, onResponse: () => resolve() })
         .then(() => undefined, fail)
         .finally(() => {
           watches.delete(watch)

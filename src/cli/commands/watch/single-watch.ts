@@ -23,10 +23,13 @@ import {
   UsageError,
 } from '../../framework/command.js'
 import {
+  type DecodeOptions,
   encryptionConfigFlag,
+  loadValueDecoder,
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../../framework/flags/decode-flags.js'
+import { loadValueComparer } from '../../output/changes/load-comparer.js'
 import type { ResumableWatchOptions } from './resumable.js'
 
 export type WatchFlags = FlagsOf<typeof declareWatchFlags>
@@ -39,6 +42,8 @@ export interface WatchOptions {
   resumable: ResumableWatchOptions
   /** Whether to print the time at which each event was received. */
   withTime: boolean
+  withDiff: boolean
+  decoding: DecodeOptions
 }
 
 /**
@@ -58,6 +63,7 @@ export const declareWatchFlags = (command: ArgsDeclaration) =>
     .option('--prefix', 'watch all keys with the given prefix', false)
     .option('--rev <revision>', 'start at this revision instead of now', parseInt64, 0n)
     .option('--prev-kv', 'also print the previous key and value', false)
+    .option('--diff', 'print a diff of the value for each change, as history --diff does', false)
     .option('--progress-notify', 'request periodic progress notifications from the server', false)
     .option('--decode', decodeFlagHelp, false)
     .option(...encryptionConfigFlag)
@@ -104,8 +110,8 @@ export function parseWatchOptions(
   { args, countBeforeSeparator }: WatchArgs,
   environment: WatchEnvironment,
 ): WatchOptions {
-  const { prefix, rev, prevKv, progressNotify } = flags
-  parseDecodeOptions(flags) // Only validates; the output format reads these flags.
+  const { prefix, rev, prevKv, diff, progressNotify } = flags
+  const decoding = parseDecodeOptions(flags)
   if (countBeforeSeparator !== undefined && countBeforeSeparator === args.length) {
     throw new UsageError('bad number of arguments (found separator --, but no commands)')
   }
@@ -129,7 +135,7 @@ export function parseWatchOptions(
       ? prefixRange(argToBytes(key))
       : { key: argToBytes(key), range_end: argToBytes(rangeEnd ?? '') }),
     start_revision: rev.toString(),
-    prev_kv: prevKv,
+    prev_kv: prevKv || diff,
     progress_notify: progressNotify,
   }
   const { initial = false, state, only, count: eventCount } = flags
@@ -147,6 +153,8 @@ export function parseWatchOptions(
     command: countBeforeSeparator === undefined ? [] : args.slice(countBeforeSeparator),
     resumable: { initial, stateFile: state, only, eventCount, timeoutMs },
     withTime: flags.time === true,
+    withDiff: diff,
+    decoding,
   }
 }
 
@@ -156,15 +164,13 @@ export class WatchRangeError extends UsageError {}
 const environmentKeys = ({ key, rangeEnd }: WatchEnvironment): string[] =>
   rangeEnd === '' ? [key] : [key, rangeEnd]
 
-interface FollowOptions {
-  command: readonly string[]
+interface FollowOptions extends WatchOptions {
   onResponse?: (watchResponse: WatchResponse) => void
   /**
    * Whether the watch requested the previous key and value (--prev-kv). `watch -i` leaves it
    * undefined, because only some of its concurrent watches may have requested them.
    */
   withPrevious?: boolean
-  withTime?: boolean
 }
 
 /**
@@ -174,8 +180,10 @@ interface FollowOptions {
 export async function followWatch(
   ctx: CommandContext,
   watch: AsyncIterable<WatchResponse>,
-  { command, onResponse, withPrevious, withTime = false }: FollowOptions,
+  options: FollowOptions,
 ): Promise<{ cancellation: Error | undefined }> {
+  const { command, onResponse } = options
+  const print = await loadResponsePrinter(ctx, options)
   let cancellation: Error | undefined
   for await (const watchResponse of watch) {
     if (watchResponse.canceled) cancellation = cancellationError(watchResponse)
@@ -184,15 +192,42 @@ export async function followWatch(
     if (isCausedBySlowReader(watchResponse)) ctx.warning(slowReaderMessage)
     if (watchResponse.canceled)
       ctx.writeStderr(`watch was canceled (${cancelReason(watchResponse)})\n`)
-    const response = toPrintableResponse(watchResponse)
-    const time = withTime ? { time: await formatReceiveTime(ctx.clock.wall()) } : {}
-    await ctx.printLines({ kind: 'watch', response, withPrevious, ...time })
+    await print(toPrintableResponse(watchResponse))
     if (command.length > 0 && watchResponse.events.length > 0) {
       const { runForEvents } = await import('./exec.js')
       await runForEvents(ctx, command, watchResponse)
     }
   }
   return { cancellation }
+}
+
+async function loadResponsePrinter(
+  ctx: CommandContext,
+  { createRequest, withPrevious, withTime, withDiff, decoding }: FollowOptions,
+): Promise<(response: WatchResponse) => Promise<void>> {
+  const { writeOut } = ctx.globals
+  const printsDiff = withDiff && writeOut === 'simple'
+  const hasComparedCells = createRequest.prev_kv && ['table', 'markdown'].includes(writeOut)
+  const comparer =
+    printsDiff || hasComparedCells
+      ? await loadValueComparer((await loadValueDecoder(ctx, decoding))?.decodeForDisplay)
+      : undefined
+  const withKey = Boolean(createRequest.range_end?.length)
+  const printDiff =
+    printsDiff &&
+    comparer &&
+    (await import('./diff.js')).createDiffPrinter(ctx, { comparer, withKey })
+  return async (response) => {
+    const time = withTime ? await formatReceiveTime(ctx.clock.wall()) : undefined
+    if (printDiff && response.events.length > 0) return printDiff(response, time?.text)
+    return ctx.printLines({
+      kind: 'watch',
+      response,
+      withPrevious,
+      comparer,
+      ...(time && { time }),
+    })
+  }
 }
 
 async function formatReceiveTime(at: number): Promise<{ at: number; text: string }> {

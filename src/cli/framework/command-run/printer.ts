@@ -112,9 +112,9 @@ export function createResultPrinter(
       // The range is the whole output, and `get --exit-code` may fail after printing it.
       await finish()
     },
-    async printRows(columns, batches, simple) {
+    async printRows(columns, batches, simple, options) {
       const { formatRowList } = await import('../../output/row-list.js')
-      const list = { columns, batches, writeSimpleRow: simple }
+      const list = { columns, batches, writeSimpleRow: simple, ...options }
       for await (const chunk of formatRowList(list, globals().writeOut, await formatSettings())) {
         await writer.writeThrough(chunk)
       }

@@ -135,6 +135,9 @@ With -i, each line of standard input is \`progress\` or \`watch KEY\`. A line ta
 - watch all keys under /app/
 $ tsctl watch /app/ --prefix
 ! runs until interrupted
+- show which fields of JSON values change
+$ tsctl watch /app/ --prefix --diff --decode
+! runs until interrupted
 - show events with timestamps in a table
 $ tsctl watch /app/ --prefix --time -w table
 ! runs until interrupted

@@ -25,9 +25,10 @@ import type { Move } from '../../../data/keyspace/plans/plan-move.js'
 import { requireIntendedSource, type Source } from '../../../data/keyspace/sources/source.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatCount } from '../../../platform/plural.js'
-import { changeColumns, createChangeWriter } from '../../output/change-rows.js'
+import { changeColumns, createChangeWriter, noChanges } from '../../output/changes/change-rows.js'
+import { loadValueComparer } from '../../output/changes/load-comparer.js'
+import type { ValueChange } from '../../output/changes/value-change.js'
 import { displayText } from '../../output/display-text.js'
-import type { ValueChange } from '../../output/value-diff.js'
 import { parseChoice } from '../arguments/flag-values.js'
 import type { ArgsDeclaration } from '../arguments/parse.js'
 import { type CommandContext, CommandError, CommandExit, UsageError } from '../command.js'
@@ -190,9 +191,7 @@ async function keepLeases(plan: Plan, ended: KeySample): Promise<Plan> {
 
 async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): Promise<void> {
   const names = { '+': 'add', '-': 'delete', '~': 'change' }
-  const valueDiff = diff
-    ? await (await import('../../output/value-diff.js')).createValueDiff()
-    : undefined
+  const comparer = diff ? await loadValueComparer() : undefined
   async function* rows(): AsyncGenerator<readonly ValueChange[]> {
     for await (const changes of effectiveChanges(plan)) {
       yield changesByKey(changes).map(({ key, before, value }) => ({
@@ -202,8 +201,8 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
       }))
     }
   }
-  const columns = changeColumns({ names, hasValues: diff === true })
-  await ctx.printRows(columns, rows(), createChangeWriter(valueDiff))
+  const columns = changeColumns({ names, comparer })
+  await ctx.printRows(columns, rows(), createChangeWriter(comparer), noChanges)
 }
 
 const conflictMessage: PluralForms = [

@@ -1,6 +1,7 @@
 // This module formats sizes, numbers, times and keys for display in both UIs. It is pure and uses
 // no Node APIs, because the web UI also runs it in the browser.
 
+import { invisibleCharacter } from '../../../data/values/invisible.js'
 import { localIsoTime } from '../../../platform/local-time.js'
 import { formatNumber } from '../../../platform/plural.js'
 
@@ -66,11 +67,9 @@ export const escapeInvisible = (text: string): string =>
 
 const twoHexDigits = (code: number): string => code.toString(16).padStart(2, '0')
 
-const controlCharacters =
-  '[\\0-\\x08\\x0b-\\x1f\\x7f-\\x9f\\u061c\\u200b-\\u200f\\u2028-\\u202e\\u2060-\\u2069\\ufeff]'
 /** Matches a lone low surrogate, which encodes a byte that is not valid UTF-8. */
 const loneSurrogate = '[\\udc80-\\udcff](?<![\\ud800-\\udbff].)'
-const invisiblePattern = new RegExp(`${controlCharacters}|${loneSurrogate}`, 'g')
+const invisiblePattern = new RegExp(`${invisibleCharacter}|${loneSurrogate}`, 'g')
 
 /** Splits a key into its directory and its last path segment. */
 export function splitKey(key: string): readonly [level: string, name: string] {

@@ -2,7 +2,8 @@
 // without a question, and a concurrent change is shown before the user decides what to keep.
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { indentForEditing, isJsonContainer } from '../model/editing/json-layout.js'
+import { indentForEditing } from '../../../data/values/json-layout.js'
+import { JsonText } from '../../../data/values/json-text.js'
 import { normalizeLineEndings, restoreLineEndings } from '../model/editing/line-endings.js'
 import { escapeInvisible, splitKey } from '../model/format.js'
 import type { ChangeIntent, ValueDetails } from '../model/protocol.js'
@@ -80,7 +81,7 @@ function useDraft({ value, isDeleted }: EditorProps) {
     setBase,
     isNew,
     isChanged: stored !== base.stored || (isNew && name !== initialName),
-    breaksJson: isJsonContainer(base.stored) && !isJsonContainer(stored),
+    breaksJson: JsonText.parse(base.stored) !== undefined && JsonText.parse(stored) === undefined,
     /** The current value, if another client has changed the key since editing began. */
     conflictingValue: latest.revision === base.revision ? undefined : latest,
     displayedPlan: intent === undefined ? undefined : result,

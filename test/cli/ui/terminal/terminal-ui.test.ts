@@ -353,7 +353,7 @@ test('a user restricted to one prefix sees its keys and the permission errors', 
 })
 
 test('escapes arbitrary text and fits it into every terminal size', async () => {
-  await run('put', 'a\x1b[31m\n', 'red\x1b[0m\u202e')
+  await run('put', 'a\x1b[31m\n', 'red\x1b]0;\u202e')
   await run('put', 'wide/日本語/🎉', `${'文'.repeat(300)}\t.`)
   await run('put', 'binary', '\udc80\udcff\0')
   const screen = startBrowse([], { columns: 60, rows: 20 })

@@ -1,7 +1,6 @@
 // These tests cover the pure functions of the web UI: URL fragments, the equivalent CLI command,
 // the escaping of user text, the treemap layout, JSON formatting and diffs.
 import { describe, expect, test } from 'vitest'
-import { indentForEditing } from '../../../../src/cli/ui/model/editing/json-layout.js'
 import {
   equivalentCommand,
   type ViewLocation,
@@ -11,6 +10,7 @@ import { toDiffLines, toSideBySide } from '../../../../src/cli/ui/model/history/
 import { formatRevisionAge } from '../../../../src/cli/ui/model/history/revision-times.js'
 import { formatRoute, parseRoute, type Route } from '../../../../src/cli/ui/web/route.js'
 import { layOutTreemap } from '../../../../src/cli/ui/web/treemap.js'
+import { indentForEditing } from '../../../../src/data/values/json-layout.js'
 
 describe('a URL fragment', () => {
   test.each<[string, Route]>([
@@ -118,9 +118,7 @@ describe('single-line JSON', () => {
 
   test('is stored as typed if it is invalid, and is not reformatted if it has its own layout', () => {
     expect(indentForEditing(compact)?.toStored('{"a":')).toBe('{"a":')
-    expect([pretty, 'text', '12', '{"a":1}\n'].map(indentForEditing)).toEqual([
-      ...[undefined, undefined, undefined, undefined],
-    ])
+    expect([pretty, 'text', '12'].map(indentForEditing)).toEqual([undefined, undefined, undefined])
   })
 })
 

@@ -1,14 +1,10 @@
-// This module summarizes a change to a value on one line:
-//
-//     summary                                      kind of value
-//     requests.burst 400 → 1200, + queue 64        an object, compared field by field
-//     5m → 30s                                     a text in which one line changed
-//     +3 −1 lines                                  any other text
+// This module summarizes a change to a value on one line, without revealing a Secret.
 import { isKubernetesObject } from '../../../../data/kubernetes/object.js'
 import { isSecret } from '../../../../data/kubernetes/recognize.js'
+import { loadValueComparer } from '../../../output/changes/load-comparer.js'
+import type { ValueComparer } from '../../../output/changes/value-change.js'
 import type { ValueDecoder } from '../../../output/decode.js'
-import type { ValueDiff } from '../../../output/value-diff.js'
-import { describeBinary } from '../keys/preview.js'
+import { describeBinary, previewText } from '../keys/preview.js'
 
 export interface ValueVersions {
   readonly key: Buffer
@@ -19,14 +15,8 @@ export interface ValueVersions {
 /** Returns a one-line summary of the change between two versions of a value. */
 export type ChangeSummarizer = (versions: ValueVersions) => string
 
-/** The maximum length of a summary. No UI has space for a longer one. */
-const maxSummaryLength = 300
-
-/**
- * If the old and new values together exceed this size, only their sizes are reported, because a
- * diff would be slow and too long to read.
- */
-const maxComparedBytes = 256 * 1024
+/** The width of a summary. A longer one would be cut where a UI lists it, and hide its change. */
+const summaryWidth = 72
 
 /** Returns the versions in plaintext, or undefined if either is a Secret and must not be shown. */
 export function decryptUnlessSecret(
@@ -43,44 +33,20 @@ export function decryptUnlessSecret(
 
 /** Loads the module that compares values, and returns a `ChangeSummarizer` that uses it. */
 export async function createChangeSummarizer(decoder: ValueDecoder): Promise<ChangeSummarizer> {
-  const { createValueDiff } = await import('../../../output/value-diff.js')
-  const valueDiff = await createValueDiff({ decode: decoder.decodeForDisplay })
+  const comparer = await loadValueComparer(decoder.decodeForDisplay)
   return (storedVersions) => {
     const versions = decryptUnlessSecret(storedVersions, decoder)
-    return versions ? summarizeChange(versions, valueDiff).slice(0, maxSummaryLength) : 'secret'
+    return versions ? summarizeChange(versions, comparer) : 'secret'
   }
 }
 
-function summarizeChange({ key, before, after }: ValueVersions, diff: ValueDiff): string {
+function summarizeChange(versions: ValueVersions, comparer: ValueComparer): string {
+  const { before, after } = versions
   if (after === undefined) return 'deleted'
   const binaryDescription = describeBinary(after)
-  if (before === undefined) return binaryDescription ?? textPreview(after)
+  if (before === undefined) return binaryDescription ?? previewText(after)
+  if (before.equals(after)) return 'same value rewritten'
   if (binaryDescription !== undefined && !isKubernetesObject(after))
     return `${binaryDescription}, content changed`
-  if (before.length + after.length > maxComparedBytes) {
-    return `${before.length} → ${after.length} bytes`
-  }
-  const lines = diff({ key, before, after })
-  const fields = lines.filter((line) => /^[~+-] /.test(line))
-  if (fields.length > 0 && fields.length === lines.length)
-    return fields.map(summarizeField).join(', ')
-  const [removed, added] = ['-', '+'].map((mark) => lines.filter((line) => line.startsWith(mark)))
-  const [older, newer] = [removed?.[0]?.slice(1), added?.[0]?.slice(1)]
-  const isOneLine = removed?.length === 1 && added?.length === 1
-  if (isOneLine) return `${older} → ${newer}`
-  if (lines.length > 0) return `+${added?.length} −${removed?.length} lines`
-  return before.equals(after) ? 'same value rewritten' : 'no change in the fields shown'
+  return comparer.summary(versions, summaryWidth) ?? ''
 }
-
-/**
- * Shortens a line of a field diff. The line starts with `+` (added), `-` (removed) or `~`
- * (changed), as in `~ a.b: 1 -> 2`.
- */
-function summarizeField(line: string): string {
-  const [, mark = '', name = '', rest = ''] = /^(.) (.*?): (.*)$/s.exec(line) ?? []
-  if (mark === '-') return `− ${name}`
-  return mark === '+' ? `+ ${name} ${rest}` : `${name} ${rest.replace(' -> ', ' → ')}`
-}
-
-const textPreview = (value: Buffer): string =>
-  value.toString('utf8', 0, maxSummaryLength).replace(/\s+/g, ' ').trim()

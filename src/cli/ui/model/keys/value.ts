@@ -3,10 +3,13 @@
 
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { isSecret } from '../../../../data/kubernetes/recognize.js'
+import { classifyValue, textOf } from '../../../../data/values/value-kind.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
+import { firstDifference, mapPair } from '../../../output/changes/first-difference.js'
 import type { ValueDecoder } from '../../../output/decode.js'
 import { hexId } from '../../../output/numbers.js'
+import { characterStart } from '../../../output/value-text.js'
 import {
   createChangeSummarizer,
   decryptUnlessSecret,
@@ -14,7 +17,7 @@ import {
 } from '../history/change-summary.js'
 import { type Interval, isApproximate } from '../history/revision-times.js'
 import type { KeyChange, KeyHistory, ValueComparison, ValueDetails } from '../protocol.js'
-import { describeBinary, detectImageFormat, isText } from './preview.js'
+import { describeBinary, detectImageFormat } from './preview.js'
 
 /**
  * The maximum number of bytes of a value that are dumped or compared as bytes. An object is always
@@ -32,7 +35,7 @@ export async function loadValueDetails(
   kv: KeyValueView,
   { source, decoder, isRevealed }: { source: Source; decoder: ValueDecoder; isRevealed: boolean },
 ): Promise<ValueDetails> {
-  const { renderBytes, kubectlEditHint } = await import('../../../output/decode.js')
+  const { hexDump, kubectlEditHint } = await import('../../../output/decode.js')
   const { key, value } = kv
   const plaintext = decoder.decrypt(value, key)
   const isMasked = isSecret(key, plaintext) && !isRevealed
@@ -51,10 +54,11 @@ export async function loadValueDetails(
     const noContent = { decoded: undefined, stored: '', imageUrl: undefined }
     return { ...metadata, ...noContent, kind: kind ?? 'text', isText: false, isTruncated: false }
   }
-  const isCompleteText = isText(value) && value.length <= maxCompleteBytes
-  const stored = isCompleteText
-    ? value.toString()
-    : renderBytes(value.subarray(0, maxDisplayedBytes))
+  const text = textOf(value)
+  const isCompleteText = text !== undefined && value.length <= maxCompleteBytes
+  const start = value.subarray(0, characterStart(value, maxDisplayedBytes))
+  const startText = (): string => (text === undefined ? hexDump(start) : start.toString())
+  const stored = isCompleteText ? text : startText()
   const object = decoder.decode(value, key)
   const isObject = typeof object === 'object' && object !== null
   const imageFormat = value.length <= maxCompleteBytes ? detectImageFormat(value) : undefined
@@ -140,13 +144,25 @@ export async function diffValues(
   const versions = decryptUnlessSecret(storedVersions, decoder)
   if (versions === undefined) return []
   const { key, before, after } = versions
-  const { diffLines } = await import('../../../output/changed-lines.js')
-  const toText = (value: Buffer | undefined): string => {
-    if (value === undefined) return ''
-    const isCut = value.length > maxDisplayedBytes && decoder.decode(value, key) === undefined
-    return decoder.renderText(isCut ? value.subarray(0, maxDisplayedBytes) : value, key)
-  }
-  return [...diffLines(toText(before), toText(after))]
+  const { diffLines } = await import('../../../output/changes/changed-lines.js')
+  const { hexDump } = await import('../../../output/decode.js')
+  // Long binary data is dumped from the block that has its first difference.
+  const offset = before && after ? firstDifference([before, after]) : 0
+  const start = offset - (offset % maxDisplayedBytes)
+  const storedText = (value: Buffer | undefined): string =>
+    value ? (textOf(value) ?? hexDump(value.subarray(0, start + maxDisplayedBytes), start)) : ''
+  const values = [before, after] as const
+  const texts = mapPair(values, (value) =>
+    value && decoder.decode(value, key) !== undefined
+      ? decoder.renderText(value, key)
+      : storedText(value),
+  )
+  const isJson = values.every((value) => value && classifyValue(value).kind === 'json')
+  // JSON that differs only in its layout is compared as it is stored.
+  const isLayoutOnly = isJson && texts[0] === texts[1] && !before?.includes('"managedFields"')
+  return isLayoutOnly && before && after && !before.equals(after)
+    ? diffLines(mapPair(values, storedText), { isJson: false })
+    : diffLines(texts, { isJson })
 }
 
 export async function compareVersions(

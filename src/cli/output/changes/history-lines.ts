@@ -1,0 +1,97 @@
+// This module writes the events of `history` and `watch --diff` in the simple format. Each has one
+// line, which may be followed by its decoded value or its diff.
+//
+//       REVISION EVENT     SIZE  KEY  VALUE
+//              7 PUT       80 B  /app/db  poolSize 17 → 42
+import type { ValueDecoder } from '../decode.js'
+import { displayText } from '../display-text.js'
+import { type EventRow, toValueChange } from '../key-value-columns.js'
+import { humanSize } from '../numbers.js'
+import type { SimpleRowWriter } from '../row-list.js'
+import type { Terminal } from '../terminal.js'
+import { displayValue, previewValue } from '../value-text.js'
+import { writeDiff } from './change-rows.js'
+import { previewBytes, type ValueComparer } from './value-change.js'
+
+export interface HistoryRow extends EventRow {
+  /** It is undefined if the author is unknown. */
+  readonly author?: string | undefined
+}
+
+interface HistoryLayout {
+  readonly comparer: ValueComparer
+  /** Whether a diff replaces the value. */
+  readonly withDiff: boolean
+  /** Whether the events may belong to different keys. */
+  readonly withKey: boolean
+  /** Returns the text of the time column. Without this function, there is no such column. */
+  readonly timeOf?: ((row: HistoryRow) => string) | undefined
+  readonly decoder?: ValueDecoder | undefined
+  readonly terminal?: Terminal | undefined
+}
+
+/** The number of spaces between the columns of a line. */
+const columnGap = 2
+
+/** The minimum number of columns for a value, however long the key is. */
+export const valueWidthMin = 8
+
+const timeWidth = 'by 2026-12-23 14:05:01'.length
+
+export function formatHistoryHeader({ withDiff, withKey, timeOf, decoder }: HistoryLayout): string {
+  const timeTitle = timeOf ? ` ${'TIME'.padStart(timeWidth)}` : ''
+  const titles = [
+    `  REVISION${timeTitle} EVENT     SIZE`,
+    withKey && 'KEY',
+    !withDiff && decoder === undefined && 'VALUE',
+  ]
+  return titles.filter(Boolean).join('  ')
+}
+
+export function createHistoryWriter(layout: HistoryLayout): SimpleRowWriter<HistoryRow> {
+  const { comparer, withDiff, withKey, timeOf, decoder, terminal } = layout
+  return (out, row) => {
+    const { event, kv, author } = row
+    if (kv === undefined) return
+    const { key, value, modRevision } = kv
+    const isPut = event === 'PUT'
+    const size = isPut ? humanSize(value.length) : ''
+    const time = timeOf ? ` ${timeOf(row).padStart(timeWidth)}` : ''
+    const revision = String(modRevision).padStart(10)
+    const start = `${revision}${time} ${event.padEnd(6)} ${size.padStart(7)}`
+    const showsValue = isPut && !withDiff
+    let end = author === undefined ? '' : `  by ${author}`
+    if (showsValue && decoder === undefined) {
+      const usedWidth = terminal?.textWidth(`${withKey ? `  ${displayText(key)}` : ''}${end}`) ?? 0
+      const width = terminal && terminal.width - start.length - usedWidth - columnGap
+      end = `  ${describeValue(row, value, layout, Math.max(valueWidthMin, width ?? 0))}${end}`
+    }
+    // Writing one string is faster than writing its parts.
+    if (withKey) out.text(`${start}  `).keyOrValue(key).text(`${end}\n`)
+    else out.text(`${isPut ? start : start.trimEnd()}${end}\n`)
+    if (showsValue && decoder) out.text(decoder.renderText(value, key).replace(/^(?=.)/gm, '    '))
+    if (withDiff) writeDiff(out, comparer.lines(toValueChange(row)))
+  }
+}
+
+/**
+ * Returns the value if it fits, and otherwise what has changed in it, or else its start. `width`
+ * applies only to a terminal.
+ */
+function describeValue(
+  row: EventRow,
+  value: Uint8Array,
+  { comparer, terminal }: HistoryLayout,
+  width: number,
+): string {
+  // A UTF-8 character takes at most 4 bytes.
+  const maxBytes = terminal ? 4 * width : previewBytes
+  if (value.length <= maxBytes) {
+    const text = displayValue(value)
+    if (terminal === undefined || terminal.textWidth(text) <= width) return text
+  }
+  const text = row.previousKv
+    ? (comparer.summary(toValueChange(row), terminal ? width : previewBytes) ?? '(unchanged)')
+    : previewValue(value, maxBytes)
+  return terminal?.truncateText(text, width) ?? text
+}

@@ -1,0 +1,56 @@
+// Tests what both UIs show of realistic values: the preview, the value, its history and its diff.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { escapeInvisible } from '../../../../src/cli/ui/model/format.js'
+import { Etcd } from '../../../../src/sdk/client/client.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { realisticValues } from '../../../support/realistic-values.js'
+import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
+
+let server: EmbeddedServer
+let etcd: Etcd
+let ui: WebUiServer
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  etcd = new Etcd(server.endpoint)
+  ui = await startWebUiServer(['ui', '--write'], { ETCDCTL_ENDPOINTS: server.endpoint })
+})
+afterAll(async () => {
+  await ui[Symbol.asyncDispose]()
+  await etcd.close()
+  await server[Symbol.asyncDispose]()
+})
+
+/** Writes two versions of a key, and returns everything that the UIs show of them. */
+async function show(key: string, before: Buffer | string, after: Buffer | string) {
+  await etcd.put(key, before)
+  await etcd.put(key, after)
+  const { revision } = await ui.call('start', {})
+  const [from, at] = [String(revision - 1), String(revision)]
+  const { lines } = await ui.call('difference', { key, from, to: at })
+  return {
+    previews: JSON.stringify(await ui.call('previews', { keys: [key], at })),
+    value: await ui.call('value', { key, at }),
+    summary: (await ui.call('history', { key })).changes[0]?.summary,
+    changedLines: lines.filter(({ mark }) => mark !== ' ').map(({ text }) => text),
+  }
+}
+
+test.each(realisticValues)('shows $name', async ({ name, kind, before, after, changed }) => {
+  const { previews, value, summary, changedLines } = await show(`/${name}`, before, after)
+  expect(value).toMatchObject({ kind: kind === 'json' ? 'JSON' : kind, isText: kind !== 'binary' })
+  expect(previews).toContain(`"isDescription":${kind === 'binary'}`)
+  expect(changedLines.map((line, index) => line.includes(changed[index]))).toEqual([true, true])
+  if (kind === 'binary') return
+  const text = after.toString()
+  expect(value.stored === text).toBe(true)
+  expect(escapeInvisible(text) === text.replaceAll('\r', '\\x0d')).toBe(true)
+  expect(summary).toMatch(new RegExp(`${changed[0]}.* → .*${changed[1]}`))
+})
+
+test.each([
+  ['a comma in text', 'a,\nb', 'a\nb'],
+  ['white space in JSON', '[1,2]', '[1, 2]'],
+])('shows a difference of only %s', async (name, before, after) => {
+  const { changedLines } = await show(`/${name}`, before, after)
+  expect(changedLines).toEqual([before, after].map((text) => text.split('\n')[0]))
+})
