@@ -17,11 +17,11 @@ const controlPattern =
 
 export const hasControlCharacters = (text: string): boolean => controlPattern.test(text)
 
+const allControlsPattern = new RegExp(controlPattern, 'g')
+
 /** Replaces every control character other than line feed with an escape sequence such as `\x1b`. */
 export const escapeControlCharacters = (text: string): string =>
-  text.replace(new RegExp(controlPattern, 'g'), (character) =>
-    quoteGoString(character).slice(1, -1),
-  )
+  text.replace(allControlsPattern, (character) => quoteGoString(character).slice(1, -1))
 
 const terminalControlPattern = new RegExp(`(?!\\t|\\r\\n)${controlPattern.source}`, 'g')
 

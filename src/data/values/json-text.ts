@@ -45,16 +45,17 @@ export class JsonText {
    */
   children(): Map<string, JsonText> {
     const children = new Map<string, JsonText>()
-    for (const { name, value } of this.#members()) children.set(name, value)
+    this.#forEachChild((name, value) => children.set(name, value))
     return children
   }
 
   /** Returns the JSON without the member at a path of names. */
   without([name, ...rest]: readonly string[]): JsonText {
     if (this.type !== 'object') return this
-    const members = this.#members().flatMap((member) => {
-      if (member.name !== name) return member.label + member.value.text
-      return rest.length === 0 ? [] : member.label + member.value.without(rest).text
+    const members: string[] = []
+    this.#forEachChild((member, value, quotedName) => {
+      if (member !== name) members.push(`${quotedName}:${value.text}`)
+      else if (rest.length > 0) members.push(`${quotedName}:${value.without(rest).text}`)
     })
     return new JsonText(`{${members.join(',')}}`)
   }
@@ -70,6 +71,7 @@ export class JsonText {
 
   /** Formats the JSON on one line. Only white space changes. */
   toLine({ comma, colon }: JsonSpacing = compactSpacing): string {
+    if (this.type === 'scalar') return this.text.trim()
     let line = ''
     for (const token of tokenize(this.text)) {
       line += token
@@ -96,30 +98,26 @@ export class JsonText {
     return text
   }
 
-  /** `label` is the text before the value of an object's member: its quoted name and a colon. */
-  #members(): { name: string; label: string; value: JsonText }[] {
+  /** `quotedName` is the name of an object's member as it is written. */
+  #forEachChild(visit: (name: string, value: JsonText, quotedName: string) => void): void {
     const { text, type } = this
-    const members = []
-    // Each pass begins at the bracket or comma before a member.
+    // Each pass begins at the bracket or comma before a child.
     let offset = skipSpace(text, 0)
-    while (type !== 'scalar' && depthChange(text[offset]) >= 0) {
-      const start = skipSpace(text, offset + 1)
+    for (let index = 0; type !== 'scalar' && depthChange(text[offset]) >= 0; index++) {
+      let start = skipSpace(text, offset + 1)
       if (depthChange(text[start]) < 0) break
-      let name: string = String(members.length)
-      let valueStart = start
-      if (type === 'object') {
-        const nameEnd = tokenEnd(text, start)
-        name = String(JSON.parse(text.slice(start, nameEnd)))
-        valueStart = skipSpace(text, skipSpace(text, nameEnd) + 1)
-      }
-      const end = valueEnd(text, valueStart)
-      const value = new JsonText(text.slice(valueStart, end))
-      members.push({ name, label: text.slice(start, valueStart), value })
+      const quotedName = type === 'object' ? text.slice(start, stringEnd(text, start)) : ''
+      if (quotedName) start = skipSpace(text, skipSpace(text, start + quotedName.length) + 1)
+      const end = valueEnd(text, start)
+      const name = quotedName ? decodeString(quotedName) : String(index)
+      visit(name, new JsonText(text.slice(start, end)), quotedName)
       offset = skipSpace(text, end)
     }
-    return members
   }
 }
+
+const decodeString = (token: string): string =>
+  token.includes('\\') ? String(JSON.parse(token)) : token.slice(1, -1)
 
 export function isValidJson(text: string): boolean {
   try {
@@ -165,7 +163,9 @@ function skipSpace(text: string, start: number): number {
 const wordPattern = /[\w.+-]+/y
 
 function tokenEnd(text: string, start: number): number {
-  if (text[start] === '"') return stringEnd(text, start)
+  const first = text[start]
+  if (first === '"') return stringEnd(text, start)
+  if (first === ',' || first === ':' || depthChange(first) !== 0) return start + 1
   wordPattern.lastIndex = start
   return wordPattern.test(text) ? wordPattern.lastIndex : start + 1
 }

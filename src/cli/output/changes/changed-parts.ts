@@ -15,23 +15,32 @@ export interface ChangedPart {
  * Returns the fields that differ. There are none if only the layout or the order differs, or if one
  * value is an object and the other an array.
  */
-export function findChangedFields([before, after]: Pair<JsonText>, path = ''): ChangedPart[] {
-  if (before.type !== after.type) return []
-  const [oldFields, newFields] = [before.children(), after.children()]
-  return [...new Set([...oldFields.keys(), ...newFields.keys()])].flatMap((field) => {
-    const [oldField, newField] = [oldFields.get(field), newFields.get(field)]
-    if (oldField?.text === newField?.text) return []
-    const member = path === '' ? field : `${path}.${field}`
-    const name = before.type === 'array' ? `${path}[${field}]` : member
-    if (oldField && oldField.type !== 'scalar' && oldField.type === newField?.type) {
-      return findChangedFields([oldField, newField], name)
+export function findChangedFields(values: Pair<JsonText>): ChangedPart[] {
+  const parts: ChangedPart[] = []
+  const compareChildren = ([before, after]: Pair<JsonText>, path: string): void => {
+    const compare = (field: string, oldField?: JsonText, newField?: JsonText): void => {
+      if (oldField?.text === newField?.text) return
+      const member = path === '' ? field : `${path}.${field}`
+      const name = before.type === 'array' ? `${path}[${field}]` : member
+      if (oldField && oldField.type !== 'scalar' && oldField.type === newField?.type) {
+        compareChildren([oldField, newField], name)
+      } else parts.push(toChangedField(name, [oldField, newField]))
     }
-    const fields = [oldField, newField] as const
-    const texts = mapPair(fields, (json) => json?.unescaped().toLine())
-    const isEscapeOnly = texts[0] === texts[1]
-    const [oldText, newText] = isEscapeOnly ? mapPair(fields, (json) => json?.toLine()) : texts
-    return { name, before: oldText, after: newText }
-  })
+    const [oldFields, newFields] = [before.children(), after.children()]
+    for (const [field, oldField] of oldFields) compare(field, oldField, newFields.get(field))
+    for (const [field, newField] of newFields) {
+      if (!oldFields.has(field)) compare(field, undefined, newField)
+    }
+  }
+  if (values[0].type === values[1].type) compareChildren(values, '')
+  return parts
+}
+
+/** Strings are shown without needless escapes, unless they differ only in those. */
+function toChangedField(name: string, fields: Pair<JsonText | undefined>): ChangedPart {
+  const texts = mapPair(fields, (json) => json?.unescaped().toLine())
+  const [before, after] = texts[0] === texts[1] ? mapPair(fields, (json) => json?.toLine()) : texts
+  return { name, before, after }
 }
 
 /**

@@ -103,6 +103,8 @@ const showBytes = (versions: Pair<Version>, maxBytes: number): Pair<string> =>
   )
 
 function showPart({ before, after }: ChangedPart, maxBytes: number): Pair<string | undefined> {
+  const isPlain = (text = ''): boolean => text.length <= maxBytes && /^[!-~]*$/.test(text)
+  if (isPlain(before) && isPlain(after)) return [before, after]
   const [oldBytes, newBytes] = mapPair([before, after], (text) =>
     text === undefined ? undefined : Buffer.from(text),
   )

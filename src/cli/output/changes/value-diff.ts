@@ -98,7 +98,7 @@ const markLines = (mark: string, text: string): string[] =>
 
 /** Formats marked lines. Each removed line is compared with the added line that replaces it. */
 function formatHunk(lines: readonly string[]): string[] {
-  const formatted = lines.map(formatLine)
+  const formatted: string[] = []
   let removedIndexes: number[] = []
   let addedCount = 0
   lines.forEach((line, index) => {
@@ -113,7 +113,7 @@ function formatHunk(lines: readonly string[]): string[] {
     formatted[removedIndex] = `-${before}`
     formatted[index] = `+${after}`
   })
-  return formatted
+  return lines.map((line, index) => formatted[index] ?? formatLine(line))
 }
 
 const formatLine = (line: string): string =>
