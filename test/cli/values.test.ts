@@ -136,6 +136,12 @@ test.each(['', ' --decode'])('`watch --diff%s` prints what history does', async 
   expect(await tsctl(`${watch} ${prefix} --prefix -w jsonl`)).toBe(rows)
 })
 
+test('`history` escapes a short value that looks like the previous one', async () => {
+  await putVersions('/price', '10 EUR', '10\u00a0EUR')
+  for (const flag of ['', ' -w table', ' -w markdown'])
+    expect(await tsctl(`history /price${flag}`)).toContain('10\\u00a0EUR')
+})
+
 test('a report in Markdown says that nothing changes', async () => {
   const revision = await putVersions('/same', 'a')
   for (const line of [

@@ -84,6 +84,7 @@ export interface CellRenderer {
   text(text: string): string
   /** Whether the cells must fit a terminal. */
   readonly isNarrow?: boolean
+  readonly isHex?: boolean
 }
 
 /** Returns the text of a cell, which may have several lines. */

@@ -24,6 +24,7 @@ export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
   const renderer: CellRenderer = {
     bytes: (bytes) => formatCode(hex ? hexText(bytes) : textOrQuoted(bytes)),
     storedValue: (value) => formatCode(hex ? hexText(value) : textOrQuoted(value, displayValue)),
+    isHex: hex,
     text: (text) =>
       plainWordPattern.test(text) ? text : formatCode(escapeControlCharacters(text)),
   }

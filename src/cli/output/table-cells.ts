@@ -21,6 +21,7 @@ export const createTableCellRenderer = ({
   storedValue: hex ? hexText : displayValue,
   text: escapeControlCharacters,
   isNarrow,
+  isHex: hex,
 })
 
 /** Collects the cells of one column. */

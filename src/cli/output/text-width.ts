@@ -36,8 +36,11 @@ export function* graphemes(text: string): Generator<string> {
 
 function* wrappedLines(text: string, maxWidth: number): Generator<string> {
   let [line, width] = ['', 0]
+  // string-width takes microseconds for each call, and a long text repeats its characters.
+  const widths = new Map<string, number>()
   for (const grapheme of graphemes(text)) {
-    const graphemeWidth = textWidth(grapheme)
+    const graphemeWidth = widths.get(grapheme) ?? textWidth(grapheme)
+    widths.set(grapheme, graphemeWidth)
     if (width + graphemeWidth > maxWidth && line !== '') {
       yield line
       line = ''

@@ -5,8 +5,8 @@
 /** Control characters, except tab and line feed. */
 const control = '[\\0-\\x08\\x0b-\\x1f\\x7f-\\x9f]'
 
-/** Zero-width characters, line and paragraph separators, and bidirectional controls. */
-const formatting = '[\\u061c\\u200b\\u200e\\u200f\\u2028-\\u202e\\u2060-\\u2069\\ufeff]'
+/** Soft hyphens, zero-width characters, line separators and bidirectional controls. */
+const formatting = '[\\xad\\u061c\\u200b\\u200e\\u200f\\u2028-\\u202e\\u2060-\\u2069\\ufeff]'
 
 /** A joiner or non-joiner shapes an emoji or a word of Persian, but is invisible after ASCII. */
 const strayJoiner = '(?<![^\\0-\\x7f])[\\u200c\\u200d]'

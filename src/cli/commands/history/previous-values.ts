@@ -21,6 +21,10 @@ class EncodedValues implements PreviousValues {
     return this.#sizeBytes
   }
 
+  get count(): number {
+    return this.#encodedKvs.size
+  }
+
   exchange(key: Buffer, kv: KeyValueView | undefined): KeyValue | undefined {
     if (kv === undefined && this.#encodedKvs.size === 0) return undefined
     const name = key.toString('latin1')
@@ -51,24 +55,29 @@ export function rememberAllValues(): PreviousValues {
   }
 }
 
+const isVisibleAscii = (byte: number): boolean => byte > 0x20 && byte < 0x7f
+
 /** At least this much of the latest values is remembered, and at most twice as much. */
-const recentValuesBytes = 8 * 1024 * 1024
+const recentValuesBytes = 16 * 1024 * 1024
+
+/** The memory that an entry takes beside its value, for a key of usual length. */
+const entryBytes = 200
 
 /**
- * Remembers the latest values of more than `minBytes`, for rows that may be shortened. It forgets
- * the older half at once, so that its memory stays flat.
+ * Remembers the latest values that a row may not show exactly: all except ASCII words of up to
+ * `minBytes`. It forgets the older half at once, so that its memory stays flat.
  */
 export function rememberRecentValues(minBytes: number): PreviousValues {
   let newer = new EncodedValues()
   let older = new EncodedValues()
   return {
     exchange(key, kv) {
-      if (newer.sizeBytes > recentValuesBytes) {
+      if (newer.sizeBytes + newer.count * entryBytes > recentValuesBytes) {
         older = newer
         newer = new EncodedValues()
       }
-      const longKv = kv !== undefined && kv.valueSize > minBytes ? kv : undefined
-      return newer.exchange(key, longKv) ?? older.exchange(key, undefined)
+      const isExact = kv !== undefined && kv.valueSize <= minBytes && kv.value.every(isVisibleAscii)
+      return newer.exchange(key, isExact ? undefined : kv) ?? older.exchange(key, undefined)
     },
   }
 }

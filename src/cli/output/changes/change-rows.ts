@@ -8,6 +8,7 @@
 
 import { diffLineSpan } from '../colors.js'
 import type { Column } from '../column.js'
+import { hexText } from '../display-text.js'
 import type { OutputBuffer } from '../output-buffer.js'
 import { type Decode, formatJson } from '../value.js'
 import { displayValue, previewValue } from '../value-text.js'
@@ -54,7 +55,13 @@ export function changeColumns({
       return previewValue(Buffer.from(text), previewBytes)
     },
     comparedCell(change, renderer) {
-      const whole = (value: Uint8Array): string => renderer.text(displayValue(value))
+      const display = renderer.isHex ? hexText : displayValue
+      const whole = (value: Uint8Array): string => renderer.text(display(value))
+      const value = change[side]
+      if (renderer.isHex && value && changeMark(change) !== '~') {
+        const start = hexText(value.subarray(0, previewBytes))
+        return renderer.text(value.length > previewBytes ? `${start}…` : start)
+      }
       return comparer.cell(change, { side, maxBytes: previewBytes, renderer, whole })
     },
   })

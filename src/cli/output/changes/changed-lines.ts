@@ -1,31 +1,48 @@
-// This module merges two texts into one list of lines, marking the added and removed ones.
-import { compareLines } from './changed-parts.js'
-import { mapPair, type Pair } from './first-difference.js'
+// This module merges two lists of lines into one, marking the added and removed lines.
+import { compareLists } from './compare-lists.js'
+import { escapeLookalikes } from './lookalikes.js'
+import { mapPair, type Pair } from './pair.js'
 
-interface MarkedLine {
+export interface MarkedLine {
   readonly mark: ' ' | '+' | '-'
   readonly text: string
 }
 
-/** In JSON, a trailing comma depends only on whether another line follows. */
-const isSameJsonLine = (left: string, right: string): boolean =>
-  left === right || left.replace(/,$/, '') === right.replace(/,$/, '')
-
 /**
- * Returns all lines of both texts, marked `-` if removed, `+` if added and with a space if
- * unchanged.
+ * Returns all lines of both lists, marked `-` if removed, `+` if added and with a space if
+ * unchanged. Two lines count as unchanged if `normalize` makes them equal.
  */
-export function diffLines(texts: Pair<string>, { isJson }: { isJson: boolean }): MarkedLine[] {
-  const runs = compareLines(mapPair(texts, splitLines), isJson ? isSameJsonLine : undefined)
-  return runs.flatMap((run) =>
-    run.common
-      ? markLines(' ', run.common)
-      : [...markLines('-', run.removed), ...markLines('+', run.added)],
-  )
+export function markLines(
+  lines: Pair<readonly string[]>,
+  normalize = (line: string): string => line,
+): MarkedLine[] {
+  const [before, after] = lines
+  const marked: MarkedLine[] = []
+  const add = (mark: MarkedLine['mark'], texts: readonly string[]): void => {
+    for (const text of texts) marked.push({ mark, text })
+  }
+  let next = 0
+  for (const { from, to } of compareLists(mapPair(lines, (all) => all.map(normalize)))) {
+    add(' ', after.slice(next, from[1]))
+    add('-', before.slice(from[0], to[0]))
+    add('+', after.slice(from[1], to[1]))
+    next = to[1]
+  }
+  add(' ', after.slice(next))
+  return marked
 }
 
-const splitLines = (text: string): string[] =>
-  text === '' ? [] : text.replace(/\n$/, '').split('\n')
-
-const markLines = (mark: MarkedLine['mark'], lines: readonly string[]): MarkedLine[] =>
-  lines.map((text) => ({ mark, text }))
+/** Escapes the removed and added lines that would look equal in the caller's `display`. */
+export function withDistinctLines(
+  lines: readonly MarkedLine[],
+  display: (line: string) => string,
+): MarkedLine[] {
+  const sides = mapPair(['-', '+'], (side) =>
+    lines.filter(({ mark }) => mark === side).map(({ text }) => text),
+  )
+  const escaped = escapeLookalikes(sides, display)
+  return lines.map(({ mark, text }) => ({
+    mark,
+    text: (mark !== ' ' && escaped.get(text)) || text,
+  }))
+}

@@ -1,7 +1,9 @@
 // This module lists what differs between two values: the fields of JSON, or the lines of text.
-import { diffArrays } from 'diff'
 import type { JsonText } from '../../../data/values/json-text.js'
-import { mapPair, type Pair } from './first-difference.js'
+import { escapeLine } from '../value-text.js'
+import { compareLists, pairIndexes } from './compare-lists.js'
+import { appearanceOf, escapeLookalikes, quoteAsAscii } from './lookalikes.js'
+import { mapPair, type Pair } from './pair.js'
 
 /** A field or line that differs. Its text is undefined in the value that lacks it. */
 export interface ChangedPart {
@@ -11,107 +13,102 @@ export interface ChangedPart {
   readonly after: string | undefined
 }
 
+/** The names of members and the indexes of items that lead to a field. */
+type Path = readonly (string | number)[]
+
+type Field = Pair<JsonText | undefined>
+
 /**
- * Returns the fields that differ. There are none if only the layout or the order differs, or if one
- * value is an object and the other an array.
+ * Returns the fields that differ. There are none if only the layout or the order of members
+ * differs, or if one value is an object and the other an array.
  */
 export function findChangedFields(values: Pair<JsonText>): ChangedPart[] {
-  const parts: ChangedPart[] = []
-  const compareChildren = ([before, after]: Pair<JsonText>, path: string): void => {
-    const compare = (field: string, oldField?: JsonText, newField?: JsonText): void => {
-      if (oldField?.text === newField?.text) return
-      const member = path === '' ? field : `${path}.${field}`
-      const name = before.type === 'array' ? `${path}[${field}]` : member
-      if (oldField && oldField.type !== 'scalar' && oldField.type === newField?.type) {
-        compareChildren([oldField, newField], name)
-      } else parts.push(toChangedField(name, [oldField, newField]))
-    }
-    const [oldFields, newFields] = [before.children(), after.children()]
-    for (const [field, oldField] of oldFields) compare(field, oldField, newFields.get(field))
-    for (const [field, newField] of newFields) {
-      if (!oldFields.has(field)) compare(field, undefined, newField)
+  const changes: { path: Path; field: Field }[] = []
+  const compareChildren = (parents: Pair<JsonText>, parentPath: Path): void => {
+    const children = parents[0].type === 'array' ? pairItems(parents) : pairMembers(parents)
+    for (const [step, field] of children) {
+      const [before, after] = field
+      if (before?.text === after?.text) continue
+      const path = [...parentPath, step]
+      if (before && before.type !== 'scalar' && before.type === after?.type) {
+        compareChildren([before, after], path)
+      } else changes.push({ path, field })
     }
   }
-  if (values[0].type === values[1].type) compareChildren(values, '')
-  return parts
+  if (values[0].type === values[1].type) compareChildren(values, [])
+  const names = nameFields(changes.map(({ path }) => path))
+  return changes.map(({ field }, index) => toChangedField(names[index] ?? '', field))
+}
+
+function pairMembers(objects: Pair<JsonText>): [name: string, Field][] {
+  const members = mapPair(objects, (object) => object.children())
+  const names = new Set([...members[0].keys(), ...members[1].keys()])
+  return [...names].map((name) => [name, mapPair(members, (all) => all.get(name))])
+}
+
+/** If the length has changed, items are paired by content, so that an insertion is one change. */
+function pairItems(arrays: Pair<JsonText>): [index: number, Field][] {
+  const items = mapPair(arrays, (array) => [...array.children().values()])
+  const [before, after] = items
+  if (before.length === after.length) return before.map((item, at) => [at, [item, after[at]]])
+  return compareLists(mapPair(items, (all) => all.map((item) => item.toLine())))
+    .flatMap(pairIndexes)
+    .map((indexes) => [
+      indexes[1] ?? indexes[0] ?? 0,
+      mapPair(indexes, (index, side) => (index === undefined ? undefined : items[side][index])),
+    ])
+}
+
+/** Joins each path with dots. Names are quoted only if two different paths would look equal. */
+function nameFields(paths: readonly Path[]): string[] {
+  const format = (path: Path, formatName: (name: string) => string): string =>
+    path.map((step) => (typeof step === 'number' ? `[${step}]` : formatName(step))).join('')
+  const names = paths.map((path) => format(path, (name) => `.${name}`).replace(/^\./, ''))
+  if (names.length < 2) return names
+  const exactNames = paths.map((path) => format(path, (name) => `[${quoteAsAscii(name)}]`))
+  const appearances = names.map(appearanceOf)
+  const lastByAppearance = new Map(appearances.map((text, index) => [text, exactNames[index]]))
+  const ambiguous = new Set(
+    appearances.filter((text, index) => lastByAppearance.get(text) !== exactNames[index]),
+  )
+  return names.map((name, at) => (ambiguous.has(appearances[at] ?? '') && exactNames[at]) || name)
 }
 
 /** Strings are shown without needless escapes, unless they differ only in those. */
-function toChangedField(name: string, fields: Pair<JsonText | undefined>): ChangedPart {
-  const texts = mapPair(fields, (json) => json?.unescaped().toLine())
-  const [before, after] = texts[0] === texts[1] ? mapPair(fields, (json) => json?.toLine()) : texts
+function toChangedField(name: string, field: Field): ChangedPart {
+  const texts = mapPair(field, (json) => json?.unescaped().toLine())
+  const [before, after] = texts[0] === texts[1] ? mapPair(field, (json) => json?.toLine()) : texts
   return { name, before, after }
 }
 
-/**
- * The limit on the edit distance (the number of added and removed lines), because finding the
- * shortest diff takes time quadratic in that distance. Beyond the limit, all lines between the
- * first and the last difference count as changed.
- */
-export const maxEdits = 1000
-
-/** A run of lines that both texts have, or of lines that were replaced, added or removed. */
-type LineRun =
-  | { readonly common: readonly string[] }
-  | { readonly common?: undefined; removed: readonly string[]; added: readonly string[] }
-
-/** Compares two lists of lines. By default, lines must be identical to count as common. */
-export function compareLines(
-  [before, after]: Pair<readonly string[]>,
-  comparator = (left: string, right: string): boolean => left === right,
-): LineRun[] {
-  const changes = diffArrays([...before], [...after], { comparator, maxEditLength: maxEdits })
-  if (changes === undefined) return compareEnds([before, after])
-  const runs: LineRun[] = []
-  for (const { added, removed, value } of changes) {
-    const last = runs.at(-1)
-    if (!added && !removed) runs.push({ common: value })
-    else if (last && !last.common) last[added ? 'added' : 'removed'] = value
-    else runs.push({ removed: removed ? value : [], added: added ? value : [] })
-  }
-  return runs
-}
-
-function compareEnds([before, after]: Pair<readonly string[]>): LineRun[] {
-  const commonMax = Math.min(before.length, after.length)
-  let head = 0
-  while (head < commonMax && before[head] === after[head]) head++
-  let tail = 0
-  while (head + tail < commonMax && before.at(-1 - tail) === after.at(-1 - tail)) tail++
-  const [removed, added] = mapPair([before, after], (all) => all.slice(head, all.length - tail))
-  return [
-    { common: after.slice(0, head) },
-    { removed, added },
-    { common: after.slice(after.length - tail) },
-  ]
-}
+/** Splits text into lines that keep their line ends. */
+export const splitLines = (text: string): string[] => text.match(/[^\n]*\n|[^\n]+/g) ?? []
 
 /** Returns the lines that differ, numbered as in the new text unless they were removed. */
 export function findChangedLines(texts: Pair<string>): ChangedPart[] {
-  const parts: ChangedPart[] = []
-  let oldNumber = 0
-  let newNumber = 0
-  for (const run of compareLines(mapPair(texts, (text) => text.match(/[^\n]*\n|[^\n]+/g) ?? []))) {
-    oldNumber += run.common?.length ?? 0
-    newNumber += run.common?.length ?? 0
-    if (run.common) continue
-    for (let index = 0; index < Math.max(run.removed.length, run.added.length); index++) {
-      const lines = [run.removed[index], run.added[index]] as const
-      if (lines[0] !== undefined) oldNumber++
-      if (lines[1] !== undefined) newNumber++
-      const [before, after] = withoutCommonLayout(lines)
-      parts.push({ name: String(after === undefined ? oldNumber : newNumber), before, after })
-    }
-  }
-  return parts
+  const lines = mapPair(texts, splitLines)
+  const parts = compareLists(lines)
+    .flatMap(pairIndexes)
+    .flatMap((indexes) => {
+      const pair = mapPair(indexes, (at, side) => (at === undefined ? undefined : lines[side][at]))
+      if (pair[0] === pair[1]) return []
+      const [before, after] = withoutCommonLayout(pair)
+      return { name: String(1 + (indexes[1] ?? indexes[0] ?? 0)), before, after }
+    })
+  const sides = mapPair(['before', 'after'] as const, (side) => parts.flatMap((p) => p[side] ?? []))
+  const escaped = escapeLookalikes(sides, escapeLine)
+  return parts.map(({ name, before, after }) => ({
+    name,
+    before: before && (escaped.get(before) ?? before),
+    after: after && (escaped.get(after) ?? after),
+  }))
 }
 
-/** Removes the indentation and the line end, each unless the two lines differ only in that. */
+/** Removes the line ends unless only they differ, and the indentation unless it differs. */
 function withoutCommonLayout(lines: Pair<string | undefined>): Pair<string | undefined> {
-  let shown = lines
-  for (const layout of [/\r?\n$/, /^[ \t]+/]) {
-    const trimmed = mapPair(shown, (line) => line?.replace(layout, ''))
-    if (trimmed[0] !== trimmed[1]) shown = trimmed
-  }
-  return shown
+  const withoutEnds = mapPair(lines, (line) => line?.replace(/\r?\n$/, ''))
+  const shown = withoutEnds[0] === withoutEnds[1] ? lines : withoutEnds
+  const [oldIndent, newIndent] = mapPair(shown, (line) => line?.match(/^[ \t]*/)?.[0])
+  const isCommon = oldIndent === newIndent
+  return isCommon ? mapPair(shown, (line) => line?.slice(oldIndent?.length)) : shown
 }

@@ -1,5 +1,5 @@
 // This module shows two values that are too long for a cell or a row by what differs in them: the
-// changed fields of JSON, the changed lines of text, or the surroundings of the first difference.
+// changed fields of JSON, the changed lines of text, or the surroundings of each difference.
 //
 //     cells                                          summary
 //     .pool.size: 17       .pool.size: 42            pool.size 17 → 42, + tls true
@@ -7,15 +7,13 @@
 //
 //     line 12: ttl: 5m     line 12: ttl: 30s         ttl: 5m → ttl: 30s
 import { formatCount } from '../../../platform/plural.js'
+import type { CellRenderer } from '../column.js'
+import { hexText } from '../display-text.js'
 import { characterStart, displayValue, escapeLine } from '../value-text.js'
 import { type ChangedPart, findChangedLines } from './changed-parts.js'
-import {
-  estimateWidth,
-  looksEqual,
-  mapPair,
-  type Pair,
-  showDifference,
-} from './first-difference.js'
+import { type DifferenceOptions, estimateWidth, showDifferences } from './differences.js'
+import { looksEqual } from './lookalikes.js'
+import { mapPair, type Pair } from './pair.js'
 import { previewBytes } from './value-change.js'
 import { changedFieldsOf, type Version } from './value-diff.js'
 
@@ -38,26 +36,38 @@ const cellLimits = {
   narrow: { partCount: 5, partBytes: 36 },
 }
 
+/** The number of differences that a cell shows of one field or line. */
+const differencesMax = 5
+
+const nameLengthMax = 200
+
 /** Returns the text of the cells of two different values, with one line for each part. */
 export function formatCells(
   versions: Pair<Version>,
-  { isNarrow = false }: { isNarrow?: boolean },
+  { isNarrow, isHex }: CellRenderer,
 ): Pair<string> {
   const { partCount, partBytes } = cellLimits[isNarrow ? 'narrow' : 'wide']
+  const limits = { maxBytes: partBytes, maxParts: differencesMax }
+  if (isHex) {
+    return showBytes(versions, { ...limits, displayWhole: hexText, displayPart: hexText })
+  }
   const { unit, parts } = findChangedParts(versions)
   const lines = parts.slice(0, partCount).map((part) => {
-    const name = shortenName(part.name, previewBytes)
+    const name = shortenName(part.name, nameLengthMax)
     const label = unit === 'field' ? `.${name}` : `line ${name}`
-    return mapPair(showPart(part, partBytes), (text = '(missing)') => `${label}: ${text}`)
+    return mapPair(showPart(part, limits), (text = '(missing)') => `${label}: ${text}`)
   })
   const omittedCount = parts.length - lines.length
   const rest = omittedCount > 0 ? `\nand ${formatCount(omittedCount, `more ${unit}`)}` : ''
   const cells = mapPair([0, 1], (side) => lines.map((line) => line[side]).join('\n') + rest)
-  return looksEqual(cells) ? showBytes(versions, partBytes) : cells
+  return looksEqual(cells) ? showBytes(versions, limits) : cells
 }
 
 /** A part is not shortened below this width, which holds most numbers and words. */
 const partWidthMin = 12
+
+/** The width that is left for the count of further differences. */
+const countWidth = ' (+1 more)'.length
 
 /**
  * Returns one line about a change between two different values. It exceeds `maxWidth` only in what
@@ -73,13 +83,18 @@ export function formatSummary(versions: Pair<Version>, maxWidth: number): string
     if (before && before.toLine() === after?.toLine()) return 'no change in the fields shown'
     // A short value leaves more space for the other one.
     const shortest = Math.min(...versions.map(({ bytes }) => bytes.length))
-    const line = showBytes(versions, Math.max(halfWidth, maxWidth - shortest - 4)).join(' → ')
-    return fits(line) ? line : showBytes(versions, maxWidth)[1]
+    const widths = [Math.max(halfWidth, maxWidth - shortest - 4), halfWidth - countWidth]
+    for (const width of widths) {
+      const line = showBytes(versions, onePart(Math.max(partWidthMin, width))).join(' → ')
+      if (fits(line)) return line
+    }
+    return `→ ${showBytes(versions, onePart(Math.max(maxWidth >> 1, maxWidth - countWidth)))[1]}`
   }
   const summarize = (part: ChangedPart, { isBrief = false } = {}): string => {
-    const name = unit === 'field' ? `${shortenName(part.name, isBrief ? maxWidth / 3 : 200)} ` : ''
+    const nameLength = isBrief ? maxWidth / 3 : nameLengthMax
+    const name = unit === 'field' ? `${shortenName(part.name, nameLength)} ` : ''
     const partWidth = isBrief ? maxWidth - name.length : halfWidth - Math.ceil(name.length / 2)
-    const [before, after] = showPart(part, Math.max(partWidthMin, partWidth))
+    const [before, after] = showPart(part, onePart(Math.max(partWidthMin, partWidth)))
     if (after === undefined) return `− ${name.trimEnd() || before}`
     if (before === undefined) return `+ ${name}${after}`
     return `${name}${isBrief ? '' : `${before} `}→ ${after}`
@@ -96,19 +111,25 @@ export function formatSummary(versions: Pair<Version>, maxWidth: number): string
   return line
 }
 
-const showBytes = (versions: Pair<Version>, maxBytes: number): Pair<string> =>
-  showDifference(
+const onePart = (maxBytes: number): DifferenceOptions => ({ maxBytes, maxParts: 1 })
+
+const showBytes = (versions: Pair<Version>, options: DifferenceOptions): Pair<string> =>
+  showDifferences(
     mapPair(versions, ({ bytes }) => bytes),
-    { maxBytes, display: displayValue },
+    { displayWhole: displayValue, ...options },
   )
 
-function showPart({ before, after }: ChangedPart, maxBytes: number): Pair<string | undefined> {
+function showPart(
+  { before, after }: ChangedPart,
+  options: DifferenceOptions,
+): Pair<string | undefined> {
+  const { maxBytes } = options
   const isPlain = (text = ''): boolean => text.length <= maxBytes && /^[!-~]*$/.test(text)
   if (isPlain(before) && isPlain(after)) return [before, after]
   const [oldBytes, newBytes] = mapPair([before, after], (text) =>
     text === undefined ? undefined : Buffer.from(text),
   )
-  if (oldBytes && newBytes) return showDifference([oldBytes, newBytes], { maxBytes })
+  if (oldBytes && newBytes) return showDifferences([oldBytes, newBytes], options)
   return mapPair([oldBytes, newBytes], (bytes) => {
     if (bytes === undefined) return undefined
     const end = characterStart(bytes, maxBytes)

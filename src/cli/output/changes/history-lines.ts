@@ -11,6 +11,7 @@ import type { SimpleRowWriter } from '../row-list.js'
 import type { Terminal } from '../terminal.js'
 import { displayValue, previewValue } from '../value-text.js'
 import { writeDiff } from './change-rows.js'
+import { looksEqual } from './lookalikes.js'
 import { previewBytes, type ValueComparer } from './value-change.js'
 
 export interface HistoryRow extends EventRow {
@@ -75,8 +76,8 @@ export function createHistoryWriter(layout: HistoryLayout): SimpleRowWriter<Hist
 }
 
 /**
- * Returns the value if it fits, and otherwise what has changed in it, or else its start. `width`
- * applies only to a terminal.
+ * Returns the value if it fits and looks changed, and otherwise what has changed in it, or else its
+ * start. `width` applies only to a terminal.
  */
 function describeValue(
   row: EventRow,
@@ -88,7 +89,10 @@ function describeValue(
   const maxBytes = terminal ? 4 * width : previewBytes
   if (value.length <= maxBytes) {
     const text = displayValue(value)
-    if (terminal === undefined || terminal.textWidth(text) <= width) return text
+    const previous = row.previousKv?.value
+    const isLookalike =
+      previous?.equals(value) === false && looksEqual([displayValue(previous), text])
+    if (!isLookalike && (terminal === undefined || terminal.textWidth(text) <= width)) return text
   }
   const text = row.previousKv
     ? (comparer.summary(toValueChange(row), terminal ? width : previewBytes) ?? '(unchanged)')

@@ -4,9 +4,13 @@ import { textOf } from '../../../data/values/value-kind.js'
 import { maxCellLength } from '../display-text.js'
 import { type Decode, formatJson } from '../value.js'
 import { formatCells, formatSummary } from './excerpts.js'
-import { looksEqual, mapPair, type Pair } from './first-difference.js'
+import { looksEqual } from './lookalikes.js'
+import { mapPair, type Pair } from './pair.js'
 import type { ValueChange, ValueComparer } from './value-change.js'
 import { formatDiff, type Version } from './value-diff.js'
+
+/** A history has many summaries, so a larger value is compared only by its bytes. */
+const summarizedBytesMax = 128 * 1024
 
 export function createValueComparer(decode?: Decode): ValueComparer {
   const read = (key: Uint8Array, bytes: Uint8Array): Version => {
@@ -25,10 +29,12 @@ export function createValueComparer(decode?: Decode): ValueComparer {
       const values = differentValues(change)
       if (values === undefined) return undefined
       if (last?.values[0] !== values[0] || last.values[1] !== values[1]) {
-        let cells = values.every(({ length }) => length <= maxBytes) && mapPair(values, whole)
+        let cells =
+          values.every(({ length }) => length <= maxBytes) &&
+          mapPair(values, (value) => whole(value))
         if (!cells || looksEqual(cells) || cells.some((cell) => cell.length > maxCellLength)) {
           const versions = mapPair(values, (value) => read(change.key, value))
-          cells = mapPair(formatCells(versions, renderer), renderer.text)
+          cells = mapPair(formatCells(versions, renderer), (cell) => renderer.text(cell))
         }
         last = { values, cells }
       }
@@ -36,8 +42,12 @@ export function createValueComparer(decode?: Decode): ValueComparer {
     },
     summary(change, maxWidth) {
       const values = differentValues(change)
-      const versions = values && mapPair(values, (value) => read(change.key, value))
-      return versions && formatSummary(versions, maxWidth)
+      if (values === undefined) return undefined
+      const isLarge = values.some(({ length }) => length > summarizedBytesMax)
+      const versions = mapPair(values, (bytes) =>
+        isLarge ? { bytes, text: undefined } : read(change.key, bytes),
+      )
+      return formatSummary(versions, maxWidth)
     },
   }
 }

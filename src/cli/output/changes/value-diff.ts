@@ -5,20 +5,16 @@
 //     text                    object
 //     -replicas: 1            ~ spec.replicas: 1 -> 3
 //     +replicas: 3            + spec.paused: true
-import { structuredPatch } from 'diff'
 import { JsonText } from '../../../data/values/json-text.js'
 import { textOf } from '../../../data/values/value-kind.js'
 import { bufferView } from '../../../protocol/etcd/quote.js'
 import { escapeControlCharacters, maxCellLength, truncateCell } from '../display-text.js'
 import { humanSize } from '../numbers.js'
-import { type ChangedPart, findChangedFields, maxEdits } from './changed-parts.js'
-import {
-  firstDifference,
-  looksEqual,
-  mapPair,
-  type Pair,
-  showDifference,
-} from './first-difference.js'
+import { type MarkedLine, markLines, withDistinctLines } from './changed-lines.js'
+import { type ChangedPart, findChangedFields, splitLines } from './changed-parts.js'
+import { firstDifference, showDifferences } from './differences.js'
+import { looksEqual } from './lookalikes.js'
+import { mapPair, type Pair } from './pair.js'
 
 /** A value as it is compared. */
 export interface Version {
@@ -76,58 +72,88 @@ function diffText(texts: Pair<string>): string[] {
   // Most values have no trailing newline, so its absence is reported only if the other value has
   // one.
   const hasSameEnding = texts.includes('') || texts[0].endsWith('\n') === texts[1].endsWith('\n')
-  const [before, after] = hasSameEnding ? mapPair(texts, withTrailingNewline) : texts
-  const options = { context: contextLines, maxEditLength: maxEdits }
-  const hunks = structuredPatch('', '', before, after, '', '', options)?.hunks
-  if (hunks === undefined) return formatHunk([...markLines('-', before), ...markLines('+', after)])
-  return hunks.flatMap(({ lines, oldStart, oldLines, newStart, newLines }) => {
-    const omitsHeader = hunks.length === 1 && oldStart <= 1
-    const header = omitsHeader ? [] : [`@@ -${oldStart},${oldLines} +${newStart},${newLines} @@`]
-    return [...header, ...formatHunk(lines)]
+  const lines = markLines(
+    mapPair(hasSameEnding ? mapPair(texts, withTrailingNewline) : texts, splitLines),
+  )
+  const hunks = splitIntoHunks(lines)
+  return hunks.flatMap(({ lines: hunkLines, start }) => {
+    const [oldCount, newCount] = countLines(hunkLines)
+    const header = `@@ -${start[0]},${oldCount} +${start[1]},${newCount} @@`
+    const omitsHeader = hunks.length === 1 && start[0] === 1
+    return [...(omitsHeader ? [] : [header]), ...formatHunk(hunkLines)]
   })
 }
 
 const withTrailingNewline = (text: string): string =>
   text === '' || text.endsWith('\n') ? text : `${text}\n`
 
-const markLines = (mark: string, text: string): string[] =>
-  withTrailingNewline(text)
-    .split('\n')
-    .slice(0, -1)
-    .map((line) => `${mark}${line}`)
+/** Changed lines with their context, and the number of the first line in each text. */
+interface Hunk {
+  readonly lines: readonly MarkedLine[]
+  readonly start: Pair<number>
+}
 
-/** Formats marked lines. Each removed line is compared with the added line that replaces it. */
-function formatHunk(lines: readonly string[]): string[] {
+function splitIntoHunks(lines: readonly MarkedLine[]): Hunk[] {
+  const ranges: { from: number; to: number }[] = []
+  lines.forEach(({ mark }, index) => {
+    if (mark === ' ') return
+    const from = Math.max(0, index - contextLines)
+    const to = index + 1 + contextLines
+    const last = ranges.at(-1)
+    if (last !== undefined && from <= last.to) last.to = to
+    else ranges.push({ from, to })
+  })
+  let start: Pair<number> = [1, 1]
+  return ranges.map(({ from, to }, index) => {
+    const passed = countLines(lines.slice(ranges[index - 1]?.from ?? 0, from))
+    start = mapPair(start, (number, side) => number + passed[side])
+    return { lines: lines.slice(from, to), start }
+  })
+}
+
+/** Returns how many of the lines belong to the old text and to the new text. */
+const countLines = (lines: readonly MarkedLine[]): Pair<number> =>
+  mapPair(['+', '-'], (other) => lines.filter(({ mark }) => mark !== other).length)
+
+/** Each removed line is compared with the added line that replaces it. */
+function formatHunk(hunkLines: readonly MarkedLine[]): string[] {
+  const lines = withDistinctLines(
+    hunkLines.map(({ mark, text }) => ({ mark, text: text.replace(/\n$/, '') })),
+    escapeControlCharacters,
+  )
   const formatted: string[] = []
   let removedIndexes: number[] = []
   let addedCount = 0
-  lines.forEach((line, index) => {
-    if (line[0] === '-') removedIndexes.push(index)
-    if (line[0] === ' ') {
+  lines.forEach(({ mark, text }, index) => {
+    if (mark === '-') removedIndexes.push(index)
+    if (mark === ' ') {
       removedIndexes = []
       addedCount = 0
     }
-    const removedIndex = line[0] === '+' ? removedIndexes[addedCount++] : undefined
+    const removedIndex = mark === '+' ? removedIndexes[addedCount++] : undefined
     if (removedIndex === undefined) return
-    const [before, after] = formatReplacedLine([lines[removedIndex]?.slice(1) ?? '', line.slice(1)])
+    const [before, after] = formatReplacedLine([lines[removedIndex]?.text ?? '', text])
     formatted[removedIndex] = `-${before}`
     formatted[index] = `+${after}`
   })
-  return lines.map((line, index) => formatted[index] ?? formatLine(line))
+  return lines.flatMap(({ mark, text }, index) => {
+    const line = formatted[index] ?? formatLine(mark + text)
+    return hunkLines[index]?.text.endsWith('\n') ? line : [line, '\\ No newline at end of file']
+  })
 }
 
 const formatLine = (line: string): string =>
   truncateCell(escapeControlCharacters(line.slice(0, maxCellLength + 1)), line.length)
 
-/** The number of bytes that are shown of a line that is too long to show in full. */
-const excerptBytes = 200
+/** How much is shown of a line that is too long to show in full. */
+const excerptLimits = { maxBytes: 200, maxParts: 20 }
 
 function formatReplacedLine(lines: Pair<string>): Pair<string> {
   const isLong = lines.some(({ length }) => length >= maxCellLength)
-  const formatted = mapPair(lines, formatLine)
+  const formatted = mapPair(lines, (line) => formatLine(line))
   if (lines[0] === lines[1] || !(isLong || looksEqual(formatted))) return formatted
   const values = mapPair(lines, (line) => Buffer.from(line))
-  return showDifference(values, { maxBytes: excerptBytes })
+  return showDifferences(values, excerptLimits)
 }
 
 /** The number of bytes that are shown from the first difference of binary data. */

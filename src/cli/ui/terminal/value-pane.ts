@@ -1,9 +1,11 @@
 // This module renders the right pane of the terminal UI. For a key it shows the value, or a diff
 // between two revisions, above the history. For a directory it shows the entries.
 import { formatCount, formatNumber } from '../../../platform/plural.js'
+import { showDifferences } from '../../output/changes/differences.js'
 import { fitColumns, shortenKey } from '../../output/fitting.js'
 import { wrapText } from '../../output/text-width.js'
 import { formatSize, formatTime } from '../model/format.js'
+import { type DiffLine, toDiffLines } from '../model/history/diff-lines.js'
 import type {
   KeyChange,
   KeyHistory,
@@ -118,15 +120,24 @@ function renderKeyHeader(
  * Caches wrapped lines, because wrapping a large value is slow and every scroll step needs the same
  * lines.
  */
-const wrappedLinesCache = new WeakMap<
-  ValueDetails,
-  { columns: number; lines: readonly StyledLine[] }
->()
+const wrappedLinesCache = new WeakMap<object, { columns: number; lines: readonly StyledLine[] }>()
 
-function renderValue(value: ValueDetails | undefined, columns: number): readonly StyledLine[] {
-  if (value === undefined) return []
-  const cached = wrappedLinesCache.get(value)
+function cachedLines(
+  result: ValueDetails | ValueComparison,
+  columns: number,
+  render: () => readonly StyledLine[],
+): readonly StyledLine[] {
+  const cached = wrappedLinesCache.get(result)
   if (cached?.columns === columns) return cached.lines
+  const lines = render()
+  wrappedLinesCache.set(result, { columns, lines })
+  return lines
+}
+
+const renderValue = (value: ValueDetails | undefined, columns: number): readonly StyledLine[] =>
+  value === undefined ? [] : cachedLines(value, columns, () => wrapValue(value, columns))
+
+function wrapValue(value: ValueDetails, columns: number): readonly StyledLine[] {
   const { decoded, stored, isTruncated, isMasked } = value
   const text = isMasked
     ? 'This is a secret; press s to reveal it'
@@ -137,7 +148,6 @@ function renderValue(value: ValueDetails | undefined, columns: number): readonly
     .map((line) => [line])
   if (isTruncated && decoded === undefined)
     lines.push([['faint', 'Truncated; the command below prints all of it']])
-  wrappedLinesCache.set(value, { columns, lines })
   return lines
 }
 
@@ -148,7 +158,10 @@ function renderDiff(
   const { result, problem } = cachedResult(state, 'difference', params)
   if (problem !== undefined) return renderProblem(problem, columns)
   if (result === undefined) return []
-  return [[['faint', formatDiffHeading(result)]], ...result.lines.map(renderDiffLine)]
+  return cachedLines(result, columns, () => [
+    [['faint', formatDiffHeading(result)]],
+    ...toDiffLines(result.lines).flatMap((line) => renderDiffLine(line, columns)),
+  ])
 }
 
 function formatDiffHeading({ from, to }: ValueComparison): string {
@@ -160,9 +173,32 @@ function formatDiffHeading({ from, to }: ValueComparison): string {
   return `${older} → ${newer}`
 }
 
-function renderDiffLine({ mark, text }: ValueComparison['lines'][number]): StyledLine {
-  const line = `${mark} ${text}`
-  return [mark === ' ' ? line : [mark === '+' ? 'good' : 'bad', line]]
+/** A changed line that would take more rows than this shows only its differences, or its start. */
+const changedRowsMax = 4
+
+/** Wraps a changed line, because a cut could remove the change. Undefined is a collapsed run. */
+function renderDiffLine(line: DiffLine | undefined, columns: number): StyledLine[] {
+  if (line === undefined) return [[['faint', '  …']]]
+  const { mark, text, pairedLine } = line
+  if (mark === ' ') return [[`  ${text}`]]
+  const width = Math.max(1, columns - 2)
+  const maxLength = changedRowsMax * width
+  let shown = text.length > maxLength ? `${text.slice(0, maxLength)}…` : text
+  if (
+    pairedLine &&
+    text !== pairedLine.text &&
+    Math.max(text.length, pairedLine.text.length) > maxLength
+  ) {
+    const texts = [Buffer.from(text), Buffer.from(pairedLine.text)] as const
+    const limits = { maxBytes: width, maxParts: changedRowsMax }
+    shown =
+      mark === '-'
+        ? showDifferences(texts, limits)[0]
+        : showDifferences([texts[1], texts[0]], limits)[1]
+  }
+  return wrapText(escapeToOneLine(shown), width).map((row, index) => [
+    [mark === '+' ? 'good' : 'bad', `${index === 0 ? mark : ' '} ${row}`],
+  ])
 }
 
 function renderHistory(state: State, history: KeyHistory, height: number): StyledLine[] {

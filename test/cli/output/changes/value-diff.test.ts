@@ -1,5 +1,7 @@
 // These tests check the human-readable diff of two values: text is compared by line, objects by
 // field, and binary data by size.
+import { structuredPatch } from 'diff'
+import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createValueComparer } from '../../../../src/cli/output/changes/value-comparer.js'
 import { decodeValue } from '../../../../src/cli/output/decode.js'
@@ -23,7 +25,8 @@ test.each([
     `${lines(0, 9)}x\n${lines(10, 20)}`,
     ['@@ -7,7 +7,7 @@', ' 6', ' 7', ' 8', '-9', '+x', ' 10', ' 11', ' 12'],
   ],
-  ['a no-break space', '10 EUR', '10\u00a0EUR', ['-"10 EUR"', '+"10\\u00a0EUR"']],
+  ['a no-break space', '10 EUR', '10\u00a0EUR', ['-10 EUR', '+10\\u00a0EUR']],
+  ['a trailing space below a new line', 'a', 'b\na ', ['-"a"', '+b', '+"a "']],
   ['new binary data', undefined, 'a\0b', ['+3 B of binary data']],
   [
     'binary data',
@@ -55,6 +58,15 @@ test.each([
   ['an empty object and array', '{"a":{}}', '{"a":[]}', ['~ a: {} -> []']],
   ['an escape', '["\\u0041"]', '["A"]', ['~ [0]: "\\u0041" -> "A"']],
   ['the order', '{"2":0,"1":0}', '{"1":0,"2":0}', ['-{"2":0,"1":0}', '+{"1":0,"2":0}']],
+  ['a kind of space', '["a b"]', '["a\u00a0b"]', ['~ [0]: "a b" -> "a\\u00a0b"']],
+  ['an inserted item', '[1,2,3]', '[0,1,2,3]', ['+ [0]: 0']],
+  ['the accents of a name', '{"é":1}', '{"e\u0301":1}', ['- ["\\u00e9"]: 1', '+ ["e\\u0301"]: 1']],
+  [
+    'two fields with one dotted path',
+    '{"a.b":1,"a":{"b":2}}',
+    '{"a.b":2,"a":{"b":1}}',
+    ['~ ["a.b"]: 1 -> 2', '~ ["a"]["b"]: 2 -> 1'],
+  ],
   ['white space', '[1,2]', '[1, 2]', ['-[1,2]', '+[1, 2]']],
 ])('shows a decoded value that differs only in %s', (_what, before, after, expected) => {
   const diff = createValueComparer(decodeValue).lines
@@ -78,4 +90,26 @@ test('falls back to replacing all lines if long texts have nothing in common', (
   const diff = createValueComparer().lines
   const diffLines = diff({ key, before: bytes(lines(0, 3000)), after: bytes(lines(5000, 8000)) })
   expect([diffLines.length, diffLines[0], diffLines.at(-1)]).toEqual([6000, '-0', '+7999'])
+})
+
+test('has the hunks of a unified diff', () => {
+  const text = fc.array(fc.constantFrom(...'aaaaaaaabc'), { minLength: 1, size: 'medium' })
+  const property = fc.property(text, text, (...lists) => {
+    const [before, after] = lists.map((list) => `${list.join('\n')}\n`)
+    const { hunks } = structuredPatch('', '', before, after, '', '', { context: 3 })
+    const expected = hunks.flatMap((hunk) => [
+      `@@ -${hunk.oldStart},${hunk.oldLines} +${hunk.newStart},${hunk.newLines} @@`,
+      ...hunk.lines,
+    ])
+    const diff = createValueComparer().lines({ key, before: bytes(before), after: bytes(after) })
+    expect(diff).toEqual(expected.slice(hunks.length === 1 && hunks[0].oldStart === 1 ? 1 : 0))
+  })
+  fc.assert(property)
+})
+
+test('marks only the changed lines if there are very many', () => {
+  const before = lines(0, 2400)
+  const after = before.replace(/[05]$/gm, '$&!').replace(/1$/gm, '$&?')
+  const diff = createValueComparer().lines({ key, before: bytes(before), after: bytes(after) })
+  expect(diff.filter((line) => line[0] === '-').length).toBe(720)
 })

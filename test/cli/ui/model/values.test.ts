@@ -47,6 +47,11 @@ test.each(realisticValues)('shows $name', async ({ name, kind, before, after, ch
   expect(summary).toMatch(new RegExp(`${changed[0]}.* → .*${changed[1]}`))
 })
 
+test('escapes lines that would look equal', async () => {
+  const { changedLines } = await show('/price', '10 EUR', '10\u00a0EUR')
+  expect(changedLines).toEqual(['10 EUR', '10\\u00a0EUR'])
+})
+
 test.each([
   ['a comma in text', 'a,\nb', 'a\nb'],
   ['white space in JSON', '[1,2]', '[1, 2]'],

@@ -5,10 +5,12 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { Etcd } from '../../../../src/sdk/client/client.js'
 import { tsctl } from '../../../conformance/tools.js'
 import { eventually } from '../../../support/cluster.js'
 import { startCuttingProxy } from '../../../support/cutting-proxy.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { realisticValues } from '../../../support/realistic-values.js'
 import { ignoreStalls } from '../../../support/stalls.js'
 import { type BrowseSession, browse, type Size } from './terminal.js'
 
@@ -376,6 +378,20 @@ test('escapes arbitrary text and fits it into every terminal size', async () => 
   await screen.waitForScreen(/Copied/)
   expect(screen.terminal.clipboard).not.toBe('')
 })
+
+test.each(realisticValues.filter(({ name }) => ['pem', 'large-line', 'chinese'].includes(name)))(
+  'the history shows the change of $name at 80 columns',
+  async ({ name, before, after, changed }) => {
+    await using etcd = new Etcd(server.endpoint)
+    for (const value of [before, after]) await etcd.put(name, value)
+    const screen = startBrowse([], { columns: 80, rows: 24 })
+    await screen.waitForScreen(/2 changes/)
+    screen.type('h')
+    const [diff] = (await screen.waitForScreen(/revision \d+ → revision/)).split('History')
+    const lines = diff.replace(/.*│|\s/g, '')
+    expect(lines).toMatch(new RegExp(`-.*${changed[0]}.*\\+.*${changed[1]}`))
+  },
+)
 
 test('moving down one row writes less than 4 KiB to the terminal', async () => {
   const puts = Array.from({ length: 60 }, (_, at) => `put key${String(at).padStart(2, '0')} ${at}`)

@@ -6,10 +6,11 @@ import { isSecret } from '../../../../data/kubernetes/recognize.js'
 import { classifyValue, textOf } from '../../../../data/values/value-kind.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
-import { firstDifference, mapPair } from '../../../output/changes/first-difference.js'
+import { mapPair } from '../../../output/changes/pair.js'
 import type { ValueDecoder } from '../../../output/decode.js'
 import { hexId } from '../../../output/numbers.js'
 import { characterStart } from '../../../output/value-text.js'
+import { escapeInvisible } from '../format.js'
 import {
   createChangeSummarizer,
   decryptUnlessSecret,
@@ -144,7 +145,8 @@ export async function diffValues(
   const versions = decryptUnlessSecret(storedVersions, decoder)
   if (versions === undefined) return []
   const { key, before, after } = versions
-  const { diffLines } = await import('../../../output/changes/changed-lines.js')
+  const { markLines, withDistinctLines } = await import('../../../output/changes/changed-lines.js')
+  const { firstDifference } = await import('../../../output/changes/differences.js')
   const { hexDump } = await import('../../../output/decode.js')
   // Long binary data is dumped from the block that has its first difference.
   const offset = before && after ? firstDifference([before, after]) : 0
@@ -159,11 +161,19 @@ export async function diffValues(
   )
   const isJson = values.every((value) => value && classifyValue(value).kind === 'json')
   // JSON that differs only in its layout is compared as it is stored.
-  const isLayoutOnly = isJson && texts[0] === texts[1] && !before?.includes('"managedFields"')
-  return isLayoutOnly && before && after && !before.equals(after)
-    ? diffLines(mapPair(values, storedText), { isJson: false })
-    : diffLines(texts, { isJson })
+  const isChanged = before && after && !before.equals(after)
+  const isLayoutOnly =
+    isJson && isChanged && texts[0] === texts[1] && !before.includes('"managedFields"')
+  const lines = isLayoutOnly
+    ? markLines(mapPair(values, (value) => toLines(storedText(value))))
+    : markLines(mapPair(texts, toLines), isJson ? withoutTrailingComma : undefined)
+  return withDistinctLines(lines, escapeInvisible)
 }
+
+const toLines = (text: string): string[] => (text === '' ? [] : text.replace(/\n$/, '').split('\n'))
+
+/** In JSON, a trailing comma depends only on whether another line follows. */
+const withoutTrailingComma = (line: string): string => line.replace(/,$/, '')
 
 export async function compareVersions(
   key: Buffer,
