@@ -42,20 +42,28 @@ export const exhaustiveFiles = [
 
 /** `npm test` leaves these files to CI, because each takes seconds. */
 export const costlyFiles = [
-  // These start a browser, kine, an S3 server, a shell, openssl, a compiler or a test runner.
+  // These start a browser, kine, an S3 server, a shell, a compiler or other programs.
   'cli/commands/buckets.test.ts',
   'cli/commands/doctor/certificates.test.ts',
+  'cli/commands/user/offline-passwd.test.ts',
+  'cli/framework/completion/completion.test.ts',
   'cli/framework/hints/shell-quote.test.ts',
   'cli/ui/terminal/tmux.test.ts',
   'cli/ui/web/page.test.ts',
+  'conformance/clients.test.ts',
+  'conformance/cluster-full-disk.test.ts',
+  'conformance/imitations/streams.test.ts',
   'conformance/kine-commands.test.ts',
+  'conformance/server-startup.test.ts',
   'connection/kine.test.ts',
   'data/mirror/agent/kine-source.test.ts',
   'data/s3/bucket.test.ts',
   'data/s3/credential-sources.test.ts',
   'packaging/binary.test.ts',
   'packaging/start-up.test.ts',
+  'sdk/client/programs.test.ts',
   'sdk/test-server/hooks.test.ts',
+  'server/peer-tls.test.ts',
   'support/summary-reporter.test.ts',
   // These run the examples of the manual.
   'docs/commands.test.ts',
@@ -65,24 +73,40 @@ export const costlyFiles = [
   'docs/samples.test.ts',
   // These wait for real elections or timeouts.
   'cli/commands/backup/bucket-restrictions.test.ts',
+  'cli/commands/doctor/metrics-port.test.ts',
   'cli/commands/situations.test.ts',
   'cli/commands/top/report.test.ts',
+  'cli/framework/cluster/proxy-url.test.ts',
   'conformance/cluster-auth.test.ts',
   'conformance/cluster.test.ts',
   'conformance/logins/long-running.test.ts',
+  'conformance/mixed-cluster.test.ts',
   'conformance/mixed-state/same-state.test.ts',
   'connection/diagnosis/cluster-failures.test.ts',
   'connection/diagnosis/endpoint-failures.test.ts',
+  'connection/reach-member.test.ts',
   'connection/refused-access.test.ts',
-  // These run a matrix of commands, tools or releases.
+  'sdk/test-server/cluster.test.ts',
+  'server/membership/first-start.test.ts',
+  // These run a matrix of commands, values, seeds, tools or releases.
+  'cli/commands/doctor/recovery.test.ts',
+  'cli/commands/find/unusable-backup.test.ts',
+  'cli/commands/import/formats.test.ts',
+  'cli/commands/snapshot/restore-backup.test.ts',
   'cli/secrets/commands.test.ts',
+  'cli/ui/terminal/sizes.test.ts',
+  'cli/values.test.ts',
   'conformance/golden-etcdctl.test.ts',
   'conformance/runtimes/certificates.test.ts',
   'conformance/runtimes/environment.test.ts',
   'conformance/runtimes/signals.test.ts',
   'conformance/runtimes/streams.test.ts',
   'conformance/snapshot-matrix.test.ts',
+  'data/recovery/read-backup.test.ts',
   'released/backup.test.ts',
+  'released/data.test.ts',
+  'simulation/backup/relative-times.test.ts',
+  'simulation/salvage/simulation.test.ts',
 ]
 
 const tiers: Readonly<Record<string, (name: string) => boolean>> = {
