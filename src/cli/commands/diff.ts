@@ -18,7 +18,6 @@ import { argToBytes, CommandExit, defineCommand, UsageError } from '../framework
 import {
   type DecodeOptions,
   encryptionConfigFlag,
-  loadValueDecoder,
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
@@ -123,7 +122,7 @@ export const diffCommand = defineCommand({
   formats: 'rows',
   async run(ctx, options) {
     const { keysOnly, failsOnDifference } = options
-    const { decode, decodeForDisplay } = (await loadValueDecoder(ctx, options)) ?? {}
+    const { decode, decodeForDisplay } = (await ctx.loadDecoder()) ?? {}
     const comparer = keysOnly ? undefined : await loadValueComparer(decodeForDisplay)
     let count = 0
     const { directory, filePrefix: toPrefix, acceptsPlainFolder, format, lists, force } = options

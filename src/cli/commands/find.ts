@@ -22,7 +22,6 @@ import {
 } from '../framework/command.js'
 import {
   encryptionConfigFlag,
-  loadValueDecoder,
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
@@ -106,7 +105,7 @@ export const findCommand = defineCommand({
   formats: 'rows',
   async run(ctx, options) {
     const { directory, endsWithNul, isLong, order } = options
-    const decoding = await loadValueDecoder(ctx, options)
+    const decoding = await ctx.loadDecoder()
     let unreadableCount = 0
     const onUnreadable = (): number => unreadableCount++
     const read: Search['decodeValue'] =

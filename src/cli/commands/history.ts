@@ -13,7 +13,6 @@ import {
 } from '../framework/command.js'
 import {
   encryptionConfigFlag,
-  loadValueDecoder,
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
@@ -36,10 +35,10 @@ import {
 } from '../output/changes/history-lines.js'
 import { loadValueComparer } from '../output/changes/load-comparer.js'
 import { previewBytes } from '../output/changes/value-change.js'
+import type { Column } from '../output/column.js'
 import { displayText } from '../output/display-text.js'
 import { type EventRow, eventColumns } from '../output/key-value-columns.js'
 import { loadTerminal } from '../output/terminal.js'
-import { authorColumn, loadAuthorLookup } from './history/authors.js'
 import {
   type PreviousValues,
   rememberAllValues,
@@ -95,12 +94,12 @@ export const historyCommand = defineCommand({
   async run(ctx, options) {
     const { name, separator, range, withDiff, since } = options
     const isPrefix = range.range_end.length > 0
-    const decoding = await loadValueDecoder(ctx, options)
+    const decoding = await ctx.loadDecoder()
     const terminal = await loadTerminal(ctx.terminalWidth)
     const comparer = await loadValueComparer(decoding?.decodeForDisplay)
     const from = await resolveLocation(ctx, options.from)
     const addAuthors = options.withAuthors
-      ? await loadAuthorLookup(ctx, { ...options, from })
+      ? await (await import('./history/authors.js')).loadAuthorLookup(ctx, from)
       : undefined
     await withSource(ctx, from, async (source) => {
       printNotices(ctx, source.describeMissingChanges?.())
@@ -145,6 +144,12 @@ export const historyCommand = defineCommand({
     })
   },
 })
+
+const authorColumn: Column<HistoryRow> = {
+  name: 'who',
+  isLeftAligned: true,
+  value: ({ author }) => author,
+}
 
 /** Without --diff, previous values serve only to show what has changed in a shortened value. */
 function choosePreviousValues(

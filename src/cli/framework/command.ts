@@ -12,6 +12,7 @@ import type { ClusterName } from '../../platform/operating-error.js'
 import type { Random } from '../../platform/random.js'
 import type { Paint, StyledText } from '../output/colors.js'
 import type { Column } from '../output/column.js'
+import type { ValueDecoder } from '../output/decode.js'
 import type { RangeOptions, Result } from '../output/result.js'
 import type { Batches, RowList, SimpleRowWriter } from '../output/row-list.js'
 import { goQuote } from './arguments/argument.js'
@@ -150,6 +151,8 @@ export interface CommandContext extends HostDeps {
    * Everything else passes spans to `writeStyled()` or `OutputBuffer.styled()`.
    */
   loadScreenPaint(): Promise<Paint>
+  /** Returns the decoder for --decode, or undefined. Its keys are read once, so a pipe works. */
+  loadDecoder(): Promise<ValueDecoder | undefined>
   /** Whether standard output and standard error go to the same destination. */
   readonly isOneOutput: boolean
   /**

@@ -4,6 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { systemFiles } from '../../../src/platform/files.js'
 import { Etcd } from '../../../src/sdk/client/client.js'
 import { encryptValue } from '../../data/kubernetes/encrypted.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
@@ -121,6 +122,25 @@ describe('a value encrypted by Kubernetes', () => {
     expect(await runWithDecode('watch', key, '--rev', '2', '--count', '1')).toContain(
       '"word": "hidden"',
     )
+  })
+
+  test.each([
+    ['history', key, '--diff', '--who'],
+    ['diff', key, '--from', '2'],
+    ['watch', key, '--rev', '3', '--count', '1', '--diff'],
+  ])('%s reads the configuration once, because it may be a pipe', async (...args) => {
+    const readPaths: string[] = []
+    const readFile = (file: string) => {
+      readPaths.push(file)
+      return systemFiles.readFile(file)
+    }
+    const { stdout } = await run([...args, '--decode', ...flags], {
+      connection: 'real',
+      env: { ETCDCTL_ENDPOINTS: server.endpoint },
+      files: { ...systemFiles, readFile },
+    })
+    expect(`${stdout}`).toContain('~ data.word: "hidden" -> "changed"')
+    expect(readPaths.filter((file) => file === flags[1]).length).toBe(1)
   })
 
   test('reports a missing encryption key, an invalid configuration, and a configuration without --decode', async () => {

@@ -8,31 +8,21 @@ import { readAuthors } from '../../../data/snapshot/wal/authors.js'
 import { openMemberRecords } from '../../../data/snapshot/wal/member-records.js'
 import { JsonText } from '../../../data/values/json-text.js'
 import type { CommandContext } from '../../framework/command.js'
-import { type DecodeOptions, loadValueDecoder } from '../../framework/flags/decode-flags.js'
 import type { Location } from '../../framework/sources/location.js'
 import type { HistoryRow } from '../../output/changes/history-lines.js'
-import type { Column } from '../../output/column.js'
+import { createValueDecoder } from '../../output/decode.js'
 import type { EventRow } from '../../output/key-value-columns.js'
 
 /** Adds the author to each row. It must receive every change once, oldest first. */
 export type AuthorLookup = (rows: Iterable<EventRow>) => Iterable<HistoryRow>
 
-export const authorColumn: Column<HistoryRow> = {
-  name: 'who',
-  isLeftAligned: true,
-  value: ({ author }) => author,
-}
-
 /**
  * Loads the authors of changes. The first change without an author causes a notice with the reason,
  * so that it is not mistaken for an anonymous change.
  */
-export async function loadAuthorLookup(
-  ctx: CommandContext,
-  options: DecodeOptions & { from: Location },
-): Promise<AuthorLookup> {
-  const users = await loadUserLookup(ctx, options.from)
-  const decoder = await loadValueDecoder(ctx, { ...options, shouldDecode: true })
+export async function loadAuthorLookup(ctx: CommandContext, from: Location): Promise<AuthorLookup> {
+  const users = await loadUserLookup(ctx, from)
+  const decoder = (await ctx.loadDecoder()) ?? createValueDecoder()
   const managers = new FieldManagerTracker()
   let hasWarned = false
   let hasManagers = false
@@ -42,7 +32,7 @@ export async function loadAuthorLookup(
     const user = users.userOf(Number(kv.modRevision))
     const isUpdate = kv.createRevision > 0 && kv.createRevision < kv.modRevision
     const lacksPrevious = isUpdate && !managers.hasVersionOf(kv.key)
-    const decoded = decoder?.decode(kv.value, kv.key)
+    const decoded = decoder.decode(kv.value, kv.key)
     const object = decoded instanceof JsonText ? parseExactJson(decoded.text) : decoded
     const manager = managers.attribute(kv.key, object)
     if (manager !== undefined && lacksPrevious && !hasWarned) {

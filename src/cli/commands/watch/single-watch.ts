@@ -23,9 +23,7 @@ import {
   UsageError,
 } from '../../framework/command.js'
 import {
-  type DecodeOptions,
   encryptionConfigFlag,
-  loadValueDecoder,
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../../framework/flags/decode-flags.js'
@@ -43,7 +41,6 @@ export interface WatchOptions {
   /** Whether to print the time at which each event was received. */
   withTime: boolean
   withDiff: boolean
-  decoding: DecodeOptions
 }
 
 /**
@@ -111,7 +108,7 @@ export function parseWatchOptions(
   environment: WatchEnvironment,
 ): WatchOptions {
   const { prefix, rev, prevKv, diff, progressNotify } = flags
-  const decoding = parseDecodeOptions(flags)
+  parseDecodeOptions(flags) // Only validates; `ctx.loadDecoder()` reads these flags.
   if (countBeforeSeparator !== undefined && countBeforeSeparator === args.length) {
     throw new UsageError('bad number of arguments (found separator --, but no commands)')
   }
@@ -154,7 +151,6 @@ export function parseWatchOptions(
     resumable: { initial, stateFile: state, only, eventCount, timeoutMs },
     withTime: flags.time === true,
     withDiff: diff,
-    decoding,
   }
 }
 
@@ -203,14 +199,14 @@ export async function followWatch(
 
 async function loadResponsePrinter(
   ctx: CommandContext,
-  { createRequest, withPrevious, withTime, withDiff, decoding }: FollowOptions,
+  { createRequest, withPrevious, withTime, withDiff }: FollowOptions,
 ): Promise<(response: WatchResponse) => Promise<void>> {
   const { writeOut } = ctx.globals
   const printsDiff = withDiff && writeOut === 'simple'
   const hasComparedCells = createRequest.prev_kv && ['table', 'markdown'].includes(writeOut)
   const comparer =
     printsDiff || hasComparedCells
-      ? await loadValueComparer((await loadValueDecoder(ctx, decoding))?.decodeForDisplay)
+      ? await loadValueComparer((await ctx.loadDecoder())?.decodeForDisplay)
       : undefined
   const withKey = Boolean(createRequest.range_end?.length)
   const printDiff =

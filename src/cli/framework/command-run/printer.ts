@@ -2,6 +2,7 @@
 // loaded on first use.
 
 import { loadPaint, noPaint, renderSpans } from '../../output/colors.js'
+import type { ValueDecoder } from '../../output/decode.js'
 import { escapeForTerminal } from '../../output/display-text.js'
 import { loadFormat } from '../../output/format.js'
 import type { Notice } from '../../output/notice.js'
@@ -30,7 +31,13 @@ interface ResultPrinterDeps {
 interface ResultPrinter
   extends Pick<
     CommandContext,
-    'print' | 'printLines' | 'printRange' | 'printRows' | 'writeStyled' | 'loadScreenPaint'
+    | 'print'
+    | 'printLines'
+    | 'printRange'
+    | 'printRows'
+    | 'writeStyled'
+    | 'loadScreenPaint'
+    | 'loadDecoder'
   > {
   /** Loads the format. It rejects if --write-out or a flag that belongs to it is invalid. */
   format(): Promise<Format>
@@ -55,9 +62,11 @@ export function createResultPrinter(
   const printNotices = (): void => {
     for (const notice of notices.splice(0)) output.notify(notice)
   }
+  const loadDecoder = once(() => loadRequestedDecoder(parsed, io))
   const formatSettings = once(
     async (): Promise<FormatSettings> => ({
       ...(await resolveFormatSettings(parsed, globals(), io)),
+      ...toDecodeSettings(await loadDecoder()),
       onNotice: (notice) => notices.push(notice),
     }),
   )
@@ -85,6 +94,7 @@ export function createResultPrinter(
   return {
     format,
     loadScreenPaint: textPaint,
+    loadDecoder,
     async writeStyled(spans) {
       const escapeText = io.stdout.isTTY ? escapeForTerminal : undefined
       await writer.write(renderSpans(spans, await textPaint(), escapeText))
@@ -125,7 +135,7 @@ export function createResultPrinter(
 }
 
 async function resolveFormatSettings(
-  { explicitFlags, values }: ParsedArgs,
+  { explicitFlags }: ParsedArgs,
   globals: GlobalOptions,
   io: Io,
 ): Promise<FormatSettings> {
@@ -136,15 +146,18 @@ async function resolveFormatSettings(
   const isTerminal = io.stdout.isTTY === true
   const color = shouldUseColor(globals, io)
   const paint = await loadPaint(color && isTsctl(io))
-  const settings = { hex, tableStyle, columns, isTerminal, color, width: terminalWidth(io), paint }
-  if (values.decode !== true) return settings
-  const { parseDecodeOptions, loadValueDecoder } = await import('../flags/decode-flags.js')
-  const decoding = await loadValueDecoder(
-    { files: io.files, isTerminal },
-    parseDecodeOptions(values as DecodeFlags),
-  )
-  return {
-    ...settings,
-    ...(decoding && { decode: decoding.decode, decodedText: decoding.renderText }),
-  }
+  return { hex, tableStyle, columns, isTerminal, color, width: terminalWidth(io), paint }
 }
+
+async function loadRequestedDecoder(
+  { values }: ParsedArgs,
+  { files, stdout }: Io,
+): Promise<ValueDecoder | undefined> {
+  if (values.decode !== true) return undefined
+  const { parseDecodeOptions, loadValueDecoder } = await import('../flags/decode-flags.js')
+  const options = parseDecodeOptions(values as DecodeFlags)
+  return loadValueDecoder({ files, isTerminal: stdout.isTTY === true }, options)
+}
+
+const toDecodeSettings = (decoder: ValueDecoder | undefined): Partial<FormatSettings> =>
+  decoder === undefined ? {} : { decode: decoder.decode, decodedText: decoder.renderText }
