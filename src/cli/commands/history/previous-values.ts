@@ -13,7 +13,7 @@ export interface PreviousValues {
 }
 
 /** Holds each KeyValue as a latin1 string. Decoded messages would take three times the memory. */
-class EncodedValues implements PreviousValues {
+class EncodedValues {
   readonly #encodedKvs = new Map<string, string>()
   #sizeBytes = 0
 
@@ -25,18 +25,19 @@ class EncodedValues implements PreviousValues {
     return this.#encodedKvs.size
   }
 
-  exchange(key: Buffer, kv: KeyValueView | undefined): KeyValue | undefined {
-    if (kv === undefined && this.#encodedKvs.size === 0) return undefined
-    const name = key.toString('latin1')
-    const encodedKv = this.#encodedKvs.get(name)
-    const previous =
-      encodedKv === undefined ? undefined : KeyValue.decode(Buffer.from(encodedKv, 'latin1'))
-    if (kv === undefined) this.#encodedKvs.delete(name)
-    else this.#encodedKvs.set(name, kv.bytes.toString('latin1', kv.from, kv.to))
-    this.#sizeBytes += (kv?.valueSize ?? 0) - (previous?.value.length ?? 0)
+  /** Replaces or deletes an entry, and returns the old one. */
+  replace(name: string, kv: KeyValueView | undefined): string | undefined {
+    const previous = this.#encodedKvs.get(name)
+    const encoded = kv?.bytes.toString('latin1', kv.from, kv.to)
+    if (encoded !== undefined) this.#encodedKvs.set(name, encoded)
+    else if (previous !== undefined) this.#encodedKvs.delete(name)
+    this.#sizeBytes += (encoded?.length ?? 0) - (previous?.length ?? 0)
     return previous
   }
 }
+
+const decode = (encoded: string | undefined): KeyValue | undefined =>
+  encoded === undefined ? undefined : KeyValue.decode(Buffer.from(encoded, 'latin1'))
 
 /** Only a prefix that covers much of a database reaches this limit. */
 const allValuesBytesMax = 256 * 1024 * 1024
@@ -44,10 +45,12 @@ const allValuesBytesMax = 256 * 1024 * 1024
 /** Remembers every value, for --diff. It throws at its memory limit. */
 export function rememberAllValues(): PreviousValues {
   const values = new EncodedValues()
+  let valueBytes = 0
   return {
     exchange(key, kv) {
-      const previous = values.exchange(key, kv)
-      if (values.sizeBytes <= allValuesBytesMax) return previous
+      const previous = decode(values.replace(key.toString('latin1'), kv))
+      valueBytes += (kv?.valueSize ?? 0) - (previous?.value.length ?? 0)
+      if (valueBytes <= allValuesBytesMax) return previous
       throw new CommandError(
         'too much data to compare with --diff: specify a key or a narrower prefix',
       )
@@ -60,8 +63,8 @@ const isVisibleAscii = (byte: number): boolean => byte > 0x20 && byte < 0x7f
 /** At least this much of the latest values is remembered, and at most twice as much. */
 const recentValuesBytes = 16 * 1024 * 1024
 
-/** The memory that an entry takes beside its value, for a key of usual length. */
-const entryBytes = 200
+/** The memory that an entry takes beside its KeyValue, for a key of usual length. */
+const entryBytes = 150
 
 /**
  * Remembers the latest values that a row may not show exactly: all except ASCII words of up to
@@ -77,7 +80,11 @@ export function rememberRecentValues(minBytes: number): PreviousValues {
         newer = new EncodedValues()
       }
       const isExact = kv !== undefined && kv.valueSize <= minBytes && kv.value.every(isVisibleAscii)
-      return newer.exchange(key, isExact ? undefined : kv) ?? older.exchange(key, undefined)
+      const name = key.toString('latin1')
+      const previous =
+        newer.replace(name, isExact ? undefined : kv) ?? older.replace(name, undefined)
+      // The row of a deletion has no value to compare.
+      return kv && decode(previous)
     },
   }
 }

@@ -82,7 +82,11 @@ function toChangedField(name: string, field: Field): ChangedPart {
 }
 
 /** Splits text into lines that keep their line ends. */
-export const splitLines = (text: string): string[] => text.match(/[^\n]*\n|[^\n]+/g) ?? []
+export const splitLines = (text: string): string[] =>
+  text
+    .split('\n')
+    .map((line, index, { length }) => (index < length - 1 ? `${line}\n` : line))
+    .filter((line) => line !== '')
 
 /** Returns the lines that differ, numbered as in the new text unless they were removed. */
 export function findChangedLines(texts: Pair<string>): ChangedPart[] {

@@ -4,6 +4,7 @@
 //     10 EUR             café              "on"
 import { isUtf8 } from 'node:buffer'
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
+import { maxCellLength } from '../display-text.js'
 import { escapeLine } from '../value-text.js'
 import { mapPair, type Pair } from './pair.js'
 
@@ -56,12 +57,16 @@ export function showDistinctly(
 
 /**
  * Returns the escaped form of each removed or added line that looks like a different line of the
- * other side. `display` is how the caller shows other lines.
+ * other side. `display` is how the caller shows other lines. Lines that are too long to be shown
+ * whole are left to `showDifferences()`.
  */
 export function escapeLookalikes(
-  [removed, added]: Pair<readonly string[]>,
+  sides: Pair<readonly string[]>,
   display: (line: string) => string,
 ): ReadonlyMap<string, string> {
+  const [removed, added] = mapPair(sides, (all) =>
+    all.filter((line) => line.length < maxCellLength),
+  )
   const escaped = new Map<string, string>()
   const byAppearance = new Map(removed.map((line) => [appearanceOf(display(line)), line]))
   for (const after of added) {
