@@ -98,11 +98,26 @@ export async function startProcessCluster(options: ClusterOptions): Promise<Proc
   try {
     const flags = [`--initial-cluster=${cluster.initialCluster()}`]
     await Promise.all(cluster.members.map((member) => member.start(flags)))
+    // A test that chooses the locations may have put them out of this process's reach.
+    if (options.locationOf === undefined) await waitForClientUrls(cluster.members)
   } catch (error) {
     await cluster[Symbol.asyncDispose]()
     throw error
   }
   return cluster
+}
+
+/**
+ * Waits until every member lists the client URLs of all members. A member serves clients as soon
+ * as it has applied its own URLs, which can be before another member has applied them.
+ */
+async function waitForClientUrls(members: readonly ClusterMember[]): Promise<void> {
+  for (const member of members) {
+    await eventually(`${member.name} lists all client URLs`, async () => {
+      const list = await withMember(member, ({ cluster }) => cluster.memberList({}, callOptions))
+      return list.members.every(({ clientURLs }) => clientURLs.length > 0) || undefined
+    })
+  }
 }
 
 /** Creates the members of a new cluster without starting them. */
