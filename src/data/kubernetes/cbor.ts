@@ -7,7 +7,7 @@ import type { Json } from './json.js'
 const cborMagic = Buffer.of(0xd9, 0xd9, 0xf7)
 
 export const isCbor = (value: Uint8Array): boolean =>
-  cborMagic.equals(value.subarray(0, cborMagic.length))
+  value[0] === cborMagic[0] && cborMagic.equals(value.subarray(0, cborMagic.length))
 
 /** Deeper nesting is rejected, so that a crafted value cannot overflow the stack. */
 const depthMax = 100

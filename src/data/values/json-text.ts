@@ -1,6 +1,7 @@
 // `JsonText` reads and formats JSON that is shown to a user. It keeps the text of every token and
 // their order, whereas `JSON.parse()` would turn `1.10` into `1.1`, round long numbers and sort
 // numeric names. The module uses no Node APIs, because the web UI also runs it in the browser.
+import { type ChildSpan, locateChildren, skipSpace, stringEnd } from './json-syntax.js'
 
 /** What follows each comma and each colon in JSON on one line. */
 export interface JsonSpacing {
@@ -18,6 +19,7 @@ const depthMax = 100
 
 export class JsonText {
   readonly text: string
+  #spans: readonly ChildSpan[] | undefined
 
   /** `text` must be one valid JSON value. Use `JsonText.parse()` for any other text. */
   constructor(text: string) {
@@ -29,8 +31,9 @@ export class JsonText {
    * too, but users regard it as text.
    */
   static parse(text: string): JsonText | undefined {
-    const isContainer = /^\s*[[{]/.test(text) && isValidJson(text) && !isTooDeep(text)
-    return isContainer ? new JsonText(text) : undefined
+    const json = new JsonText(text)
+    json.#spans = locateChildren(text, depthMax)
+    return json.#spans && json
   }
 
   get type(): 'object' | 'array' | 'scalar' {
@@ -44,18 +47,39 @@ export class JsonText {
    * twice, the last member counts, as in jq.
    */
   children(): Map<string, JsonText> {
-    const children = new Map<string, JsonText>()
-    this.#forEachChild((name, value) => children.set(name, value))
-    return children
+    const entries = this.#childSpans().map(
+      (span, index) => [this.#nameOf(span) ?? String(index), this.#valueOf(span)] as const,
+    )
+    return new Map(entries)
+  }
+
+  /** Like `children().get(name)`. */
+  child(name: string): JsonText | undefined {
+    const span =
+      this.type === 'array' ? this.#childSpans()[parseIndex(name)] : this.#findMember(name)
+    return span && this.#valueOf(span)
+  }
+
+  /**
+   * Returns a string, a boolean, null or a number as a JavaScript value. An object, an array and a
+   * number that JavaScript would write differently, such as `1.10`, stay `JsonText`.
+   */
+  toPrimitive(): string | number | boolean | null | JsonText {
+    const { text } = this
+    if (text.startsWith('"')) return decodeString(text)
+    if (text === 'null') return null
+    if (text === 'true' || text === 'false') return text === 'true'
+    return this.type === 'scalar' && String(Number(text)) === text ? Number(text) : this
   }
 
   /** Returns the JSON without the member at a path of names. */
   without([name, ...rest]: readonly string[]): JsonText {
     if (this.type !== 'object') return this
-    const members: string[] = []
-    this.#forEachChild((member, value, quotedName) => {
-      if (member !== name) members.push(`${quotedName}:${value.text}`)
-      else if (rest.length > 0) members.push(`${quotedName}:${value.without(rest).text}`)
+    const members = this.#childSpans().flatMap((span) => {
+      const quotedName = this.text.slice(span.nameStart, span.nameEnd)
+      const value = this.#valueOf(span)
+      if (this.#nameOf(span) !== name) return `${quotedName}:${value.text}`
+      return rest.length > 0 ? `${quotedName}:${value.without(rest).text}` : []
     })
     return new JsonText(`{${members.join(',')}}`)
   }
@@ -98,23 +122,37 @@ export class JsonText {
     return text
   }
 
-  /** `quotedName` is the name of an object's member as it is written. */
-  #forEachChild(visit: (name: string, value: JsonText, quotedName: string) => void): void {
-    const { text, type } = this
-    // Each pass begins at the bracket or comma before a child.
-    let offset = skipSpace(text, 0)
-    for (let index = 0; type !== 'scalar' && depthChange(text[offset]) >= 0; index++) {
-      let start = skipSpace(text, offset + 1)
-      if (depthChange(text[start]) < 0) break
-      const quotedName = type === 'object' ? text.slice(start, stringEnd(text, start)) : ''
-      if (quotedName) start = skipSpace(text, skipSpace(text, start + quotedName.length) + 1)
-      const end = valueEnd(text, start)
-      const name = quotedName ? decodeString(quotedName) : String(index)
-      visit(name, new JsonText(text.slice(start, end)), quotedName)
-      offset = skipSpace(text, end)
+  #childSpans(): readonly ChildSpan[] {
+    this.#spans ??= locateChildren(this.text, Number.POSITIVE_INFINITY) ?? []
+    return this.#spans
+  }
+
+  /** Returns undefined for an item of an array. */
+  #nameOf({ nameStart, nameEnd }: ChildSpan): string | undefined {
+    return nameStart === nameEnd ? undefined : decodeString(this.text.slice(nameStart, nameEnd))
+  }
+
+  #findMember(name: string): ChildSpan | undefined {
+    const { text } = this
+    const spans = this.#childSpans()
+    if (text.includes('\\')) return spans.findLast((span) => this.#nameOf(span) === name)
+    // Without escapes, the names can be compared in place.
+    for (let index = spans.length - 1; index >= 0; index--) {
+      const span = spans[index]
+      const hasLength = span !== undefined && span.nameEnd - span.nameStart === name.length + 2
+      if (hasLength && text.startsWith(name, span.nameStart + 1)) return span
     }
+    return undefined
+  }
+
+  #valueOf({ start, end }: ChildSpan): JsonText {
+    return new JsonText(this.text.slice(start, end))
   }
 }
+
+/** Returns the index that a name of digits stands for, or -1. */
+export const parseIndex = (name: string): number =>
+  /^(0|[1-9]\d*)$/.test(name) ? Number(name) : -1
 
 const decodeString = (token: string): string =>
   token.includes('\\') ? String(JSON.parse(token)) : token.slice(1, -1)
@@ -126,16 +164,6 @@ export function isValidJson(text: string): boolean {
   } catch {
     return false
   }
-}
-
-function isTooDeep(text: string): boolean {
-  if (text.length <= 2 * depthMax) return false
-  let depth = 0
-  for (let offset = 0; offset < text.length && depth <= depthMax; ) {
-    depth += depthChange(text[offset])
-    offset = skipSpace(text, tokenEnd(text, offset))
-  }
-  return depth > depthMax
 }
 
 /** Returns 1 for an opening bracket, -1 for a closing one, and otherwise 0. */
@@ -154,12 +182,6 @@ function tokenize(text: string): string[] {
   return tokens
 }
 
-function skipSpace(text: string, start: number): number {
-  let offset = start
-  while (text.charCodeAt(offset) <= 0x20) offset++
-  return offset
-}
-
 const wordPattern = /[\w.+-]+/y
 
 function tokenEnd(text: string, start: number): number {
@@ -168,23 +190,4 @@ function tokenEnd(text: string, start: number): number {
   if (first === ',' || first === ':' || depthChange(first) !== 0) return start + 1
   wordPattern.lastIndex = start
   return wordPattern.test(text) ? wordPattern.lastIndex : start + 1
-}
-
-/** A regular expression would reach its limit of backtracking on a string with many escapes. */
-function stringEnd(text: string, start: number): number {
-  for (let quote = text.indexOf('"', start + 1); ; quote = text.indexOf('"', quote + 1)) {
-    let backslashCount = 0
-    while (text[quote - 1 - backslashCount] === '\\') backslashCount++
-    if (backslashCount % 2 === 0) return quote + 1
-  }
-}
-
-function valueEnd(text: string, start: number): number {
-  let depth = 0
-  for (let offset = start; ; ) {
-    depth += depthChange(text[offset])
-    const end = tokenEnd(text, offset)
-    if (depth === 0) return end
-    offset = skipSpace(text, end)
-  }
 }

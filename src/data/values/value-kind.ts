@@ -14,10 +14,12 @@ export type ClassifiedValue =
   | { readonly kind: 'binary'; readonly text?: undefined }
 
 export function classifyValue(value: Uint8Array): ClassifiedValue {
-  const text = textOf(value)
-  if (text === undefined) return { kind: hasKubernetesEncoding(value) ? 'kubernetes' : 'binary' }
+  if (hasKubernetesEncoding(value)) return { kind: 'kubernetes' }
+  if (!isUtf8(value)) return { kind: 'binary' }
+  const text = bufferView(value).toString()
   const json = JsonText.parse(text)
-  return json === undefined ? { kind: 'text', text } : { kind: 'json', text, json }
+  if (json !== undefined) return { kind: 'json', text, json }
+  return binaryPattern.test(text) ? { kind: 'binary' } : { kind: 'text', text }
 }
 
 /** Returns `classifyValue(value).text`, without the time that it takes to check for JSON. */

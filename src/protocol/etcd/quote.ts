@@ -26,7 +26,7 @@ export function quoteGoString(text: string | Uint8Array): string {
 
 /** Wraps `bytes` in a Buffer without copying them. */
 export const bufferView = (bytes: Uint8Array): Buffer =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 
 /**
  * Returns the end of the run of ASCII characters that need no escaping. The run usually covers the

@@ -2,8 +2,9 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { indentForEditing } from '../../../src/data/values/json-layout.js'
-import { JsonText } from '../../../src/data/values/json-text.js'
+import { isValidJson, JsonText } from '../../../src/data/values/json-text.js'
 import { jsonTexts, withoutLayout } from '../../support/json-texts.js'
+import { repetitions } from '../../support/repetitions.js'
 
 function toPlain(json: JsonText): unknown {
   if (json.type === 'scalar') return JSON.parse(json.text)
@@ -55,4 +56,15 @@ test('reads a string of a million escapes, and treats very deep nesting as text'
   expect(JsonText.parse(text).toLine() === text).toBe(true)
   const nested = (depth: number) => JsonText.parse('['.repeat(depth) + ']'.repeat(depth))?.type
   expect([100, 101, 500_000].map(nested)).toEqual(['array', undefined, undefined])
+})
+
+test('accepts exactly the objects and arrays that JSON.parse() accepts', () => {
+  const insertion = fc.constantFrom(...'{}[]",:\\0-+.eEu \t\n\f\0\u00a0tx', '')
+  const property = fc.property(jsonTexts, fc.nat(), insertion, fc.nat(2), (json, at, text, cut) => {
+    const offset = at % (json.length + 1)
+    const damaged = json.slice(0, offset) + text + json.slice(offset + cut)
+    const isContainer = /^\s*[[{]/.test(damaged) && isValidJson(damaged)
+    expect(JsonText.parse(damaged) !== undefined).toBe(isContainer)
+  })
+  fc.assert(property, { numRuns: repetitions({ always: 3000, all: 300_000 }) })
 })

@@ -9,8 +9,10 @@ export type SortOrder = (typeof sortOrders)[number]
 /** The fields of a key-value that are printed. */
 export type FoundKey = Pick<
   KeyValueView,
-  'key' | 'value' | 'valueSize' | 'createRevision' | 'modRevision' | 'version'
+  'key' | 'value' | 'valueSize' | 'createRevision' | 'modRevision' | 'version' | 'lease'
 >
+
+type Batches<Item> = AsyncIterable<Iterable<Item>> | Iterable<Iterable<Item>>
 
 /** The memory limit for all results: their keys and values, plus `rowOverheadBytes` each. */
 const memoryBytesMax = 256 * 1024 * 1024
@@ -20,14 +22,15 @@ const sortFields = { size: 'valueSize', revision: 'modRevision', version: 'versi
 
 /** Returns the results with the highest value first. Ties keep their original order. */
 export const sortResults = (
-  batches: AsyncIterable<Iterable<KeyValueView>>,
+  batches: Batches<FoundKey>,
   { order, withValues }: { order: SortOrder; withValues: boolean },
 ): Promise<readonly FoundKey[]> =>
-  sortRows<KeyValueView, FoundKey>(batches, {
+  sortRows<FoundKey, FoundKey>(batches, {
     keep(kv) {
-      const { valueSize, createRevision, modRevision, version } = kv
+      const { valueSize, createRevision, modRevision, version, lease } = kv
       const value = withValues ? Buffer.from(kv.value) : noBytes
-      return { key: Buffer.from(kv.key), value, valueSize, createRevision, modRevision, version }
+      const key = Buffer.from(kv.key)
+      return { key, value, valueSize, createRevision, modRevision, version, lease }
     },
     sizeOf: ({ key, value }) => key.length + value.length,
     rankOf: (row) => row[sortFields[order]],
@@ -43,7 +46,7 @@ interface RowOrder<Item, Row> {
 
 /** Returns the rows with the highest rank first. Throws SourceError if they are too many. */
 export async function sortRows<Item, Row>(
-  batches: AsyncIterable<Iterable<Item>>,
+  batches: Batches<Item>,
   { keep, sizeOf, rankOf }: RowOrder<Item, Row>,
 ): Promise<readonly Row[]> {
   const rows: Row[] = []

@@ -1,0 +1,93 @@
+// This module checks the syntax of a JSON object or array and locates its children, in one pass and
+// without building values. A report reads a few fields of each of 300,000 values, for which
+// `JSON.parse()` and a second pass for the text of numbers would take three times as long.
+
+/** The offsets of a child in the text. The name includes its quotes, and is empty in an array. */
+export interface ChildSpan {
+  readonly nameStart: number
+  readonly nameEnd: number
+  readonly start: number
+  readonly end: number
+}
+
+/**
+ * Returns the children of an object or an array. Returns undefined if `text` is anything else, or
+ * is nested more than `depthMax` levels deep.
+ */
+export function locateChildren(text: string, depthMax: number): readonly ChildSpan[] | undefined {
+  const children: ChildSpan[] = []
+  const end = containerEnd(text, skipSpace(text, 0), depthMax, children)
+  return end !== invalid && skipSpace(text, end) === text.length ? children : undefined
+}
+
+/** Each function below returns the offset after what it has read, or this. */
+const invalid = -1
+
+const quote = 0x22
+const comma = 0x2c
+const colon = 0x3a
+const openBracket = 0x5b
+const backslash = 0x5c
+const closeBracket = 0x5d
+const openBrace = 0x7b
+const closeBrace = 0x7d
+
+function containerEnd(text: string, at: number, depthMax: number, children?: ChildSpan[]): number {
+  const open = text.charCodeAt(at)
+  if ((open !== openBrace && open !== openBracket) || depthMax === 0) return invalid
+  const close = open === openBrace ? closeBrace : closeBracket
+  let offset = skipSpace(text, at + 1)
+  if (text.charCodeAt(offset) === close) return offset + 1
+  for (;;) {
+    const nameEnd = open === openBrace ? stringEnd(text, offset) : offset
+    const start = open === openBrace ? afterColon(text, nameEnd) : offset
+    const end = start === invalid ? invalid : valueEnd(text, start, depthMax - 1)
+    if (end === invalid) return invalid
+    children?.push({ nameStart: offset, nameEnd, start, end })
+    const next = skipSpace(text, end)
+    const separator = text.charCodeAt(next)
+    if (separator !== comma) return separator === close ? next + 1 : invalid
+    offset = skipSpace(text, next + 1)
+  }
+}
+
+function afterColon(text: string, nameEnd: number): number {
+  if (nameEnd === invalid) return invalid
+  const offset = skipSpace(text, nameEnd)
+  return text.charCodeAt(offset) === colon ? skipSpace(text, offset + 1) : invalid
+}
+
+const literalPattern = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
+const escapePattern = /\\(?:["\\/bfnrt]|u[\dA-Fa-f]{4})/y
+
+function valueEnd(text: string, start: number, depthMax: number): number {
+  const first = text.charCodeAt(start)
+  if (first === quote) return stringEnd(text, start)
+  if (first === openBrace || first === openBracket) return containerEnd(text, start, depthMax)
+  return matchEnd(literalPattern, text, start)
+}
+
+export function stringEnd(text: string, start: number): number {
+  if (text.charCodeAt(start) !== quote) return invalid
+  for (let offset = start + 1; offset !== invalid && offset < text.length; ) {
+    const code = text.charCodeAt(offset)
+    if (code === quote) return offset + 1
+    if (code < 0x20) return invalid
+    offset = code === backslash ? matchEnd(escapePattern, text, offset) : offset + 1
+  }
+  return invalid
+}
+
+function matchEnd(pattern: RegExp, text: string, start: number): number {
+  pattern.lastIndex = start
+  return pattern.test(text) ? pattern.lastIndex : invalid
+}
+
+export function skipSpace(text: string, start: number): number {
+  let offset = start
+  while (offset < text.length && isSpace(text.charCodeAt(offset))) offset++
+  return offset
+}
+
+const isSpace = (code: number): boolean =>
+  code <= 0x20 && (code === 0x20 || code === 0x0a || code === 0x0d || code === 0x09)
