@@ -15,6 +15,7 @@ import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { benchClients } from './client/client.js'
 import { benchBrowse } from './commands/browse.js'
+import { benchFields } from './commands/fields.js'
 import { benchGrowth } from './commands/growth.js'
 import { benchImportExport } from './commands/imports.js'
 import { benchShortCommands } from './commands/short-commands.js'
@@ -64,6 +65,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   start: { run: benchServerStart, needsEtcd: true },
   puts: { run: benchManyPuts, needsEtcd: true },
   large: { run: benchLargeGet, needsEtcd: true },
+  fields: { run: benchFields, needsEtcd: true },
   watch: { run: benchWatch, needsEtcd: true },
   snapshot: { run: benchSnapshotSave, needsEtcd: true },
   files: { run: benchSnapshotFiles, needsEtcd: true },

@@ -23,7 +23,7 @@ const commonModules = [
   'src/cli/framework/flags/source-flag.ts',
   'src/cli/framework/hints/shows-hints.ts',
   'src/cli/output/changes/load-comparer.ts',
-  'src/cli/output/column-selection.ts',
+  'src/cli/output/selection/select-rows.ts',
   'src/cli/output/terminal.ts',
   'src/protocol/etcd/range-summary.ts',
 ]

@@ -5,26 +5,28 @@ import { connect } from '../../src/sdk/index.js'
 const keysPerTransaction = 100
 const transactionsInFlight = 8
 
-export interface Dataset {
-  prefix: string
-  count: number
-  valueBytes: number
-}
+/** The values are filler of one size, or are made from the index of their key. */
+export type Dataset = { prefix: string; count: number } & (
+  | { valueBytes: number }
+  | { textOf(index: number): string }
+)
 
 /** Writes the keys of a data set to the local server at `port`. */
-export async function loadDataset(
-  port: number,
-  { prefix, count, valueBytes }: Dataset,
-): Promise<void> {
+export async function loadDataset(port: number, dataset: Dataset): Promise<void> {
+  const { prefix, count } = dataset
   const connection = await connect({ endpoints: [`127.0.0.1:${port}`] })
-  const value = Buffer.alloc(valueBytes, 'v')
+  const filler = Buffer.alloc('valueBytes' in dataset ? dataset.valueBytes : 0, 'v')
+  const putOf = (index: number) => ({
+    key: Buffer.from(prefix + String(index).padStart(9, '0')),
+    value: 'textOf' in dataset ? Buffer.from(dataset.textOf(index)) : filler,
+  })
   let nextIndex = 0
   const worker = async (): Promise<void> => {
     while (nextIndex < count) {
       const firstIndex = nextIndex
       nextIndex = Math.min(count, firstIndex + keysPerTransaction)
       const success = Array.from({ length: nextIndex - firstIndex }, (_, i) => ({
-        request_put: { key: Buffer.from(prefix + String(firstIndex + i).padStart(9, '0')), value },
+        request_put: putOf(firstIndex + i),
       }))
       await connection.kv.txn({ success })
     }

@@ -196,17 +196,27 @@ async function runCommandLine(
     env,
     program,
   }
-  const run = resolved.node.prepare(localFlags(resolved, values), positionals, line)
+  const { isTsctlOnly } = resolved
+  const command = resolved.node
+  const flags = localFlags(resolved, values)
+  const run = command.prepare(flags, positionals, line)
   const getCurrentContext = isServer
     ? () => undefined
     : await loadCurrentContext({ parsed, env, program })
   const {
     context: ctx,
+    checkRowFlags,
     finish,
     close,
-  } = createCommandRun(parsed, io, { output, getCurrentContext, isTsctlOnly: resolved.isTsctlOnly })
+  } = createCommandRun(parsed, io, {
+    output,
+    getCurrentContext,
+    isTsctlOnly,
+    loadRows: () => command.loadRows(flags),
+  })
   const stopKeepingAlive = io.stayAwake()
   try {
+    await checkRowFlags()
     await run(ctx)
     await finish()
   } catch (thrown) {

@@ -171,7 +171,7 @@ describe('help', () => {
 
   test('shows the flags that a subcommand inherits from its group', async () => {
     const text = `${(await run(['help', 'endpoint', 'hashkv'])).stdout}`
-    expect(text).toContain('Flags:\n  -h, --help      help for hashkv\n      --rev int')
+    expect(text).toContain('Flags:\n  -h, --help              help for hashkv\n      --rev int')
     expect(text).toContain('Global Flags:\n      --cluster   ')
   })
 
@@ -187,7 +187,7 @@ describe('help', () => {
     expect(text).toContain('      --endpoints strings            ')
     expect(text).toContain('(default [127.0.0.1:2379])')
     expect(text).toContain('  -w, --write-out string             ')
-    expect(text.split('\n')).toHaveLength(2 + 31 + 1)
+    expect(text.split('\n')).toHaveLength(2 + 32 + 1)
   })
 })
 
@@ -259,7 +259,7 @@ describe('exit codes', () => {
     expect(lastLine(got)).toBe('Error: etcdserver: no leader')
   })
 
-  test('rejects an unsupported output format after sending the request', async () => {
+  test('as etcdctl, rejects an unsupported output format after sending the request', async () => {
     const requests: unknown[] = []
     const kv = {
       put: async (request: unknown) => {
@@ -267,7 +267,10 @@ describe('exit codes', () => {
         return PutResponse.fromPartial({})
       },
     }
-    const got = await run(['put', 'k', 'v', '-w', 'table'], { connection: () => ({ kv }) })
+    const got = await run(['put', 'k', 'v', '-w', 'table'], {
+      connection: () => ({ kv }),
+      program: 'etcdctl',
+    })
     expect(got.code).toBe(4)
     expect(lastLine(got)).toBe('Error: table not supported as output format')
     expect(requests).toHaveLength(1)

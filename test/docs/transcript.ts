@@ -119,5 +119,6 @@ export const maskVariableParts = (text: string): string =>
     .replace(/\b\d{12,20}\b/g, 'NUMBER')
     .replace(/\b\d{4}-\d\d-\d\d\b/g, 'DATE')
     .replace(/\b\d+(\.\d+)?(ns|µs|ms|s)\b/g, 'TIME')
+    .replace(/\| TTL \|\n(?:[+|].*\n)+/g, (table) => table.replace(/\d+ \|$/gm, 'SECONDS |'))
     .replace(/ +/g, ' ')
     .replace(/-+/g, '-')

@@ -17,6 +17,7 @@ function createNoArgsParser(commandName: string) {
 export const alarmCommand = defineGroup({
   list: subcommand('Lists the active alarms', {
     options: createNoArgsParser('list'),
+    rows: { kind: 'alarm' },
     async run(ctx) {
       const budget = ctx.startCommandTimeout()
       const { maintenance } = await ctx.connect()
@@ -28,6 +29,7 @@ export const alarmCommand = defineGroup({
   }),
   disarm: subcommand('Disarms all alarms', {
     options: createNoArgsParser('disarm'),
+    outcome: { kind: 'alarm', isDisarmed: true },
     /** Disarms every active alarm and prints those that were disarmed. */
     async run(ctx) {
       await requireSingleCluster(ctx)

@@ -89,6 +89,10 @@ export const authCommand = defineGroup({
         return from
       },
       formats: 'rows',
+      async rows() {
+        const { accessColumns } = await import('./auth/access-rows.js')
+        return { columns: accessColumns, isSimpleText: true }
+      },
       run: async (ctx, from) => (await import('./auth/export.js')).exportAccess(ctx, from),
     }),
   },
@@ -113,11 +117,13 @@ export const authCommand = defineGroup({
         return { ...flags, file }
       },
       formats: 'rows',
+      outcome: async () => ({ columns: (await import('./auth/access-rows.js')).changeColumns }),
       run: async (ctx, options) => (await import('./auth/import.js')).importAccess(ctx, options),
     }),
   },
   status: subcommand('Prints whether authentication is enabled', {
     options: createNoArgsParser('status'),
+    rows: { kind: 'authStatus' },
     async run(ctx) {
       const budget = ctx.startCommandTimeout()
       const { auth } = await ctx.connect()

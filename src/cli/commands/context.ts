@@ -208,20 +208,18 @@ const showColumns: readonly Column<ShowRow>[] = [
   { name: 'value', isLeftAligned: true, value: ({ value }) => value },
 ]
 
-const sourceColumn: Column<ShowRow> = {
-  name: 'source',
-  isLeftAligned: true,
-  value: ({ source }) => source,
-}
+const effectiveColumns: readonly Column<ShowRow>[] = [
+  ...showColumns,
+  { name: 'source', isLeftAligned: true, value: ({ source }) => source },
+]
 
 async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions): Promise<void> {
   if (isEffective) {
     const rows = buildEffectiveRows(ctx)
-    return ctx.printRows(
-      [...showColumns, sourceColumn],
-      [rows],
-      (out, { setting, value, source }) => out.text(`${setting}: ${value} (${source})\n`),
+    await ctx.printRows(effectiveColumns, [rows], (out, { setting, value, source }) =>
+      out.text(`${setting}: ${value} (${source})\n`),
     )
+    return
   }
   const contexts = await loadContexts(ctx)
   const contextName = name ?? ctx.settings.context?.name
@@ -321,6 +319,7 @@ export const contextCommand = defineGroup({
   list: subcommand('Prints the names of all contexts', {
     options: parseNoOptions,
     formats: 'rows',
+    rows: { columns: listColumns },
     run: (ctx) => runList(ctx),
   }),
   show: subcommand('Prints the settings of a context, or where each setting comes from', {
@@ -337,6 +336,7 @@ export const contextCommand = defineGroup({
       return { name, isEffective: effective }
     },
     formats: 'rows',
+    rows: ({ effective }) => ({ columns: effective ? effectiveColumns : showColumns }),
     run: runShow,
   }),
   remove: subcommand('Removes a context', {

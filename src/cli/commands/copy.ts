@@ -29,6 +29,7 @@ import {
   type Plan,
   type PlanFlags,
   planFormats,
+  planRows,
 } from '../framework/plans/execute-plan.js'
 import { type Destination, openDestination } from '../framework/sources/destination.js'
 import { type Location, resolveLocation } from '../framework/sources/location.js'
@@ -95,6 +96,7 @@ export const copyCommand = defineCommand({
     return options
   },
   formats: planFormats,
+  outcome: planRows,
   async run(ctx, options) {
     if (options.move) return moveKeys(ctx, options)
     const { onlyNew, prune, leases } = options

@@ -45,6 +45,8 @@ export const delCommand = defineCommand({
   declareArgs,
   options: parseDelOptions,
   formats: ({ isDryRun }) => (isDryRun ? 'rows' : 'etcdctl'),
+  outcome: async ({ dryRun }) =>
+    dryRun ? { columns: (await import('./del/many-keys.js')).dryRunColumns } : { kind: 'del' },
   async run(ctx, options) {
     const { range, prevKv, isDryRun, isConfirmed } = options
     if (isDryRun) return (await import('./del/many-keys.js')).printKeys(ctx, range)

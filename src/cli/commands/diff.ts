@@ -120,6 +120,10 @@ export const diffCommand = defineCommand({
       : { ...options, ...pairPrefixes(directory, argToBytes(otherPrefix)) }
   },
   formats: 'rows',
+  async rows({ keysOnly }) {
+    const comparer = keysOnly ? undefined : await loadValueComparer()
+    return { columns: changeColumns({ names: changeNames, comparer }) }
+  },
   async run(ctx, options) {
     const { keysOnly, failsOnDifference } = options
     const { decode, decodeForDisplay } = (await ctx.loadDecoder()) ?? {}
@@ -136,14 +140,12 @@ export const diffCommand = defineCommand({
           const { commonDirectory, ...sides } = alignSources({ before, after }, options)
           for (const range of directoryRanges(commonDirectory)) {
             for await (const differences of compareSources(sides, range, { keysOnly })) {
-              const batch = differences.filter(isDrift)
-              count += batch.length
-              yield batch.map(toValueChange)
+              yield differences.filter(isDrift).map(toValueChange)
             }
           }
         }
         const columns = changeColumns({ names: changeNames, comparer, decode })
-        await ctx.printRows(columns, rows(), createChangeWriter(comparer), noChanges)
+        count = await ctx.printRows(columns, rows(), createChangeWriter(comparer), noChanges)
         if (ignored.count > 0)
           ctx.warning(
             'files named .* or *~ are ignored, so these keys are not compared: ' +

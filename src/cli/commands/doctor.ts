@@ -25,7 +25,7 @@ import {
 } from './doctor/finding.js'
 import { getUpgradeAdvice } from './doctor/member.js'
 import type { MetricsOptions } from './doctor/metrics.js'
-import { type FindingRow, reportFindings } from './doctor/report.js'
+import { type FindingRow, findingColumns, reportFindings } from './doctor/report.js'
 import { checkStoredTypes } from './doctor/stored-types.js'
 
 export const doctorCommand = defineCommand({
@@ -85,6 +85,7 @@ export const doctorCommand = defineCommand({
     return { strict, printsAll, checks, paths }
   },
   formats: 'rows',
+  rows: { columns: findingColumns },
   async run(ctx, options) {
     const { strict, printsAll, paths, checks } = options
     const findings: readonly FindingRow[] = await (paths === undefined

@@ -33,16 +33,19 @@ export async function runDowngrade(ctx: CommandContext, options: DowngradeOption
 export const downgradeCommand = defineGroup({
   cancel: subcommand('Cancels a downgrade that was enabled', {
     options: (): DowngradeOptions => ({ action: 'cancel', version: '' }),
+    outcome: { kind: 'downgrade' },
     run: runDowngrade,
   }),
   enable: subcommand('Starts a downgrade, so that members can run an older version', {
     declareArgs: (command) => command.argument('<TARGET_VERSION>'),
     options: createDowngradeOptionsParser('enable'),
+    outcome: { kind: 'downgrade' },
     run: runDowngrade,
   }),
   validate: subcommand('Checks whether the cluster can be downgraded to a version', {
     declareArgs: (command) => command.argument('<TARGET_VERSION>'),
     options: createDowngradeOptionsParser('validate'),
+    outcome: { kind: 'downgrade' },
     run: runDowngrade,
   }),
 })

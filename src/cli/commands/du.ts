@@ -26,6 +26,7 @@ export const duCommand = defineCommand({
     return { directory, depthMax, from }
   },
   formats: 'rows',
+  rows: () => ({ columns: usageColumns({ hasOldRevisions: true }) }),
   async run(ctx, options) {
     const { directory, depthMax } = options
     await withSource(ctx, options.from, async (source) => {
@@ -33,12 +34,7 @@ export const duCommand = defineCommand({
         depthMax,
       })
       const hasOldRevisions = total.pastBytes !== undefined
-      const columns = [
-        nameColumn,
-        countColumn,
-        bytesColumn,
-        ...(hasOldRevisions ? [oldRevisionsColumn] : []),
-      ]
+      const columns = usageColumns({ hasOldRevisions })
       const header = `    SIZE ${hasOldRevisions ? '     OLD ' : ''}    KEYS  NAME`
       await printRowsWithHeader(
         ctx,
@@ -55,7 +51,7 @@ export const duCommand = defineCommand({
         },
       )
       if (entries.length === 0) return reportNoKeys(ctx, source, directory)
-      if (ctx.isTerminal && ['simple', 'table'].includes(ctx.globals.writeOut))
+      if (ctx.isTerminal && ['simple', 'table'].includes(ctx.outputFormat))
         await ctx.write(`${formatTotal(total)}\n`)
       if (omittedCount > 0) ctx.warning(`${omittedCount} smaller entries are not listed`)
     })
@@ -85,6 +81,13 @@ const oldRevisionsColumn: Column<EntryUsage> = {
   value: ({ pastBytes }) => pastBytes,
   cell: ({ pastBytes }) => formatOptionalSize(pastBytes),
 }
+
+const usageColumns = ({ hasOldRevisions }: { hasOldRevisions: boolean }) => [
+  nameColumn,
+  countColumn,
+  bytesColumn,
+  ...(hasOldRevisions ? [oldRevisionsColumn] : []),
+]
 
 function formatTotal({ keyCount, bytes: currentBytes, pastBytes }: EntryUsage): string {
   const oldRevisionsSuffix =

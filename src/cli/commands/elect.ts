@@ -43,6 +43,7 @@ export const electCommand = defineCommand({
       .argument('[proposal]')
       .option('-l, --listen', 'print each leader instead of campaigning', false),
   options: parseElectOptions,
+  outcome: { kind: 'get' },
   async run(ctx, { name, proposal }) {
     const connection = await ctx.connect()
     using _outages = reportOutages(ctx, connection)

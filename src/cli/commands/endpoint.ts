@@ -217,6 +217,7 @@ export const endpointCommand = defineGroup(
         }
         return { ...parseEndpointOptions(line), isLocal }
       },
+      rows: { kind: 'endpointHealth' },
       async run(ctx, options) {
         if (options.isLocal) return (await import('./endpoint/local-health.js')).runLocalHealth(ctx)
         const endpoints = await listTargets(ctx, options)
@@ -238,14 +239,15 @@ export const endpointCommand = defineGroup(
         ...parseEndpointOptions(line),
         isLegacy: selectsLegacyColumns(line.env),
       }),
+      rows: { kind: 'endpointStatus' },
       async run(ctx, options) {
         const { rows, failures } = await queryEachEndpoint<StatusResponse>(ctx, options, {
           subject: 'status',
           send: ({ maintenance }, budget) => maintenance.status(budget()),
         })
-        const { writeOut, columns } = ctx.globals
-        // Only these formats are read by position, and --columns may name any column.
-        const isPositional = writeOut === 'simple' || (writeOut === 'table' && columns.length === 0)
+        // Only these formats are read by position, and a flag may name any column.
+        const isPositional =
+          /^(simple|table)$/.test(ctx.outputFormat) && (await ctx.namedColumns()).size === 0
         const hasLegacyColumns = options.isLegacy && isPositional
         await ctx.print({ kind: 'endpointStatus', rows, hasLegacyColumns })
         if (failures.length === 0) return
@@ -256,6 +258,7 @@ export const endpointCommand = defineGroup(
       declareArgs: (command) =>
         command.option('--rev <int>', 'last revision to hash (0 means all)', parseInt64, 0n),
       options: ({ rev: revision }, _args, line) => ({ ...parseEndpointOptions(line), revision }),
+      rows: { kind: 'endpointHashKv' },
       async run(ctx, options) {
         const request = { revision: String(options.revision) }
         const { rows, failures } = await queryEachEndpoint<HashKVResponse>(ctx, options, {

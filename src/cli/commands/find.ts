@@ -1,25 +1,22 @@
 // `find [prefix]` prints the keys at and under a prefix that match all conditions. Values are read
 // only if they are needed. With --deleted, it searches the keys that no longer exist instead.
 
-import { directoryRanges } from '../../data/keyspace/key-directory.js'
 import { compileGlob, compileRegex, type Pattern } from '../../data/keyspace/search/pattern.js'
 import {
   createMatcher,
   requiredDetail,
   type Search,
 } from '../../data/keyspace/search/search-filter.js'
-import { type FoundKey, sortOrders, sortResults } from '../../data/keyspace/search/sort-results.js'
-import type { ReadDetail, Source } from '../../data/keyspace/sources/source.js'
+import { type FoundKey, sortOrders } from '../../data/keyspace/search/sort-results.js'
 import { formatCount } from '../../platform/plural.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
-import { parseChoice, parseWholeNumber, ValueError } from '../framework/arguments/flag-values.js'
 import {
-  argToBytes,
-  type CommandContext,
-  defineCommand,
-  parseLeaseId,
-  UsageError,
-} from '../framework/command.js'
+  parseChoice,
+  parseSafeUint,
+  parseWholeNumber,
+  ValueError,
+} from '../framework/arguments/flag-values.js'
+import { argToBytes, defineCommand, parseLeaseId, UsageError } from '../framework/command.js'
 import {
   encryptionConfigFlag,
   managedFieldsFlag,
@@ -27,13 +24,16 @@ import {
 } from '../framework/flags/decode-flags.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
 import { parseSizeBytes } from '../framework/flags/size-flag.js'
-import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
-import { printRowsWithHeader } from '../framework/terminal/header-line.js'
-import type { Column } from '../output/column.js'
-import type { ValueDecoder } from '../output/decode.js'
-import { humanSize } from '../output/numbers.js'
-import type { Batches, SimpleRowWriter } from '../output/row-list.js'
-import type { Listing } from './find/listing.js'
+import { RemainingTtls } from '../framework/sources/remaining-ttls.js'
+import {
+  currentClusterOf,
+  fromFlag,
+  parseSeparator,
+  withSource,
+} from '../framework/sources/sources.js'
+import type { SimpleRowWriter } from '../output/row-list.js'
+import { printKeys } from './find/existing.js'
+import { foundColumns } from './find/listing.js'
 
 export const findCommand = defineCommand({
   isPaged: true,
@@ -66,6 +66,12 @@ export const findCommand = defineCommand({
           'reads all keys before it prints',
         parseChoice(sortOrders),
       )
+      .option(
+        '--limit <int>',
+        'print only the first keys, after sorting (0 means all)',
+        parseSafeUint,
+        0,
+      )
       .option('-0, --null', 'end each key with a NUL byte, for xargs -0', false)
       .option('--decode', 'print decoded values, and search them with --value', false)
       .option(...encryptionConfigFlag)
@@ -92,30 +98,31 @@ export const findCommand = defineCommand({
       lease: lease === undefined ? undefined : parseLeaseId(lease),
     }
     const directory = { prefix: argToBytes(prefix), separator }
-    const { null: endsWithNul, long: isLong = false, sortBy: order } = flags
+    const { null: endsWithNul, long: isLong = false, sortBy: order, limit } = flags
     checkDeletedFlags(flags)
     if (flags.includeLeased && !flags.deleted) {
       throw new UsageError('--include-leased needs --deleted')
     }
     const includesLeased = flags.includeLeased || lease !== undefined
     const deleted = flags.deleted ? { since: flags.since, includesLeased } : undefined
-    const output = { endsWithNul, isLong, order, ...parseDecodeOptions(flags) }
+    const output = { endsWithNul, isLong, order, limit, ...parseDecodeOptions(flags) }
     return { directory, search, from, deleted, ...output }
   },
   formats: 'rows',
+  async rows({ deleted }) {
+    const columns = foundColumns({ isLong: false, decoder: undefined })
+    if (!deleted) return { columns: [...columns, new RemainingTtls().column] }
+    return { columns: (await import('./find/deleted.js')).deletedColumns(columns, false) }
+  },
   async run(ctx, options) {
-    const { directory, endsWithNul, isLong, order } = options
+    const { directory, endsWithNul, isLong, order, limit } = options
     const decoding = await ctx.loadDecoder()
     let unreadableCount = 0
     const onUnreadable = (): number => unreadableCount++
     const read: Search['decodeValue'] =
       decoding && ((value, key) => decoding.searchableText(value, key, onUnreadable))
     const search = { ...options.search, decodeValue: read }
-    const outputColumns = [
-      ...columns,
-      ...(isLong ? [sizeColumn] : []),
-      ...(decoding === undefined ? [] : [valueColumn(decoding)]),
-    ]
+    const columns = foundColumns({ isLong, decoder: decoding })
     const detail =
       decoding === undefined ? requiredDetail(search, isLong || order === 'size') : 'values'
     const matches = createMatcher(search)
@@ -125,7 +132,7 @@ export const findCommand = defineCommand({
       else out.line(kv.key)
       if (decoding !== undefined && !endsWithNul) out.valueLine(kv)
     }
-    const listing = { directory, matches, order, isLong, columns: outputColumns, writeKey }
+    const listing = { directory, matches, order, limit, isLong, columns, writeKey }
     await withSource(ctx, options.from, async (source) => {
       if (source.directory !== undefined && search.newerThan !== undefined) {
         throw new UsageError(
@@ -144,7 +151,9 @@ export const findCommand = defineCommand({
         await source.liveCluster?.connection.abilities.require('keyVersions', call)
       }
       if (options.deleted === undefined) {
-        return printKeys(ctx, source, { ...listing, detail, keepsValues: decoding !== undefined })
+        const currentCluster = currentClusterOf(source, options.from)
+        const keepsValues = decoding !== undefined
+        return printKeys(ctx, source, { ...listing, detail, keepsValues, currentCluster })
       }
       const { printDeletedKeys } = await import('./find/deleted.js')
       const withValues = detail === 'values'
@@ -156,37 +165,6 @@ export const findCommand = defineCommand({
     }
   },
 })
-
-async function printKeys(
-  ctx: CommandContext,
-  source: Source,
-  listing: Listing & { detail: ReadDetail; keepsValues: boolean },
-): Promise<void> {
-  const { directory, matches, order, isLong, detail, keepsValues, writeKey } = listing
-  let isEmpty = true
-  const isWanted = (kv: KeyValueView): boolean => {
-    isEmpty = false
-    return matches(kv)
-  }
-  async function* matchingKeys(): AsyncGenerator<Iterable<KeyValueView>> {
-    for (const range of directoryRanges(directory)) {
-      const options = { detail, isWanted }
-      yield* source.transientKeyValues?.(range, options) ?? source.keyValues(range, options)
-    }
-  }
-  const rows: Batches<FoundKey> =
-    order === undefined
-      ? matchingKeys()
-      : [await sortResults(matchingKeys(), { order, withValues: keepsValues })]
-  const showsVersion = isLong && order === 'version'
-  const header = isLong ? `${showsVersion ? ' VERSION ' : ''}    SIZE   REVISION  KEY` : undefined
-  await printRowsWithHeader(ctx, { columns: listing.columns, header }, rows, (out, kv) => {
-    if (showsVersion) out.text(`${String(kv.version).padStart(8)} `)
-    if (isLong) out.text(formatSizeAndRevision(kv))
-    writeKey(out, kv)
-  })
-  if (isEmpty) await reportNoKeys(ctx, source, directory)
-}
 
 const parseGlob = (text: string) => ({ text, pattern: compilePattern(compileGlob, text) })
 const parseRegex = (text: string): Pattern => compilePattern(compileRegex, text)
@@ -201,28 +179,3 @@ function compilePattern(compile: (text: string) => Pattern, text: string): Patte
     throw error
   }
 }
-
-const columns: readonly Column<FoundKey>[] = [
-  { name: 'key', isLeftAligned: true, value: ({ key }) => key },
-  // Keys from an export have no revisions or version.
-  { name: 'createRevision', value: ({ createRevision }) => createRevision || undefined },
-  { name: 'modRevision', value: ({ modRevision }) => modRevision || undefined },
-  { name: 'version', value: ({ version }) => version || undefined },
-]
-
-const sizeColumn: Column<FoundKey> = {
-  name: 'size',
-  value: ({ valueSize }) => valueSize,
-  cell: ({ valueSize }) => humanSize(valueSize),
-}
-
-const valueColumn = ({ decode }: ValueDecoder): Column<FoundKey> => ({
-  name: 'value',
-  isStoredValue: true,
-  fit: { narrowing: 'end' },
-  isLeftAligned: true,
-  value: ({ key, value }) => decode(value, key) ?? value,
-})
-
-const formatSizeAndRevision = ({ valueSize, modRevision }: FoundKey): string =>
-  `${humanSize(valueSize).padStart(8)} ${String(modRevision || '').padStart(10)}  `

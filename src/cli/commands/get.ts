@@ -2,10 +2,7 @@
 // response is left in its protobuf encoding if the output format can print that directly, so that
 // the speed of a large read is limited by the network and not by decoding.
 
-import type { CallOptions } from '../../connection/calls.js'
-import type { Connection } from '../../connection/connect.js'
-import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
-import { type DeepPartial, type RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
+import type { RangeRequest } from '../../protocol/etcd/gen/rpc.js'
 import { locateField, rangeTag } from '../../protocol/etcd/wire.js'
 import { parseInt64 } from '../framework/arguments/flag-values.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
@@ -26,25 +23,24 @@ import {
 import { checkRangeFlags, keyRangeFromArgs } from '../framework/flags/range-flags.js'
 import { fromFlag } from '../framework/flags/source-flag.js'
 import { showsHints } from '../framework/hints/shows-hints.js'
-import { beginsWithHeader, isRowFormat } from '../output/result.js'
+import { hasColumns } from '../output/result.js'
 import { checkRawFlags, printRawValue } from './get/raw.js'
+import { type RangeReader, type ReadOptions, type Request, withRangeReader } from './get/read.js'
 
 export type GetFlags = FlagsOf<typeof declareArgs>
 
-export interface GetOptions {
-  request: DeepPartial<RangeRequest>
+export interface GetOptions extends ReadOptions {
   countOnly: boolean
   valuesOnly: boolean
-  /** Whether to request the response in chunks (--stream). */
-  stream: boolean
-  /** The snapshot file or backup to read instead of a server. */
-  snapshot: string | undefined
-  /** The source to read instead of the server. */
-  from?: SourceSpec
 }
 
 /** The options of the command, which include those that a `get` in a transaction lacks. */
-interface GetCommandOptions extends GetOptions, Pick<GetFlags, 'decode' | 'exitCode' | 'raw'> {}
+interface GetCommandOptions extends GetOptions, Pick<GetFlags, 'decode' | 'exitCode' | 'raw'> {
+  /** Whether --where is given. */
+  hasConditions: boolean
+  /** Whether --where or --columns is given. */
+  hasRowFlags: boolean
+}
 
 const declareArgs = (command: ArgsDeclaration) =>
   command
@@ -58,7 +54,7 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--from-key', 'select all keys greater than or equal to the given key', false)
     .option('--rev <int>', 'read the keys at this revision', parseInt64, 0n)
     .option('--keys-only', 'print only the keys', false)
-    .option('--count-only', 'print only the number of keys (use with -w fields)', false)
+    .option('--count-only', 'print only the number of keys (use with --columns count)', false)
     .option('--print-value-only', 'print only values (simple format)', false)
     .option('--raw', 'print the exact bytes of one value; exit with code 7 if it is missing', false)
     .option('--exit-code', 'exit with code 7 if no key matches', false)
@@ -92,9 +88,10 @@ export const getCommand = defineCommand({
   declareArgs,
   options: parseCommandOptions,
   formats: ({ raw }) => (raw ? ['simple'] : 'etcdctl'),
+  rows: async (flags) => (await import('./get/rows.js')).declareRows(flags),
   async run(ctx, options) {
     const hasMatch = options.raw
-      ? await printRawValue(ctx, await fetchMessages(ctx, options))
+      ? await printRawValue(ctx, options)
       : await printResponse(ctx, options)
     if (hasMatch || !(options.exitCode || options.raw)) return
     // With --exit-code, the caller expects that the key may be missing.
@@ -107,27 +104,37 @@ export const getCommand = defineCommand({
 
 /** Prints the response in the output format, and returns whether any key matched. */
 async function printResponse(ctx: CommandContext, options: GetCommandOptions): Promise<boolean> {
-  const { request, valuesOnly, countOnly } = options
-  const isForPeople = /^(simple|table)$/.test(ctx.globals.writeOut)
-  const mayNeedDecoding = isForPeople && !options.decode && !ctx.globals.hex && showsHints(ctx)
-  const values = mayNeedDecoding
-    ? await import('../framework/hints/kubernetes-value.js')
-    : undefined
-  let hasMatch = false
+  const { request, valuesOnly, hasConditions } = options
+  const isForPeople = /^(simple|table)$/.test(ctx.outputFormat)
+  const printsValues = ctx.outputFormat === 'simple' || ctx.globals.columns.length === 0
+  const mayNeedDecoding = isForPeople && printsValues && !options.decode && !ctx.globals.hex
+  const values =
+    mayNeedDecoding && !request.keys_only && !options.countOnly && showsHints(ctx)
+      ? await import('../framework/hints/kubernetes-value.js')
+      : undefined
+  let hasKeys = false
   let needsDecoding = false
-  async function* trackedMessages(): AsyncGenerator<Buffer> {
-    for await (const message of readResponseMessages(ctx, options)) {
+  async function* inspect(reader: RangeReader, sent: Request): AsyncGenerator<Buffer> {
+    for await (const message of reader.read(sent)) {
+      checkFormat(ctx, options)
       // The count ignores the revision filters, so it is used only if there are no key-values.
-      hasMatch ||= hasField(message, countOnly ? rangeTag.count : rangeTag.kvs)
+      hasKeys ||= hasField(message, sent.count_only ? rangeTag.count : rangeTag.kvs)
       needsDecoding ||= values?.hasKubernetesValue(message) === true
       yield message
     }
   }
-  const keysOnly = request.keys_only === true
-  await ctx.printRange(trackedMessages(), { valuesOnly, countOnly, keysOnly })
+  const printRows =
+    hasConditions || hasColumns(ctx.outputFormat)
+      ? await (await import('./get/rows.js')).prepareRows(ctx, options)
+      : undefined
+  const hasMatch = await withRangeReader(ctx, options, async (reader) => {
+    if (printRows) return (await printRows({ ...reader, read: (it) => inspect(reader, it) })) > 0
+    await ctx.printRange(inspect(reader, request), { valuesOnly })
+    return hasKeys
+  })
   if (needsDecoding) ctx.hint('add --decode to print Kubernetes objects in a readable form')
   const { key = Buffer.alloc(0), range_end: end } = request
-  const isMissingKey = !hasMatch && !end?.length && options.snapshot === undefined
+  const isMissingKey = !hasKeys && !end?.length && options.snapshot === undefined
   if (isMissingKey && isForPeople && !options.exitCode && showsHints(ctx))
     await reportKeysBelow(ctx, Buffer.from(key), options)
   return hasMatch
@@ -148,11 +155,12 @@ async function reportKeysBelow(ctx: CommandContext, prefix: Buffer, options: Get
 function parseCommandOptions(
   flags: GetFlags,
   args: readonly string[],
-  { explicitFlags }: CommandLine,
+  line: CommandLine,
 ): GetCommandOptions {
+  const { explicitFlags } = line
   const options = parseGetOptions(flags, args)
   const { decode, exitCode, raw } = flags
-  if (raw) checkRawFlags(explicitFlags, args)
+  if (raw) checkRawFlags(line, args)
   const hasFilter = Object.values(parseRevisionFilters(flags)).some((bound) => bound !== '0')
   if (exitCode && flags.countOnly && hasFilter) {
     throw new UsageError(
@@ -160,7 +168,9 @@ function parseCommandOptions(
         "etcd's count ignores the filter; use --keys-only --limit 1 instead of --count-only",
     )
   }
-  return { ...options, decode, exitCode, raw }
+  const hasConditions = explicitFlags.has('where')
+  const hasRowFlags = hasConditions || explicitFlags.has('columns')
+  return { ...options, decode, exitCode, raw, hasConditions, hasRowFlags }
 }
 
 export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOptions {
@@ -236,7 +246,7 @@ function parseSortFields({
 const lookup = <V>(values: ReadonlyMap<string, V>, name: string): V | undefined =>
   values.get(name.toUpperCase())
 
-function parseRevisionFilters(flags: GetFlags): DeepPartial<RangeRequest> {
+function parseRevisionFilters(flags: GetFlags): Request {
   const { minCreateRev, maxCreateRev, minModRev, maxModRev } = flags
   checkRevisionBounds('CreateRev', minCreateRev, maxCreateRev)
   checkRevisionBounds('ModRev', minModRev, maxModRev)
@@ -268,118 +278,16 @@ function hasField(message: Buffer, tag: number): boolean {
 }
 
 /**
- * Yields the encoded response as one or more messages. As in etcdctl, the flags are checked against
- * the output format only once a message has arrived.
- */
-async function* readResponseMessages(
-  ctx: CommandContext,
-  options: GetOptions,
-): AsyncGenerator<Buffer> {
-  for await (const message of await fetchMessages(ctx, options)) {
-    checkFormat(ctx, options)
-    yield message
-  }
-}
-
-async function fetchMessages(
-  ctx: CommandContext,
-  options: GetOptions,
-): Promise<AsyncIterable<Buffer> | Iterable<Buffer>> {
-  const { request, snapshot, from } = options
-  if (from !== undefined) return readFromSource(ctx, from, options)
-  if (snapshot !== undefined) {
-    const { parseBackupSpec } = await import('../../data/keyspace/sources/save-source.js')
-    const { serveRangeFromRecords, snapshotRangeChunks } = await import(
-      '../../data/snapshot/keys/range.js'
-    )
-    const backupSpec = await parseBackupSpec(snapshot, ctx)
-    if (backupSpec === undefined)
-      return snapshotRangeChunks(snapshot, request, { files: ctx.files })
-    const { openMoment } = await import('../../data/keyspace/backups/backup-moment.js')
-    const { records, notices } = await openMoment(ctx, backupSpec)
-    const { printNotices } = await import('../framework/sources/sources.js')
-    printNotices(ctx, notices)
-    return serveRangeFromRecords(records, request)
-  }
-  const budget = ctx.startCommandTimeout()
-  return fetchFromServer(ctx, { connection: await ctx.connect(), budget }, options)
-}
-
-async function fetchFromServer(
-  ctx: CommandContext,
-  { connection, budget }: { connection: Connection; budget: () => CallOptions },
-  { request, stream }: GetOptions,
-): Promise<AsyncIterable<Buffer> | Iterable<Buffer>> {
-  if (!stream) return [await connection.rangeRaw(request, budget())]
-  if (!beginsWithHeader(ctx.globals.writeOut)) return connection.rangeStream(request, budget())
-  return streamWithHeaderFirst(connection, request, budget())
-}
-
-async function* readFromSource(
-  ctx: CommandContext,
-  spec: SourceSpec,
-  options: GetOptions,
-): AsyncGenerator<Buffer> {
-  const { openCommandSource, printNotices } = await import('../framework/sources/sources.js')
-  const source = await openCommandSource(ctx, spec)
-  try {
-    printNotices(ctx, source.notices)
-    const connection = source.liveCluster?.connection
-    if (connection === undefined) {
-      const { serveRangeFromSource } = await import('../../data/keyspace/sources/serve-range.js')
-      return yield* serveRangeFromSource(source, options.request)
-    }
-    const server = { connection, budget: ctx.startCommandTimeout() }
-    const revision = spec.revision === undefined ? 0 : await source.revision()
-    const request = { ...options.request, revision: String(revision) }
-    yield* await fetchFromServer(ctx, server, { ...options, request })
-  } finally {
-    await source.close()
-  }
-}
-
-/**
- * Streams a range with the header first. RangeStream sends its header last, so this fetches a
- * header beforehand and pins the stream to that header's revision.
- */
-async function* streamWithHeaderFirst(
-  connection: Connection,
-  request: DeepPartial<RangeRequest>,
-  callOptions: CallOptions,
-): AsyncGenerator<Buffer> {
-  const { key = Buffer.alloc(0), serializable = false } = request
-  const { header } = await connection.kv.range({ key, serializable, count_only: true }, callOptions)
-  const isLatestRevision = request.revision === '0'
-  const pinnedRequest = isLatestRevision
-    ? { ...request, revision: header?.revision ?? '0' }
-    : request
-  let encodedHeader = Buffer.from(
-    RangeResponse.encode(RangeResponse.fromPartial({ header })).finish(),
-  )
-  for await (const chunk of connection.rangeStream(pinnedRequest, callOptions)) {
-    if (encodedHeader.length > 0) yield encodedHeader
-    encodedHeader = Buffer.alloc(0)
-    yield withoutHeader(chunk)
-  }
-}
-
-function withoutHeader(message: Buffer): Buffer {
-  if (message.length === 0) return message
-  const firstField = { tag: 0, from: 0, to: 0 }
-  locateField(message, 0, message.length, firstField)
-  return firstField.tag === rangeTag.header ? message.subarray(firstField.to) : message
-}
-
-/**
  * Checks that the flags suit the output format. As in etcdctl, this happens after the response has
  * arrived.
  */
-function checkFormat(ctx: CommandContext, { countOnly, valuesOnly }: GetOptions): void {
-  const { writeOut } = ctx.globals
-  if (countOnly && writeOut !== 'fields' && !isRowFormat(writeOut)) {
+function checkFormat(ctx: CommandContext, options: GetCommandOptions): void {
+  const { outputFormat } = ctx
+  const isEtcdctlText = /^(simple|table|json|protobuf)$/.test(outputFormat)
+  if (options.countOnly && isEtcdctlText && !options.hasRowFlags) {
     throw new UsageError('--count-only is only for `--write-out=fields`')
   }
-  if (valuesOnly && writeOut !== 'simple') {
+  if (options.valuesOnly && outputFormat !== 'simple') {
     throw new UsageError('print-value-only is only for `--write-out=simple`')
   }
 }

@@ -91,6 +91,12 @@ export const historyCommand = defineCommand({
     }
   },
   formats: 'rows',
+  rows: ({ diff, who }) => ({
+    columns: [
+      ...eventColumns({ withPrevious: diff, withTime: true }),
+      ...(who ? [authorColumn] : []),
+    ],
+  }),
   async run(ctx, options) {
     const { name, separator, range, withDiff, since } = options
     const isPrefix = range.range_end.length > 0
@@ -153,14 +159,15 @@ const authorColumn: Column<HistoryRow> = {
 
 /** Without --diff, previous values serve only to show what has changed in a shortened value. */
 function choosePreviousValues(
-  { globals: { writeOut }, terminalWidth }: CommandContext,
+  { outputFormat, terminalWidth, tableWidth }: CommandContext,
   { withDiff, shouldDecode }: { withDiff: boolean; shouldDecode: boolean },
 ): PreviousValues | undefined {
   if (withDiff) return rememberAllValues()
   const isShortened =
-    writeOut === 'simple' ? !shouldDecode : ['table', 'markdown'].includes(writeOut)
+    outputFormat === 'simple' ? !shouldDecode : ['table', 'markdown'].includes(outputFormat)
   if (!isShortened) return undefined
-  return rememberRecentValues(terminalWidth === undefined ? previewBytes : valueWidthMin)
+  const width = outputFormat === 'table' ? tableWidth : terminalWidth
+  return rememberRecentValues(width === undefined ? previewBytes : valueWidthMin)
 }
 
 const formatTime = ({ time }: EventRow): string => (time ? formatChangeTime(time) : '')
@@ -192,4 +199,10 @@ function toEventRow(change: Change, previousValues: PreviousValues | undefined):
 }
 
 /** The field values of a deleted key. */
-const tombstoneFields = { value: Buffer.alloc(0), createRevision: 0, version: 0, lease: 0n }
+const tombstoneFields = {
+  value: Buffer.alloc(0),
+  valueSize: 0,
+  createRevision: 0,
+  version: 0,
+  lease: 0n,
+}

@@ -21,6 +21,7 @@ import {
   executePlan,
   type PlanFlags,
   planFormats,
+  planRows,
 } from '../framework/plans/execute-plan.js'
 import { openDestination } from '../framework/sources/destination.js'
 import { parseSeparator, printNotices, withSource } from '../framework/sources/sources.js'
@@ -73,6 +74,7 @@ export const importCommand = defineCommand({
     return { ...otherFlags, file, toPrefix, onlyNew, acceptsPlainFolder }
   },
   formats: planFormats,
+  outcome: planRows,
   async run(ctx, options) {
     const separator = parseSeparator(options.separator)
     const input = await openInput(ctx, { ...options, separator, isWholeState: options.prune })

@@ -3,6 +3,7 @@
 
 import type { Connection } from '../../connection/connect.js'
 import { errorMessage } from '../../platform/error-message.js'
+import type { LeaseLeasesResponse } from '../../protocol/etcd/gen/rpc.js'
 import { parseDecimalInt64, ValueError } from '../framework/arguments/flag-values.js'
 import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
 import {
@@ -42,6 +43,7 @@ export function parseGrantOptions(args: readonly string[]): { ttlSeconds: string
 const grantCommand = defineCommand({
   declareArgs: (command) => command.argument('<ttl>'),
   options: (_flags, args) => parseGrantOptions(args),
+  outcome: { kind: 'leaseGrant' },
   async run(ctx, { ttlSeconds }) {
     const budget = ctx.startCommandTimeout()
     const { lease } = await ctx.connect()
@@ -55,6 +57,7 @@ const grantCommand = defineCommand({
 const revokeCommand = defineCommand({
   declareArgs: (command) => command.argument('<leaseID>'),
   options: (_flags, args) => parseLeaseOptions(args, 'lease revoke command needs 1 argument'),
+  outcome: { kind: 'leaseRevoke' },
   async run(ctx, { leaseId }) {
     const budget = ctx.startCommandTimeout()
     const { lease } = await ctx.connect()
@@ -83,9 +86,11 @@ const timeToLiveCommand = defineCommand({
     ...parseLeaseOptions(args, 'lease timetolive command needs lease ID as argument'),
     keys,
   }),
+  rows: { kind: 'leaseTimeToLive' },
   async run(ctx, { leaseId, keys }) {
+    const needsKeys = keys || (await ctx.namedColumns()).has('keys')
     const response = await connectAndCall(ctx, ({ lease }, options) =>
-      lease.leaseTimeToLive({ ID: leaseId, keys }, options),
+      lease.leaseTimeToLive({ ID: leaseId, keys: needsKeys }, options),
     )
     await ctx.print({ kind: 'leaseTimeToLive', response, withKeys: keys })
   },
@@ -93,11 +98,23 @@ const timeToLiveCommand = defineCommand({
 
 const listCommand = defineCommand({
   options: () => undefined,
+  rows: { kind: 'leaseList' },
   async run(ctx) {
     const response = await connectAndCall(ctx, ({ lease }, options) => lease.leaseLeases(options))
-    await ctx.print({ kind: 'leaseList', response })
+    const details = await fetchNamedDetails(ctx, response)
+    await ctx.print({ kind: 'leaseList', response, details })
   },
 })
+
+/** The list has only IDs, so any other column costs a request for each lease. */
+async function fetchNamedDetails(ctx: CommandContext, { leases }: LeaseLeasesResponse) {
+  const named = await ctx.namedColumns()
+  if ([...named].every((name) => name === 'id')) return undefined
+  const { fetchLeases } = await import('../../connection/lease-lookup.js')
+  const ids = leases.map(({ ID }) => ID)
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
+  return fetchLeases(await ctx.connect(), ids, { call, withKeys: named.has('keys') })
+}
 
 /**
  * Connects and makes one call. Any failure of the call exits with code 2, like a connection error.
@@ -128,6 +145,7 @@ const keepAliveCommand = defineCommand({
     ...parseLeaseOptions(args, 'lease keep-alive command needs lease ID as argument'),
     once,
   }),
+  outcome: { kind: 'leaseKeepAlive' },
   run: runKeepAlive,
 })
 

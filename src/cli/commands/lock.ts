@@ -56,6 +56,8 @@ export interface LockOptions {
   ttlSeconds: number
   /** The value of --wait, or undefined to wait without a limit. */
   waitMs: number | undefined
+  /** Whether the command gets the standard input of tsctl. As in etcdctl, the default is none. */
+  passesStdin: boolean
 }
 
 export const lockCommand = defineCommand({
@@ -73,8 +75,10 @@ export const lockCommand = defineCommand({
         '--wait <duration>',
         'exit with 7 if the lock is not free within this time; 0 tries once',
         parseShortDurationMs,
-      ),
+      )
+      .option('--stdin', 'pass standard input to the command, which otherwise gets none'),
   options: parseLockOptions,
+  outcome: { kind: 'get' },
   async run(ctx, options) {
     const { name, command, ttlSeconds, waitMs } = options
     // Without --wait, the login has only the dial timeout, as in etcdctl.
@@ -103,7 +107,7 @@ export const lockCommand = defineCommand({
     const lockState = { connection, session, mutex, interrupts }
     try {
       const revision = await acquire(ctx, lockState, { ...options, limit: getLimit() })
-      if (command.length > 0) await runLocked(ctx, lockState, { command, revision })
+      if (command.length > 0) await runLocked(ctx, lockState, { ...options, revision })
       else await holdLock(ctx, lockState)
     } finally {
       interrupts.stop()
@@ -112,8 +116,14 @@ export const lockCommand = defineCommand({
   },
 })
 
+interface LockFlags {
+  ttl: number
+  wait?: number | undefined
+  stdin?: boolean | undefined
+}
+
 export function parseLockOptions(
-  { ttl, wait: waitMs }: { ttl: number; wait?: number | undefined },
+  { ttl, wait: waitMs, stdin: passesStdin = false }: LockFlags,
   args: readonly string[],
 ): LockOptions {
   const [name, ...command] = args
@@ -121,7 +131,8 @@ export function parseLockOptions(
     throw new UsageError('lock takes a lock name argument and an optional command to execute')
   }
   if (waitMs !== undefined && waitMs < 0) throw new UsageError('--wait must not be negative')
-  return { name, command, ttlSeconds: ttl, waitMs }
+  if (passesStdin && command.length === 0) throw new UsageError('--stdin needs a command')
+  return { name, command, ttlSeconds: ttl, waitMs, passesStdin }
 }
 
 /**
@@ -235,13 +246,14 @@ async function holdLock(ctx: CommandContext, lockState: LockState): Promise<void
 async function runLocked(
   ctx: CommandContext,
   { session, mutex }: LockState,
-  { command, revision }: { command: readonly string[]; revision: string },
+  { command, passesStdin, revision }: LockOptions & { revision: string },
 ): Promise<void> {
   // As in etcdctl, an existing environment variable takes precedence.
   const env = { ETCD_LOCK_KEY: bytesToArg(mutex.key), ETCD_LOCK_REV: revision, ...ctx.env }
   using loss = watchForLoss(session, ctx.clock)
   if (loss.isDetected) throw sessionExpiredError()
-  const exitStatus = await supervise(ctx, command, env, { termination: loss.detected })
+  const stdin = passesStdin ? 'inherit' : 'ignore'
+  const exitStatus = await supervise(ctx, command, env, { stdin, termination: loss.detected })
   // If the machine slept, the command may have finished without the lock.
   if (loss.isDetected || !(await session.confirm())) throw sessionExpiredError()
   const unlockPromise = mutex.unlock(ctx.startCommandTimeout()())

@@ -32,6 +32,7 @@ export const lsCommand = defineCommand({
     return { directory, depthMax: depth, withCounts: flags.long, from }
   },
   formats: 'rows',
+  rows: ({ long }) => ({ columns: listingColumns(long) }),
   async run(ctx, options) {
     const { directory, depthMax, withCounts } = options
     await withSource(ctx, options.from, async (source) => {
@@ -42,7 +43,7 @@ export const lsCommand = defineCommand({
           yield withCounts ? await withKeyCounts(source, entries) : entries
         }
       }
-      const columns = withCounts ? [nameColumn, countColumn] : [nameColumn]
+      const columns = listingColumns(withCounts)
       await printRowsWithHeader(
         ctx,
         { columns, header: withCounts ? '    KEYS NAME' : undefined },
@@ -82,6 +83,9 @@ const nameColumn: Column<ListingRow> = {
   value: ({ path }) => path,
 }
 const countColumn: Column<ListingRow> = { name: 'keys', value: ({ keyCount }) => keyCount }
+
+const listingColumns = (withCounts: boolean): readonly Column<ListingRow>[] =>
+  withCounts ? [nameColumn, countColumn] : [nameColumn]
 
 async function withKeyCounts(
   source: Source,

@@ -102,6 +102,7 @@ export const memberCommand = defineGroup({
         skipConfirmation,
       }
     },
+    outcome: { kind: 'memberAdd' },
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { name, peerUrls, peerUrlList, isLearner } = options
@@ -124,6 +125,7 @@ export const memberCommand = defineGroup({
       if (consistency === 's') return { linearizable: false }
       throw new UsageError(`unknown consistency flag "${consistency}"`, 'unsupportedValue')
     },
+    rows: { kind: 'memberList' },
     async run(ctx, options) {
       const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
@@ -135,6 +137,7 @@ export const memberCommand = defineGroup({
   promote: subcommand('Promotes a learner to a voting member', {
     declareArgs: (command) => command.argument('<memberID>'),
     options: parseMemberOptions,
+    outcome: { kind: 'memberPromote' },
     async run(ctx, options) {
       const probes = await requireSingleCluster(ctx)
       const memberId = await resolveMemberId(ctx, options, invalidIdError)
@@ -171,6 +174,7 @@ export const memberCommand = defineGroup({
         return { ...parseMemberRemoveOptions(flags, args, line), peerUrlList, dirs }
       },
       formats: 'etcdctl',
+      outcome: { kind: 'memberAdd' },
       async run(ctx, options) {
         const { repeatNextSteps, replaceMember } = await import('./member/replace.js')
         const { name, dirs } = options
@@ -187,6 +191,7 @@ export const memberCommand = defineGroup({
   remove: subcommand('Removes a member from the cluster', {
     declareArgs: (command) => withYesFlag(command.argument('<memberID>')),
     options: parseMemberRemoveOptions,
+    outcome: { kind: 'memberRemove' },
     async run(ctx, options) {
       const memberId = await resolveTargetMember(ctx, options)
       await confirmIfInteractive(ctx, { removeId: memberId }, options)
@@ -219,6 +224,7 @@ export const memberCommand = defineGroup({
         peerUrlList: parsePeerUrls(flags.peerUrls),
       }
     },
+    outcome: { kind: 'memberUpdate' },
     async run(ctx, options) {
       const memberId = await resolveTargetMember(ctx, options)
       const { peerUrlList } = options

@@ -24,6 +24,7 @@ export const moveLeaderCommand = defineCommand({
     }
     return parseMemberRef(text, line, invalidIdError)
   },
+  outcome: { kind: 'moveLeader' },
   async run(ctx, options) {
     const toId = await resolveMemberId(ctx, options, invalidIdError)
     const budget = ctx.startCommandTimeout()

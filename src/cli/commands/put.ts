@@ -56,6 +56,7 @@ const declareFlags = (command: ArgsDeclaration) =>
 export const putCommand = defineCommand({
   declareArgs: declareFlags,
   options: parsePutOptions,
+  outcome: { kind: 'put' },
   async run(ctx, options) {
     const { command, key, value } = options
     if (command !== undefined && value !== undefined) {

@@ -69,6 +69,7 @@ export const roleCommand = defineGroup({
   add: subcommand('Creates a role', {
     declareArgs: (command) => command.argument('<role name>'),
     options: createRoleOptionsParser('add'),
+    outcome: { kind: 'roleAdd' },
     async run(ctx, { role }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
@@ -79,6 +80,7 @@ export const roleCommand = defineGroup({
   delete: subcommand('Deletes a role', {
     declareArgs: (command) => command.argument('<role name>'),
     options: createRoleOptionsParser('delete'),
+    outcome: { kind: 'roleDelete' },
     async run(ctx, { role }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
@@ -89,6 +91,7 @@ export const roleCommand = defineGroup({
   get: subcommand('Prints the permissions of a role', {
     declareArgs: (command) => command.argument('<role name>'),
     options: createRoleOptionsParser('get'),
+    rows: { kind: 'roleGet', isSimpleText: true },
     async run(ctx, { role }) {
       const { auth } = await ctx.connect()
       const response = await auth.roleGet({ role }, ctx.startCommandTimeout()())
@@ -99,6 +102,7 @@ export const roleCommand = defineGroup({
     declareArgs: (command) =>
       declareRangeArgs(command.argument('<role name>').argument('<permission type>'), '[endkey]'),
     options: parseGrantPermissionOptions,
+    outcome: { kind: 'roleGrantPermission' },
     async run(ctx, { role, permType, range }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
@@ -111,6 +115,7 @@ export const roleCommand = defineGroup({
     options(_flags, args): undefined {
       if (args.length > 0) throw new UsageError('role list command requires no arguments')
     },
+    rows: { kind: 'roleList' },
     async run(ctx) {
       const { auth } = await ctx.connect()
       await ctx.print({
@@ -122,6 +127,7 @@ export const roleCommand = defineGroup({
   'revoke-permission': subcommand('Removes a permission from a role', {
     declareArgs: (command) => declareRangeArgs(command.argument('<role name>'), '[endkey]'),
     options: parseRevokePermissionOptions,
+    outcome: { kind: 'roleRevokePermission' },
     async run(ctx, { role, range, typedKey: key }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()

@@ -31,6 +31,7 @@ import {
   executePlan,
   type PlanFlags,
   planFormats,
+  planRows,
 } from '../framework/plans/execute-plan.js'
 import { parseRevisionRanges, undoLocation } from '../framework/plans/undo.js'
 import { type Destination, openDestination } from '../framework/sources/destination.js'
@@ -97,6 +98,7 @@ export const rollbackCommand = defineCommand({
     return { ...planFlags, directory, to: { from, prune } }
   },
   formats: (options) => (options.to === undefined ? 'any' : planFormats(options)),
+  outcome: planRows,
   async run(ctx, options) {
     const { directory, to, leases } = options
     if (to === undefined) return refuseWithoutMoment(ctx, directory.prefix)

@@ -24,6 +24,7 @@ function parseFileOptions(commandName: string, args: readonly string[]) {
 export const snapshotStatusCommand = defineCommand({
   declareArgs: (command) => command.argument('<filename>'),
   options: (_flags, args) => parseFileOptions('snapshot status', args),
+  rows: { kind: 'snapshotStatus' },
   async run(ctx, { file }) {
     const [status, problem] = await withSpinner(ctx, `Reading ${file}`, (progress) =>
       withUnpackedSnapshot(file, ctx, (files) =>
@@ -40,6 +41,7 @@ export const snapshotStatusCommand = defineCommand({
 const verifyCommand = defineCommand({
   declareArgs: (command) => command.argument('<filename>'),
   options: (_flags, args) => parseFileOptions('snapshot verify', args),
+  rows: { kind: 'snapshotVerify', isSimpleText: true },
   async run(ctx, { file }) {
     const report = await withSpinner(ctx, `Verifying ${file}`, (progress) =>
       withUnpackedSnapshot(file, ctx, (files) => verifySnapshot(file, { files, progress })),
@@ -64,6 +66,7 @@ export const hashKvCommand = defineCommand({
     }
     return { file, revision: Number(rev) }
   },
+  rows: { kind: 'snapshotHashKv' },
   async run(ctx, { file, revision }) {
     const hash = await withUnpackedSnapshot(file, ctx, (files) =>
       snapshotHashKv(file, { files, revision }),

@@ -13,8 +13,13 @@ import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import { memberTimeoutMs } from '../framework/cluster/connect-options.js'
-import { type SurveyOptions, surveyHealth } from '../framework/cluster/member-survey.js'
-import { type CommandContext, CommandError, defineCommand } from '../framework/command.js'
+import { surveyHealth } from '../framework/cluster/member-survey.js'
+import {
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  UsageError,
+} from '../framework/command.js'
 import { readContextBackupHealth } from '../framework/sources/context-backup.js'
 import { formatBorderlessTable } from '../output/borderless-table.js'
 import type { TextStyle } from '../output/colors.js'
@@ -29,17 +34,31 @@ export const statusCommand = defineCommand({
   declareArgs: (command) =>
     command
       .option('--watch', 'refresh every 2 seconds until interrupted', false)
+      .option(
+        '--wait <duration>',
+        'wait until the cluster is healthy; exit with code 7 after this time',
+        parseShortDurationMs,
+      )
       .addOption<{ timeout: number }>(
         command
           .createOption('--timeout <duration>', 'time to wait for each member to respond')
           .default(defaultTimeoutMs, '800ms')
           .argParser(parseShortDurationMs),
       ),
-  options: ({ watch: isWatch, timeout: timeoutMs }) => ({ isWatch, timeoutMs }),
+  options({ watch: isWatch, wait: waitMs, timeout: timeoutMs }) {
+    if (isWatch && waitMs !== undefined) throw new UsageError('--watch cannot be used with --wait')
+    if (waitMs !== undefined && waitMs < 0) throw new UsageError('--wait must not be negative')
+    return { isWatch, waitMs, timeoutMs }
+  },
   formats: 'rows',
-  async run(ctx, { isWatch, timeoutMs }) {
+  rows: { columns: statusColumns },
+  async run(ctx, { isWatch, waitMs, timeoutMs }) {
     if (isWatch) return watchStatus(ctx, timeoutMs)
-    const health = await surveyWithQuotas(ctx, { timeoutMs })
+    const survey =
+      waitMs === undefined
+        ? await surveyHealth(ctx, { timeoutMs })
+        : await (await import('./status/wait.js')).waitForHealth(ctx, { waitMs, timeoutMs })
+    const health = await withQuotas(ctx, survey, timeoutMs)
     await printStatus(ctx, health)
     await printBackupHealth(ctx, await readBackup(ctx, health))
     if (health.verdict === 'healthy') return
@@ -47,6 +66,10 @@ export const statusCommand = defineCommand({
     if (hint !== undefined) ctx.hint(hint)
     if (!health.hasQuorum && health.members.every(({ isTimedOut }) => isTimedOut))
       ctx.hint('on a slow link, allow more time with --timeout=5s')
+    if (waitMs !== undefined) {
+      const problem = `the cluster is not healthy after ${waitMs / 1000}s`
+      throw new CommandError(`${problem}: ${describeProblems(health)}`, { code: 'conditionNotMet' })
+    }
     throw new CommandError(printsHealthSummary(ctx) ? '' : describeProblems(health))
   },
 })
@@ -65,7 +88,8 @@ async function watchStatus(ctx: CommandContext, timeoutMs: number): Promise<void
   let knownMembers: readonly Member[] | undefined
   let backup: BackupHealth | undefined
   for (let refresh = 0; !ctx.signal.aborted; refresh++) {
-    const health = await surveyWithQuotas(ctx, { timeoutMs, fallbackMembers: knownMembers })
+    const survey = await surveyHealth(ctx, { timeoutMs, fallbackMembers: knownMembers })
+    const health = await withQuotas(ctx, survey, timeoutMs)
     if (ctx.signal.aborted) return
     if (ctx.isInteractive) await ctx.write(clearScreen)
     else if (knownMembers !== undefined && printsHealthSummary(ctx)) await ctx.write('\n')
@@ -77,10 +101,9 @@ async function watchStatus(ctx: CommandContext, timeoutMs: number): Promise<void
   }
 }
 
-async function surveyWithQuotas(ctx: CommandContext, options: SurveyOptions) {
-  const { reports, members } = await surveyHealth(ctx, options)
-  const timeoutMs = memberTimeoutMs(ctx.globals, options.timeoutMs)
-  return assessCluster({ ...reports, quotas: await readQuotas(ctx, members, timeoutMs) })
+async function withQuotas(ctx: CommandContext, survey: ClusterHealth, timeoutMs: number) {
+  const quotas = await readQuotas(ctx, survey.members, memberTimeoutMs(ctx.globals, timeoutMs))
+  return assessCluster({ ...survey.reports, quotas })
 }
 
 const readBackup = (ctx: CommandContext, { members }: ClusterHealth) =>
@@ -101,22 +124,23 @@ const clearScreen = '\x1b[H\x1b[2J'
  * Returns whether the output format ends with the health summary. The human-readable formats do;
  * the others contain only rows.
  */
-const printsHealthSummary = ({ globals: { writeOut } }: CommandContext): boolean =>
-  ['simple', 'table', 'markdown'].includes(writeOut)
+const printsHealthSummary = ({ outputFormat }: CommandContext): boolean =>
+  ['simple', 'table', 'markdown'].includes(outputFormat)
 
 async function printStatus(ctx: CommandContext, health: ClusterHealth): Promise<void> {
   const rows = buildStatusRows(health)
-  if (ctx.globals.writeOut === 'simple') {
-    const { text, notice } = formatStatusTable(rows, await loadTerminal(ctx.terminalWidth))
+  if (ctx.outputFormat === 'simple') {
+    const shown = rows.filter((await ctx.selectRows(statusColumns)).matches)
+    const { text, notice } = formatStatusTable(shown, await loadTerminal(ctx.tableWidth))
     await ctx.writeStyled(text)
     if (notice !== undefined) ctx.hint(notice.text)
   } else await ctx.printRows(statusColumns, [rows], () => undefined)
   if (!printsHealthSummary(ctx)) return
   // In Markdown, a line directly below a table would become a row of that table.
-  const gap = ctx.globals.writeOut === 'markdown' ? '\n' : ''
+  const gap = ctx.outputFormat === 'markdown' ? '\n' : ''
   const isHealthy = health.verdict === 'healthy'
   const text = summarizeCluster(health) + (isHealthy ? describeLimits(health) : '')
-  const isColored = ctx.globals.writeOut !== 'markdown'
+  const isColored = ctx.outputFormat !== 'markdown'
   await ctx.writeStyled([gap, isColored ? [isHealthy ? 'good' : 'bad', text] : text, '\n'])
 }
 

@@ -13,7 +13,7 @@ import { parsePeriodBound } from '../framework/flags/deleted-flags.js'
 import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
 import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
 import { describeCluster } from './top/cluster-name.js'
-import { checkReportFormat, printReport } from './top/print.js'
+import { checkReportFormat, flatColumns, printReport } from './top/print.js'
 
 export const topCommand = defineCommand({
   declareArgs: (command) =>
@@ -54,6 +54,7 @@ export const topCommand = defineCommand({
     }
   },
   formats: 'rows',
+  rows: { columns: flatColumns, isSimpleText: true },
   async run(ctx, { past, durationMs, ...options }) {
     await checkReportFormat(ctx)
     if (past !== undefined) {
@@ -61,7 +62,7 @@ export const topCommand = defineCommand({
       return printReport(ctx, await reportOnBackup(ctx, { ...options, ...past }))
     }
     const hasScreen = ctx.isInteractive && ctx.env.TERM !== 'dumb'
-    if (hasScreen && durationMs === undefined && ctx.globals.writeOut === 'simple') {
+    if (hasScreen && durationMs === undefined && ctx.outputFormat === 'simple') {
       return (await import('./top/screen.js')).runTopScreen(ctx, options)
     }
     const { measureOnce } = await import('./top/measure.js')

@@ -55,6 +55,7 @@ const declareFlags = (command: ArgsDeclaration) =>
 export const txnCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseTxnOptions,
+  outcome: { kind: 'txn' },
   async run(ctx, options) {
     const { interactive, fromFlags } = options
     if (fromFlags !== undefined && interactive)
@@ -123,7 +124,7 @@ async function runFromFlags(
   const response = await kv.txn(request, ctx.startCommandTimeout()())
   await ctx.print({ kind: 'txn', response })
   const executed = response.succeeded ? request.success : request.failure
-  if (ctx.globals.writeOut === 'simple' && executed.some((it) => it.request_range?.count_only)) {
+  if (ctx.outputFormat === 'simple' && executed.some((it) => it.request_range?.count_only)) {
     onWarning('the result of --count-only is printed only with -w fields or -w json')
   }
   if (!response.succeeded && failure.length === 0) throw new CommandExit(ExitCode.conditionNotMet)

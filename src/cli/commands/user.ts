@@ -97,6 +97,7 @@ export const userCommand = defineGroup({
         .option('--new-user-password <string>', 'the password of the new user', '')
         .option('--no-password', 'create a user without a password (certificate login)', false),
     options: parseUserAddOptions,
+    outcome: { kind: 'userAdd' },
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { user } = options
@@ -111,6 +112,7 @@ export const userCommand = defineGroup({
   delete: subcommand('Deletes a user', {
     declareArgs: withUserNameArg,
     options: createUserOptionsParser('delete'),
+    outcome: { kind: 'userDelete' },
     async run(ctx, { user }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
@@ -124,6 +126,7 @@ export const userCommand = defineGroup({
     options({ detail }, args) {
       return { ...createUserOptionsParser('get')(undefined, args), detail }
     },
+    rows: ({ detail }) => ({ kind: detail ? 'userDetail' : 'userGet', isSimpleText: detail }),
     async run(ctx, options) {
       const { user, detail } = options
       const { auth } = await ctx.connect()
@@ -142,6 +145,7 @@ export const userCommand = defineGroup({
     options: createUserRoleOptionsParser(
       'user grant command requires user name and role name as its argument',
     ),
+    outcome: { kind: 'userGrantRole' },
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { user, role } = options
@@ -154,6 +158,7 @@ export const userCommand = defineGroup({
     options(_flags, args): undefined {
       if (args.length > 0) throw new UsageError('user list command requires no arguments')
     },
+    rows: { kind: 'userList' },
     async run(ctx) {
       const { auth } = await ctx.connect()
       await ctx.print({
@@ -185,6 +190,7 @@ export const userCommand = defineGroup({
       const user = createUserOptionsParser('passwd')(undefined, args)
       return { ...user, password: passwordSourceOf(flags), dataDir, walDir }
     },
+    outcome: { kind: 'userPasswd' },
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const password = await readPassword(ctx, options)
@@ -204,6 +210,7 @@ export const userCommand = defineGroup({
     options: createUserRoleOptionsParser(
       'user revoke-role requires user name and role name as its argument',
     ),
+    outcome: { kind: 'userRevokeRole' },
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { user, role } = options

@@ -1,26 +1,28 @@
-// `tsctl wait <key>` waits until a key exists, is deleted, or has a given value. It is meant for
-// scripts that start services in order.
+// `tsctl wait <key>` waits until a key exists, is deleted, or has a given value, or until a prefix
+// has a number of such keys. It is meant for scripts that start services in order.
 
 import type { Connection } from '../../connection/connection.js'
 import { ConnectionError, ContextError, needsReread } from '../../connection/errors.js'
+import { prefixRange } from '../../connection/key-range.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { waitForLogin } from '../../connection/login.js'
 import type { Timer } from '../../platform/clock.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
-import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
+import { parseShortDurationMs, parseWholeNumber } from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
+  type CommandContext,
   CommandError,
   defineCommand,
   goQuote,
   UsageError,
 } from '../framework/command.js'
 import { reportOutages } from '../framework/hints/waiting-notice.js'
+import { keyValueColumns, toKeyValueRow } from '../output/key-value-columns.js'
+import { describeTimeout, isReached, type WaitGoal } from './wait/goal.js'
+import { type DescribeMismatch, KeyTally } from './wait/key-tally.js'
 
-export interface WaitOptions {
-  key: string
-  /** The condition to wait for: the key is deleted, exists (`there`), or has this value. */
-  until: 'deleted' | 'there' | { value: string }
+export interface WaitOptions extends WaitGoal {
   /** The maximum time to wait, or 0 for no limit. */
   timeoutMs: number
 }
@@ -29,7 +31,9 @@ export const waitCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('<key>')
-      .option('--deleted', 'wait until the key is deleted', false)
+      .option('--prefix', 'wait for keys with the given prefix', false)
+      .option('--count <int>', 'with --prefix: wait for at least this many keys', parseWholeNumber)
+      .option('--deleted', 'wait until no matching key is left', false)
       .option('--value <string>', 'wait until the key has this value')
       .addOption<{ timeout: number }>(
         command
@@ -37,19 +41,28 @@ export const waitCommand = defineCommand({
           .default(30_000, '30s')
           .argParser(parseShortDurationMs),
       ),
-  options(flags, args): WaitOptions {
+  options(flags, args, { explicitFlags }): WaitOptions {
     const [key, ...rest] = args
-    const { deleted, value, timeout: timeoutMs } = flags
+    const { prefix: isPrefix, count, deleted, value, timeout: timeoutMs } = flags
     if (key === undefined || rest.length > 0) throw new UsageError('wait needs one key')
     if (deleted && value !== undefined) {
       throw new UsageError('--deleted and --value cannot be used together')
     }
-    const until = deleted ? 'deleted' : value === undefined ? 'there' : { value }
-    return { key, until, timeoutMs }
+    if (count !== undefined && !isPrefix) throw new UsageError('--count needs --prefix')
+    if (count !== undefined && deleted) {
+      throw new UsageError('--deleted and --count cannot be used together')
+    }
+    if (count !== undefined && count < 1) {
+      throw new UsageError('--count must be at least 1; --deleted waits until no key is left')
+    }
+    const until = deleted ? 'deleted' : (count ?? 1)
+    return { key, isPrefix, until, value, hasConditions: explicitFlags.has('where'), timeoutMs }
   },
   formats: 'any',
+  rows: { columns: [], comparable: keyValueColumns() },
   async run(ctx, options) {
-    const { key, until, timeoutMs } = options
+    const { key, timeoutMs } = options
+    const tally = new KeyTally(await loadConditions(ctx, options))
     const timeoutController = new AbortController()
     // Connecting can take longer than a short --timeout. If no response has arrived when the
     // timeout expires, the abort is therefore postponed until the dial timeout has passed too.
@@ -70,7 +83,7 @@ export const waitCommand = defineCommand({
     try {
       const waitMs = timeoutMs > 0 ? timeoutMs : Number.POSITIVE_INFINITY
       await waitForLogin(connection, { waitMs, dialTimeoutMs: ctx.globals.dialTimeoutMs })
-      if (await waitForCondition(connection, options, { signal, progress })) return
+      if (await waitForGoal(connection, options, { tally, signal, progress })) return
     } catch (error) {
       if (!timeoutController.signal.aborted || error instanceof ConnectionError) throw error
     } finally {
@@ -85,50 +98,59 @@ export const waitCommand = defineCommand({
         `so it is unknown whether ${goQuote(key)} exists`
       throw new CommandError(problem, { code: 'noConnection', cause })
     }
-    const keyState =
-      until === 'deleted'
-        ? 'still exists'
-        : until === 'there'
-          ? 'does not exist'
-          : `does not have the value ${goQuote(until.value)}`
-    throw new CommandError(`${goQuote(key)} ${keyState} after ${timeoutMs / 1000}s`, {
-      code: 'conditionNotMet',
-    })
+    const problem = describeTimeout(options, tally, `after ${timeoutMs / 1000}s`)
+    throw new CommandError(problem, { code: 'conditionNotMet' })
   },
 })
 
-/** Returns true once the condition holds, or false if the wait timed out or was aborted. */
-async function waitForCondition(
+async function loadConditions(ctx: CommandContext, goal: WaitGoal): Promise<DescribeMismatch> {
+  const selection = goal.hasConditions ? await ctx.selectRows([], keyValueColumns()) : undefined
+  const value = goal.value === undefined ? undefined : argToBytes(goal.value)
+  return (kv) =>
+    value?.equals(kv.value) === false
+      ? 'another value'
+      : selection?.describeMismatch(toKeyValueRow(kv))
+}
+
+interface WaitState {
+  readonly tally: KeyTally
+  readonly signal: AbortSignal
+  readonly progress: { hasResponse: boolean; isTimedOut: boolean }
+}
+
+/** Returns true once the goal is reached, or false if the wait timed out or was aborted. */
+async function waitForGoal(
   connection: Connection,
-  { key: name, until }: WaitOptions,
-  {
-    signal,
-    progress,
-  }: { signal: AbortSignal; progress: { hasResponse: boolean; isTimedOut: boolean } },
+  goal: WaitGoal,
+  { tally, signal, progress }: WaitState,
 ): Promise<boolean> {
-  const key = argToBytes(name)
-  const isMet = (value: Buffer | undefined): boolean =>
-    until === 'deleted'
-      ? value === undefined
-      : value !== undefined && (until === 'there' || value.equals(argToBytes(until.value)))
+  const key = argToBytes(goal.key)
+  const range = goal.isPrefix ? prefixRange(key) : { key }
+  const keys_only = goal.isPrefix && goal.value === undefined && !goal.hasConditions
   for (;;) {
-    const { kvs, header } = await connection.kv.range({ key }, { signal })
+    const { kvs, header } = await connection.kv.range({ ...range, keys_only }, { signal })
     progress.hasResponse = true
-    if (isMet(kvs[0]?.value)) return true
+    tally.reset(kvs)
+    if (isReached(goal, tally)) return true
     if (progress.isTimedOut) return false
     const revision = BigInt(header?.revision ?? '0')
     let isIncomplete = false
     for await (const response of connection.watch(
-      { key, start_revision: String(revision + 1n) },
+      { ...range, start_revision: String(revision + 1n) },
       { signal, baseline: { revision } },
     )) {
-      for (const { type, kv } of response.events) {
-        if (isMet(type === Event_EventType.DELETE ? undefined : kv?.value)) return true
+      for (const [index, { type, kv }] of response.events.entries()) {
+        if (kv === undefined) continue
+        if (type === Event_EventType.DELETE) tally.delete(kv.key)
+        else tally.put(kv)
+        // The cluster never had the state between two events of one transaction.
+        const endsRevision = response.events[index + 1]?.kv?.mod_revision !== kv.mod_revision
+        if (endsRevision && isReached(goal, tally)) return true
       }
       isIncomplete = needsReread(response)
       if (response.canceled && !isIncomplete) throw new CommandError(response.cancel_reason)
     }
-    // After a compaction or a restore, events may have been missed, so the key is read again.
+    // After a compaction or a restore, events may have been missed, so the keys are read again.
     if (!isIncomplete) return false
   }
 }

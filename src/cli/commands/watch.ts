@@ -20,8 +20,10 @@ export const watchCommand = defineCommand({
   declareArgs: declareWatchFlags,
   options(flags, args, { positionalsBeforeSeparator, env, explicitFlags }) {
     const environment = parseWatchEnvironment(env)
-    if (flags.interactive) return { interactive: { environment, explicitFlags } }
+    const hasConditions = explicitFlags.has('where')
+    if (flags.interactive) return { hasConditions, interactive: { environment, explicitFlags } }
     return {
+      hasConditions,
       watch: parseWatchOptions(
         flags,
         { args, countBeforeSeparator: positionalsBeforeSeparator },
@@ -29,13 +31,17 @@ export const watchCommand = defineCommand({
       ),
     }
   },
+  rows: async (flags) => (await import('./watch/rows.js')).declareRows(flags),
   async run(ctx, options) {
+    const matches = options.hasConditions
+      ? await (await import('./watch/rows.js')).loadEventFilter(ctx)
+      : undefined
     if ('interactive' in options) {
       const { runInteractiveWatch } = await import('./watch/interactive.js')
-      return runInteractiveWatch(ctx, options.interactive)
+      return runInteractiveWatch(ctx, { ...options.interactive, matches })
     }
     const { createRequest, resumable, withTime } = options.watch
-    if (withTime) checkFormatSupportsTime(ctx.globals.writeOut)
+    if (withTime) checkFormatSupportsTime(ctx.outputFormat)
     const isSimpleWatch = !Object.values(resumable).some(
       (option) => option !== undefined && option !== false,
     )
@@ -54,9 +60,13 @@ export const watchCommand = defineCommand({
       : (await import('./watch/resumable.js')).startResumableWatch(
           ctx,
           { connection, createRequest },
-          { ...resumable, timeoutMs: timeoutMs && remainingMs },
+          { ...resumable, matches, timeoutMs: timeoutMs && remainingMs },
         )
-    const followOptions = { ...options.watch, withPrevious: createRequest.prev_kv === true }
+    const followOptions = {
+      ...options.watch,
+      matches,
+      withPrevious: createRequest.prev_kv === true,
+    }
     const { cancellation } = await followWatch(ctx, watch, followOptions)
     // A watch with --count or --timeout can finish normally. A simple watch, which has none of the
     // `resumable` options, ends only if it is interrupted or the server cancels it.

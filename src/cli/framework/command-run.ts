@@ -4,8 +4,8 @@
 import { setMaxListeners } from 'node:events'
 import type { ParsedArgs } from './arguments/parse.js'
 import type { ResolvedCommand } from './arguments/resolve-command.js'
-import type { CommandContext } from './command.js'
-import { terminalWidth } from './command-run/appearance.js'
+import type { CommandContext, DeclaredRows } from './command.js'
+import { tableWidth, terminalWidth } from './command-run/appearance.js'
 import { createClusterOptions } from './command-run/cluster-options.js'
 import { createRunConnections } from './command-run/connections.js'
 import { createRunFiles } from './command-run/files.js'
@@ -20,11 +20,13 @@ import { formatDebugSettings, resolveSettings } from './flags/settings.js'
 /** The context of one command run, with the steps that end the run. */
 export interface CommandRun {
   readonly context: CommandContext
+  /** Throws if the command cannot honor --columns or --where. Call it before the command. */
+  checkRowFlags(): Promise<void>
   /** Prints the output format's trailer, if any. Call it only after the command has succeeded. */
   finish(): Promise<void>
   /**
-   * Releases standard input and the signal handlers, and closes the connections unless
-   * `Io.leavesConnections` is set.
+   * Prints the last warnings, releases standard input and the signal handlers, and closes the
+   * connections unless `Io.leavesConnections` is set.
    */
   close(): Promise<void>
 }
@@ -32,6 +34,7 @@ export interface CommandRun {
 interface CommandRunOptions extends Pick<ResolvedCommand, 'isTsctlOnly'> {
   output: OutputState
   getCurrentContext: ContextGetter
+  loadRows(): Promise<DeclaredRows | undefined>
 }
 
 /**
@@ -41,7 +44,7 @@ interface CommandRunOptions extends Pick<ResolvedCommand, 'isTsctlOnly'> {
 export function createCommandRun(
   parsed: ParsedArgs,
   io: Io,
-  { output, getCurrentContext, isTsctlOnly }: CommandRunOptions,
+  { output, getCurrentContext, isTsctlOnly, loadRows }: CommandRunOptions,
 ): CommandRun {
   const { env, clock, random, lookup, onInterrupt } = io
   const abortController = new AbortController()
@@ -74,7 +77,8 @@ export function createCommandRun(
     return context.withTerminalReleased?.(runPrompt) ?? runPrompt()
   }
 
-  const { format, finish, ...printer } = createResultPrinter(io, { parsed, output, globals })
+  const { format, formatName, checkRowFlags, reportOnRows, finish, ...printer } =
+    createResultPrinter(io, { parsed, output, globals, loadRows })
   const { resolve, ...clusters } = createClusterOptions(io, {
     parsed,
     settings,
@@ -116,6 +120,12 @@ export function createCommandRun(
     get terminalWidth() {
       return terminalWidth(io)
     },
+    get tableWidth() {
+      return tableWidth(globals(), io)
+    },
+    get outputFormat() {
+      return formatName()
+    },
     get isOneOutput() {
       return io.isOneOutput ?? false
     },
@@ -151,10 +161,11 @@ export function createCommandRun(
   }
 
   async function close(): Promise<void> {
+    reportOnRows()
     stopCatchingInterrupts?.()
     input.close()
     if (!io.leavesConnections) await closeAll()
   }
 
-  return { context, finish, close }
+  return { context, checkRowFlags, finish, close }
 }

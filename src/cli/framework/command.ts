@@ -14,7 +14,9 @@ import type { Paint, StyledText } from '../output/colors.js'
 import type { Column } from '../output/column.js'
 import type { ValueDecoder } from '../output/decode.js'
 import type { RangeOptions, Result } from '../output/result.js'
+import type { RowResultKind } from '../output/result-tables.js'
 import type { Batches, RowList, SimpleRowWriter } from '../output/row-list.js'
+import type { RowSelection } from '../output/selection/select-rows.js'
 import { goQuote } from './arguments/argument.js'
 import type { ArgsDeclaration, ArgsDeclarer } from './arguments/parse.js'
 import { UsageError } from './errors.js'
@@ -102,14 +104,26 @@ export interface CommandContext extends HostDeps {
   /**
    * Prints any number of rows in the --write-out format, streaming each batch as it arrives.
    * `writeSimpleRow` writes one row in the simple format, including the newline: `(out, { key }) =>
-   * out.line(key)`.
+   * out.line(key)`. It applies --columns and --where, and returns the number of rows printed.
    */
   printRows<Row>(
     columns: readonly Column<Row>[],
     batches: Batches<Row>,
     writeSimpleRow: SimpleRowWriter<Row>,
-    options?: Pick<RowList<Row>, 'emptyReport'>,
-  ): Promise<void>
+    options?: Pick<RowList<Row>, 'emptyReport' | 'isFiltered' | 'limit'>,
+  ): Promise<number>
+  /**
+   * Returns what --columns and --where select, for a command that reads only what they use, or
+   * that needs the matching rows itself. --where compares `comparable`, by default `columns`.
+   */
+  selectRows<Row>(
+    columns: readonly Column<Row>[],
+    comparable?: readonly Column<Row>[],
+  ): Promise<RowSelection<Row>>
+  /** Returns the columns of the declared `rows` that --columns or --where names. */
+  namedColumns(): Promise<ReadonlySet<string>>
+  /** The name of the --write-out format, or `tabSeparated` for the simple one with --columns. */
+  readonly outputFormat: string
   /** Writes raw data to standard output. Resolves when the stream can accept more data. */
   write(data: string | Uint8Array): Promise<void>
   /** Writes text with styles to standard output. On a terminal, the text is escaped. */
@@ -146,6 +160,8 @@ export interface CommandContext extends HostDeps {
    * output must match etcdctl's regardless of width.
    */
   readonly terminalWidth: number | undefined
+  /** The width that a table must fit: that of --width, or else `terminalWidth`. */
+  readonly tableWidth: number | undefined
   /**
    * Returns the function that colors text, for a full screen that escapes and draws its own lines.
    * Everything else passes spans to `writeStyled()` or `OutputBuffer.styled()`.
@@ -250,8 +266,31 @@ export interface CommandSpec<Flags, Options> {
    * command line is refused before `run()`. Only etcdctl's commands may omit this.
    */
   readonly formats?: SupportedFormats | ((options: Options) => SupportedFormats)
+  /** The rows of a command that only reads. It then has the flag --where. */
+  readonly rows?: RowsDeclaration<Flags>
+  /** The rows in which a command that changes data prints its outcome or its preview. */
+  readonly outcome?: RowsDeclaration<Flags>
   run(ctx: CommandContext, options: Options): Promise<void>
 }
+
+/**
+ * The rows that a command prints, as far as its flags tell: those of a kind of `Result`, or those
+ * with the given columns. --columns and --where are checked against them, and completed from them.
+ */
+export type DeclaredRows = (
+  | { readonly kind: RowResultKind; readonly isDisarmed?: boolean }
+  | { readonly columns: readonly Column<never>[] }
+) & {
+  /** The columns that --where may compare, if they are not those that are printed. */
+  readonly comparable?: readonly Column<never>[]
+  /** Whether the simple format is a text, from which --where cannot remove rows. */
+  readonly isSimpleText?: boolean
+}
+
+/** A function may load the columns lazily, and returns undefined if these flags print no rows. */
+type RowsDeclaration<Flags> =
+  | DeclaredRows
+  | ((flags: Flags) => DeclaredRows | undefined | Promise<DeclaredRows | undefined>)
 
 /**
  * A command with its type parameters erased. `prepare()` validates the arguments and returns the
@@ -262,6 +301,7 @@ export interface DefinedCommand {
   readonly isServer: boolean
   readonly isPaged: boolean
   readonly declareArgs: ArgsDeclarer
+  loadRows(flags: Readonly<Record<string, unknown>>): Promise<DeclaredRows | undefined>
   prepare(
     flags: Readonly<Record<string, unknown>>,
     args: readonly string[],
@@ -294,10 +334,17 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
     kind: 'command',
     isServer: spec.isServer === true,
     isPaged: spec.isPaged === true,
-    declareArgs: toArgsDeclarer(spec.declareArgs),
+    declareArgs: toArgsDeclarer((command) => {
+      spec.declareArgs?.(command)
+      return spec.rows === undefined ? command : command.option(...whereFlag)
+    }),
+    // The casts are safe: the parser sets exactly the flags that `declareArgs()` declares, with
+    // their declared types.
+    async loadRows(flags) {
+      const rows = spec.rows ?? spec.outcome
+      return typeof rows === 'function' ? rows(flags as Flags) : rows
+    },
     prepare(flags, args, line) {
-      // The cast is safe: the parser sets exactly the flags that `declareArgs()` declares, with
-      // their declared types.
       const options = spec.options(flags as Flags, args, line)
       return async (ctx) => {
         const { formats } = spec
@@ -312,6 +359,12 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
     },
   }
 }
+
+const whereFlag = [
+  '--where <condition>',
+  'only rows with FIELD=TEXT or FIELD!=TEXT; repeat it for several conditions',
+  (text: string, previous: readonly string[] = []): readonly string[] => [...previous, text],
+] as const
 
 const toArgsDeclarer =
   (declare?: (command: ArgsDeclaration) => ArgsDeclaration): ArgsDeclarer =>

@@ -143,7 +143,7 @@ export function* drawStreaming(
   const cellWidth = (cell = ''): number =>
     cell.split('\n').reduce((width, line) => Math.max(width, widthOf(line)), 0)
   const widths = titles.map((title, columnIndex) =>
-    rows.reduce((width, row) => Math.max(width, cellWidth(row[columnIndex])), title.length),
+    rows.reduce((width, row) => Math.max(width, cellWidth(row[columnIndex])), widthOf(title)),
   )
   const drawer = createBoxDrawer({ titles, widths, isLeftAligned, widthOf }, appearance)
   yield drawer.header
@@ -196,7 +196,7 @@ export function createBoxDrawer(
     `${left}${widths.map((width) => line.repeat(width + cellPadding)).join(junction)}${right}\n`
   const joinCells = (cells: Row): string => `${bar} ${cells.join(` ${bar} `)} ${bar}\n`
   const centeredTitles = titles.map((title, columnIndex) => {
-    const freeWidth = (widths[columnIndex] ?? 0) - title.length
+    const freeWidth = (widths[columnIndex] ?? 0) - widthOf(title)
     const [before, after] = [Math.floor(freeWidth / 2), Math.ceil(freeWidth / 2)]
     return ' '.repeat(before) + appearance.paint('heading', title) + ' '.repeat(after)
   })

@@ -73,6 +73,11 @@ const statusColumns: readonly Column<StatusRow>[] = [
     fit: { defaultCell: 'false' },
     value: ({ response }) => response.downgradeInfo?.enabled ?? false,
   },
+  {
+    name: 'revision',
+    isNamedOnly: true,
+    value: ({ response }) => parseInteger(response.header?.revision ?? '0'),
+  },
 ]
 
 /** The columns that etcdctl 3.6 added. Some are in the middle, which moved the others. */
@@ -87,7 +92,7 @@ const newerStatusNames = [
 
 export const statusColumnsOf = ({
   hasLegacyColumns,
-}: ResultOf<'endpointStatus'>): readonly Column<StatusRow>[] =>
+}: Partial<ResultOf<'endpointStatus'>>): readonly Column<StatusRow>[] =>
   statusColumns.filter(({ name }) => !(hasLegacyColumns && newerStatusNames.includes(name)))
 
 /** The columns of `endpoint hashkv`. */

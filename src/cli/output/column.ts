@@ -19,6 +19,8 @@ export interface Column<Row> {
   readonly isLeftAligned?: boolean
   /** Whether tables omit the column if no row has a value for it. */
   readonly isOptional?: boolean
+  /** Whether the column is printed only if --columns names it. */
+  readonly isNamedOnly?: boolean
   /** Whether the column's bytes are stored values, which are displayed less strictly than keys. */
   readonly isStoredValue?: boolean
   readonly fit?: ColumnFit
@@ -32,6 +34,52 @@ export interface Column<Row> {
    * is therefore never cut. Returns undefined if the row has nothing to compare.
    */
   comparedCell?(row: Row, renderer: CellRenderer): string | undefined
+  /** For a column whose fields are the columns `NAME.PATH`: returns the value that has them. */
+  fieldSource?(row: Row): StoredValue | undefined
+}
+
+export interface StoredValue {
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+}
+
+/** Adapts a column to rows that contain its row. The cell is empty if `partOf` finds none. */
+export function columnOfPart<Row, Part>(
+  { value, cell, fieldSource, comparedCell: _, ...column }: Column<Part>,
+  partOf: (row: Row) => Part | undefined,
+): Column<Row> {
+  const adapt =
+    <T>(read: (part: Part) => T) =>
+    (row: Row): T | undefined => {
+      const part = partOf(row)
+      return part === undefined ? undefined : read(part)
+    }
+  return {
+    ...column,
+    value: adapt(value),
+    ...(cell && { cell: adapt(cell) }),
+    ...(fieldSource && { fieldSource: adapt(fieldSource) }),
+  }
+}
+
+/** The conditions of --where and the fields of values, for one run of a command. */
+export interface RowQuery {
+  readonly hasConditions: boolean
+  /** Returns the column for a name such as `value.host`, or undefined for any other name. */
+  findField<Row>(offered: readonly Column<Row>[], name: string): Column<Row> | undefined
+  /** Returns the filter for rows with these columns. With `'none'`, every row matches. */
+  createFilter<Row>(comparable: readonly Column<Row>[] | 'none'): RowFilter<Row>
+  /** Warns of the fields that no row has had. */
+  finish(): void
+}
+
+export interface RowFilter<Row> {
+  /** The columns that the conditions compare. */
+  readonly columns: readonly Column<Row>[]
+  /** Call it before the columns read a row whose object is reused, since fields are cached. */
+  matches(row: Row): boolean
+  /** Returns what a row has instead, such as `value.state=running`, or undefined if it matches. */
+  describeMismatch(row: Row): string | undefined
 }
 
 /**

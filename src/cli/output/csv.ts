@@ -15,14 +15,14 @@ import { type CellRenderer, type Column, renderValue } from './column.js'
 import { hexText } from './display-text.js'
 import type { OutputBuffer } from './output-buffer.js'
 import type { FormatSettings, RowFormat } from './result.js'
-import { isList, needsNoEscaping, type Value } from './value.js'
+import { formatJson, isList, isNumber, needsNoEscaping, type Value } from './value.js'
 
 export const createCsvFormat = ({ hex }: FormatSettings): RowFormat => {
   const renderer: CellRenderer = { bytes: hex ? hexText : renderBytes, text: renderText }
   return (columns) => {
     let hasWrittenHeader = false
     const writeHeader = (out: OutputBuffer): void => {
-      if (!hasWrittenHeader) out.ascii(`${columns.map(({ name }) => name).join(',')}\n`)
+      if (!hasWrittenHeader) out.text(`${columns.map(formatName).join(',')}\n`)
       hasWrittenHeader = true
     }
     return {
@@ -55,9 +55,14 @@ function csvValue<Row>(column: Column<Row>, row: Row): Value {
   return column.cell === undefined ? value : column.cell(row)
 }
 
+/** The path of a field may contain any character. */
+const formatName = ({ name }: Column<never>): string =>
+  /^[\w.-]+$/.test(name) ? name : `"${renderText(name).replaceAll('"', '""')}"`
+
 function formatField(value: Value, renderer: CellRenderer): string {
   if (value === undefined || value === null) return ''
   if (typeof value !== 'object' && typeof value !== 'string') return String(value)
+  if (isNumber(value)) return formatJson(value)
   return `"${escapeFormula(renderValue(value, renderer)).replaceAll('"', '""')}"`
 }
 

@@ -2,23 +2,25 @@
 //
 // `loadFormat()` is async because formats are loaded lazily; `print()` is synchronous in every
 // format. A format is selected before the request is sent, but may reject the result afterward, so
-// `put k v -w table` stores the key and then fails. etcdctl does the same, and scripts may rely on
-// that.
+// `member add … -w fields` adds the member and then fails. etcdctl does the same, and scripts may
+// rely on that.
 import {
   type Format,
   type FormatSettings,
-  hasColumns,
   isRowFormat,
+  requireSelectableFormat,
   UnsupportedFormatError,
 } from './result.js'
 
 /** Loads the format with exactly this name. Throws `UnsupportedFormatError` if there is none. */
 export async function loadFormat(name: string, settings: FormatSettings): Promise<Format> {
-  if (settings.columns?.length && !hasColumns(name))
-    throw UnsupportedFormatError.columnsUnsupported(name)
+  requireSelectableFormat(name, settings)
+  if (isRowFormat(name) || (name === 'simple' && settings.columns?.length)) {
+    return (await import('./result-rows.js')).createRowBasedFormat(name, settings)
+  }
   switch (name) {
     case 'simple':
-      return (await import('./simple.js')).createSimpleFormat(settings)
+      return loadSimpleFormat(settings)
     case 'json':
       return (await import('./json.js')).createJsonFormat(settings)
     case 'fields':
@@ -28,7 +30,18 @@ export async function loadFormat(name: string, settings: FormatSettings): Promis
     case 'table':
       return (await import('./table.js')).createTableFormat(settings)
     default:
-      if (!isRowFormat(name)) throw UnsupportedFormatError.unknownName(name)
-      return (await import('./result-rows.js')).createRowBasedFormat(name, settings)
+      throw UnsupportedFormatError.unknownName(name)
+  }
+}
+
+async function loadSimpleFormat(settings: FormatSettings): Promise<Format> {
+  const format = (await import('./simple.js')).createSimpleFormat(settings)
+  if (!settings.query?.hasConditions) return format
+  const { withMatchingRows } = await import('./result-tables.js')
+  return {
+    print(result) {
+      const matching = withMatchingRows(result, settings)
+      return matching === undefined ? { stdout: '' } : format.print(matching)
+    },
   }
 }

@@ -6,44 +6,51 @@ import type { RowFormat } from './result.js'
 import { encodeField, formatJson, needsNoEscaping } from './value.js'
 
 /** Returns the row format that writes one JSON object per line. */
-export const createJsonLinesFormat = (): RowFormat => (columns) => ({
-  writeRow: (out, row) => writeObject(out, columns, row).ascii('\n'),
-  end: () => undefined,
-})
+export const createJsonLinesFormat = (): RowFormat => (columns) => {
+  const writeObject = createObjectWriter(columns)
+  return { writeRow: (out, row) => writeObject(out, row).ascii('\n'), end: () => undefined }
+}
 
 /** Returns the row format that writes one JSON array of objects. */
 export const createJsonArrayFormat = (): RowFormat => (columns) => {
+  const writeObject = createObjectWriter(columns)
   let separator = '['
   return {
     writeRow(out, row) {
-      writeObject(out.ascii(separator), columns, row)
+      writeObject(out.ascii(separator), row)
       separator = ','
     },
     end: (out) => out.ascii(separator === '[' ? '[]\n' : ']\n'),
   }
 }
 
-function writeObject<Row>(
-  out: OutputBuffer,
+function createObjectWriter<Row>(
   columns: readonly Column<Row>[],
-  row: Row,
-): OutputBuffer {
-  let separator = '{"'
-  for (const column of columns) {
-    const value = column.value(row)
-    if (value === undefined) continue
-    out.ascii(separator)
-    separator = ',"'
-    if (value instanceof Uint8Array && needsNoEscaping(value)) {
-      // Most keys and values need no escaping and are copied directly. Converting them to strings
-      // would take twice as long.
-      out.ascii(column.name).ascii('":"').bytes(value).ascii('"')
-    } else {
-      const [name, encoded] = encodeField(column.name, value)
-      out.ascii(name).ascii('":')
-      if (typeof encoded === 'number') out.ascii(String(encoded))
-      else out.text(formatJson(encoded))
+): (out: OutputBuffer, row: Row) => OutputBuffer {
+  // Each name is encoded once, with one character for each byte, which is what `ascii()` copies.
+  const fields = columns.map((column) => ({
+    column,
+    label: Buffer.from(`${formatJson(column.name)}:`).toString('latin1'),
+  }))
+  return (out, row) => {
+    let separator = '{'
+    for (const { column, label } of fields) {
+      const value = column.value(row)
+      if (value === undefined) continue
+      out.ascii(separator)
+      separator = ','
+      if (value instanceof Uint8Array && needsNoEscaping(value)) {
+        // Most keys and values need no escaping and are copied directly. Converting them to strings
+        // would take twice as long.
+        out.ascii(label).ascii('"').bytes(value).ascii('"')
+      } else {
+        const [name, encoded] = encodeField(column.name, value)
+        if (name === column.name) out.ascii(label)
+        else out.text(`${formatJson(name)}:`)
+        if (typeof encoded === 'number') out.ascii(String(encoded))
+        else out.text(formatJson(encoded))
+      }
     }
+    return out.ascii(separator === '{' ? '{}' : '}')
   }
-  return out.ascii(separator === '{"' ? '{}' : '}')
 }

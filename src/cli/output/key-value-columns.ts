@@ -1,15 +1,14 @@
 // This module defines the columns and rows for key-values and for watch events.
-import { KeyValue } from '../../protocol/etcd/gen/kv.js'
+import { type Event, KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
-import { type Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
-import { type FieldSpan, locateField, rangeTag } from '../../protocol/etcd/wire.js'
+import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { previewBytes, type ValueChange, type ValueComparer } from './changes/value-change.js'
-import { type Column, renderStoredValue } from './column.js'
+import { type Column, columnOfPart, renderStoredValue } from './column.js'
 import { maxCellLength } from './display-text.js'
-import { zeroPaddedId } from './numbers.js'
-import { OutputBuffer } from './output-buffer.js'
+import { humanSize, zeroPaddedId } from './numbers.js'
 import { eventName, progressRevision } from './response-text.js'
-import type { RangePrinter, RowWriter } from './result.js'
+import type { ResultOf } from './result.js'
+import { defaultColumns } from './selection/select-rows.js'
 import { type Decode, parseInteger, type Value } from './value.js'
 
 /** The options that determine how stored values are printed. */
@@ -26,6 +25,7 @@ export interface KeyValueSettings {
 export interface KeyValueRow {
   readonly key: Uint8Array
   readonly value: Uint8Array
+  readonly valueSize: number
   readonly createRevision: number | bigint
   readonly modRevision: number | bigint
   readonly version: number | bigint
@@ -36,6 +36,7 @@ export interface KeyValueRow {
 export const toKeyValueRow = (kv: KeyValue): KeyValueRow => ({
   key: kv.key,
   value: kv.value,
+  valueSize: kv.value.length,
   createRevision: parseInteger(kv.create_revision),
   modRevision: parseInteger(kv.mod_revision),
   version: parseInteger(kv.version),
@@ -46,22 +47,36 @@ export const keyValueColumns = (
   settings: KeyValueSettings = {},
 ): readonly Column<KeyValueRow>[] => [
   { name: 'key', isLeftAligned: true, value: ({ key }) => key },
-  {
-    name: 'value',
-    isLeftAligned: true,
-    isStoredValue: true,
-    fit: { narrowing: 'end' },
-    value: (row) => decodedValue(row, settings),
-  },
+  valueColumn(settings),
   { name: 'createRevision', fit: { minorRank: 1 }, value: ({ createRevision }) => createRevision },
   { name: 'modRevision', fit: { minorRank: 4 }, value: ({ modRevision }) => modRevision },
   { name: 'version', fit: { minorRank: 3 }, value: ({ version }) => version },
-  {
-    name: 'lease',
-    fit: { minorRank: 2 },
-    value: ({ lease }) => (lease === 0n ? undefined : zeroPaddedId(String(lease))),
-  },
+  leaseColumn,
+  sizeColumn,
 ]
+
+export const valueColumn = (settings: KeyValueSettings): Column<KeyValueRow> => ({
+  name: 'value',
+  isLeftAligned: true,
+  isStoredValue: true,
+  fit: { narrowing: 'end' },
+  value: (row) => decodedValue(row, settings),
+  fieldSource: (row) => row,
+})
+
+export const leaseColumn: Column<KeyValueRow> = {
+  name: 'lease',
+  fit: { minorRank: 2 },
+  value: ({ lease }) => (lease === 0n ? undefined : zeroPaddedId(String(lease))),
+}
+
+/** The size of the stored value. */
+export const sizeColumn: Column<KeyValueRow> = {
+  name: 'size',
+  isNamedOnly: true,
+  value: ({ valueSize }) => valueSize,
+  cell: ({ valueSize }) => humanSize(valueSize),
+}
 
 function decodedValue(
   { key, value }: Pick<KeyValueRow, 'key' | 'value'>,
@@ -79,7 +94,8 @@ export function toKeyValueObject(
   settings: KeyValueSettings,
 ): Readonly<Record<string, Value>> {
   const row = toKeyValueRow(kv)
-  return Object.fromEntries(keyValueColumns(settings).map(({ name, value }) => [name, value(row)]))
+  const columns = defaultColumns(keyValueColumns(settings))
+  return Object.fromEntries(columns.map(({ name, value }) => [name, value(row)]))
 }
 
 /** A watch event or progress notification as a row. */
@@ -92,6 +108,14 @@ export interface EventRow {
   kv: KeyValueRow | undefined
   previousKv: KeyValue | undefined
   time?: Change['time']
+  /** For `watch --time`: when the event was received. */
+  received?: ResultOf<'watch'>['time']
+}
+
+interface EventColumnOptions extends KeyValueSettings {
+  withPrevious?: boolean | undefined
+  withTime?: boolean | undefined
+  comparer?: ValueComparer | undefined
 }
 
 /**
@@ -104,11 +128,7 @@ export function eventColumns({
   withTime = false,
   comparer,
   ...settings
-}: KeyValueSettings & {
-  withPrevious?: boolean | undefined
-  withTime?: boolean
-  comparer?: ValueComparer | undefined
-} = {}): readonly Column<EventRow>[] {
+}: EventColumnOptions = {}): readonly Column<EventRow>[] {
   const compare = (side: 'before' | 'after'): Pick<Column<EventRow>, 'comparedCell'> => ({
     comparedCell(row, renderer) {
       const change = toValueChange(row)
@@ -120,20 +140,36 @@ export function eventColumns({
   })
   const columns: Column<EventRow>[] = [
     { name: 'event', isLeftAligned: true, value: ({ event }) => event },
-    ...keyValueColumns(settings).map(({ name, isLeftAligned = false, fit = {}, value }) => ({
-      name,
-      isLeftAligned,
-      ...(name === 'value' && { isStoredValue: true, ...compare('after') }),
+    ...keyValueColumns(settings).map(({ name, ...column }) => ({
+      ...columnOfPart({ name, ...column }, ({ event, kv }: EventRow) =>
+        eventHasField(event, name) ? kv : undefined,
+      ),
+      ...(name === 'value' && compare('after')),
       // The revision identifies an event, so it is not a minor column here.
-      fit: name === 'modRevision' ? {} : fit,
-      value: ({ event, kv: row }: EventRow) =>
-        row !== undefined && eventHasField(event, name) ? value(row) : undefined,
+      ...(name === 'modRevision' && { fit: {} }),
     })),
     ...(withTime ? timeColumns : []),
   ]
   return withPrevious
     ? [...columns, { ...previousColumn(settings), ...compare('before') }]
     : columns
+}
+
+/** Returns the columns of `watch`, whose time is that at which an event was received. */
+export const watchColumns = ({
+  withTime,
+  ...options
+}: EventColumnOptions): readonly Column<EventRow>[] => [
+  ...(withTime ? [receivedColumn] : []),
+  ...eventColumns(options),
+]
+
+const receivedColumn: Column<EventRow> = {
+  name: 'time',
+  isLeftAligned: true,
+  value: ({ received }) => received && formatIsoTime(received.at),
+  // The cell omits the date, which is the same for most rows.
+  cell: ({ received }) => received?.text.replace(/^.* /, ''),
 }
 
 export const toValueChange = ({ event, kv, previousKv }: EventRow): ValueChange => ({
@@ -171,7 +207,7 @@ const previousColumn = (settings: KeyValueSettings): Column<EventRow> => ({
 
 function eventHasField(event: string, name: string): boolean {
   if (event === 'PROGRESS') return name === 'modRevision'
-  return event !== 'DELETE' || name !== 'value'
+  return event !== 'DELETE' || (name !== 'value' && name !== 'size')
 }
 
 /**
@@ -184,34 +220,11 @@ export function eventRows(response: WatchResponse): readonly EventRow[] {
     const row = toKeyValueRow(KeyValue.fromPartial({ mod_revision: revision }))
     return [{ event: 'PROGRESS', kv: row, previousKv: undefined }]
   }
-  return response.events.map(({ type, kv, prev_kv: previous }) => {
-    return { event: eventName(type), kv: kv && toKeyValueRow(kv), previousKv: previous }
-  })
+  return response.events.map(toEventRow)
 }
 
-/**
- * The chunk size is large enough to make the overhead of a write negligible, and small enough to
- * fit in the CPU cache.
- */
-const chunkBytes = 64 * 1024
-
-/**
- * Returns a printer that writes the key-values of encoded RangeResponses as rows, reading them in
- * place. It does not call `writer.end()`, so that more rows can follow.
- */
-export function createRowRangePrinter(writer: RowWriter<unknown>): RangePrinter {
-  const out = new OutputBuffer({ hex: false })
-  return {
-    *add(message) {
-      const field: FieldSpan = { tag: 0, from: 0, to: 0 }
-      for (let offset = 0; offset < message.length; offset = field.to) {
-        locateField(message, offset, message.length, field)
-        if (field.tag !== rangeTag.kvs) continue
-        writer.writeRow(out, new KeyValueView(message, field.from, field.to))
-        if (out.sizeBytes >= chunkBytes) yield out.take()
-      }
-      if (out.sizeBytes > 0) yield out.take()
-    },
-    end: () => [],
-  }
-}
+export const toEventRow = ({ type, kv, prev_kv: previous }: Event): EventRow => ({
+  event: eventName(type),
+  kv: kv && toKeyValueRow(kv),
+  previousKv: previous,
+})

@@ -18,6 +18,7 @@ import {
 } from './display-text.js'
 import type { OutputBuffer } from './output-buffer.js'
 import type { FormatSettings, RowFormat, RowWriter } from './result.js'
+import { isNumber } from './value.js'
 import { displayValue } from './value-text.js'
 
 export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
@@ -36,10 +37,9 @@ export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
     const writeHeader = (out: OutputBuffer, rows: readonly Row[]): void => {
       if (hasWrittenHeader) return
       hasWrittenHeader = true
-      const isNumber = ({ value }: Column<Row>): boolean =>
-        rows.some((row) => ['number', 'bigint'].includes(typeof value(row)))
-      out.text(formatRow(columns.map(columnTitle)))
-      out.text(formatRow(columns.map((column) => (isNumber(column) ? '---:' : '---'))))
+      const hasNumber = ({ value }: Column<Row>): boolean => rows.map(value).some(isNumber)
+      out.text(formatRow(columns.map(formatTitle)))
+      out.text(formatRow(columns.map((column) => (hasNumber(column) ? '---:' : '---'))))
     }
     return {
       writeRow(out, row) {
@@ -53,6 +53,10 @@ export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
     }
   }
 }
+
+/** The path of a field is the user's text, and a renderer may take `value.info` for a link. */
+const formatTitle = (column: Column<never>): string =>
+  column.name.includes('.') ? formatCode(columnTitle(column)) : columnTitle(column)
 
 /** Formats a table row. Any line feed that remains in a cell separates the items of a list. */
 const formatRow = (cells: readonly string[]): string =>

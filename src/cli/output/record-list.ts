@@ -3,7 +3,7 @@
 import type { Span, StyledText, TextStyle } from './colors.js'
 import type { TextColumn } from './column.js'
 import { minTextWidth } from './table-fitting.js'
-import { wrapAtSpaces } from './text-width.js'
+import { textWidth, wrapAtSpaces } from './text-width.js'
 
 /** The width between a title and its value. */
 const gap = 3
@@ -28,7 +28,7 @@ export function* formatRecords(
   columns: readonly TextColumn[],
   { width, styleOf }: RecordOptions,
 ): Generator<StyledText> {
-  const indent = Math.max(...columns.map(({ title }) => title.length)) + gap
+  const indent = Math.max(...columns.map(({ title }) => textWidth(title))) + gap
   const isStacked = width - indent < minTextWidth
   const formatField = (column: TextColumn, cell: string): StyledText => {
     const { title } = column
@@ -41,7 +41,7 @@ export function* formatRecords(
       const titles = wrapAtSpaces(title, width).map((line): Span => ['heading', line])
       return [...titles, ...values].flatMap((line) => [line, '\n'])
     }
-    const label: StyledText = [['heading', title], ' '.repeat(indent - title.length)]
+    const label: StyledText = [['heading', title], ' '.repeat(indent - textWidth(title))]
     return values.flatMap((line, index) => [
       ...(index === 0 ? label : [' '.repeat(indent)]),
       line,

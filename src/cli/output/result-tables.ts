@@ -17,112 +17,178 @@ import {
   snapshotStatusColumns,
   statusColumnsOf,
 } from './cluster-columns.js'
-import type { Column } from './column.js'
-import { selectColumns } from './column-selection.js'
+import { type Column, columnOfPart } from './column.js'
 import { displayText } from './display-text.js'
 import {
-  type EventRow,
-  eventColumns,
   eventRows,
   type KeyValueSettings,
   keyValueColumns,
   toKeyValueRow,
+  watchColumns,
 } from './key-value-columns.js'
 import { memberColumns } from './member-columns.js'
 import { hexId, zeroPaddedId } from './numbers.js'
 import { alarmName, isOpenEnd, permissionName, rolePermissions } from './response-text.js'
 import type { EndpointHealth, FormatSettings, Result, ResultKind, ResultOf } from './result.js'
+import { selectRows } from './selection/select-rows.js'
+import { isSingleRowKind, type SingleRowKind, singleRowColumns } from './single-row-results.js'
 import { parseInteger } from './value.js'
+
+/** A result that has rows. */
+export type RowResult = Exclude<Result, { kind: 'leaseKeepAliveEnd' }>
+
+export type RowResultKind = RowResult['kind']
 
 /** The rows and columns of a result. */
 export interface ResultTable {
   /** The columns, each of which accepts the elements of `rows`. */
   columns: readonly Column<unknown>[]
   rows: readonly unknown[]
-  /**
-   * Whether --columns is ignored. This is set for writes, because it is too late to report an
-   * unknown column once the change has been made.
-   */
-  ignoresColumnsFlag?: boolean
 }
 
-const tableOf = <Row>(columns: readonly Column<Row>[], rows: readonly Row[]): ResultTable => ({
-  columns,
-  rows,
-})
+/** Returns the columns that a kind of result offers with any flags. */
+export const resultColumns = (kind: RowResultKind): readonly Column<never>[] =>
+  definitionOf(kind).columns({}, {})
 
 /**
- * Returns the table for a result, with the columns that --columns selects, or undefined if the
- * result has no table.
+ * Returns whether only the simple format applies --columns to a result. Released scripts depend on
+ * the other formats printing all columns of a write.
  */
+export const printsAllColumns = (result: { kind: ResultKind; isDisarmed?: boolean }): boolean =>
+  isSingleRowKind(result.kind) ||
+  ['leaseGrant', 'leaseKeepAlive'].includes(result.kind) ||
+  result.isDisarmed === true
+
+/** Returns the table for a result, with the columns and rows that --columns and --where select. */
 export function buildResultTable(
-  result: Result,
-  settings: KeyValueSettings & Pick<FormatSettings, 'columns'>,
-): ResultTable | undefined {
-  // The cast is safe because the builder was selected by `result.kind` and therefore accepts this
-  // result. The compiler cannot infer that.
-  const buildTable = tableBuilders[result.kind as TableKind] as TableBuilder<Result> | undefined
-  const table = buildTable?.(result, settings)
-  if (table === undefined || table.ignoresColumnsFlag === true) return table
-  return { ...table, columns: selectColumns(table.columns, settings.columns) }
+  result: RowResult,
+  settings: FormatSettings & { formatName: string },
+): ResultTable {
+  const definition = definitionOf(result.kind)
+  const ignoresNames = printsAllColumns(result) && settings.formatName !== 'simple'
+  const { columns, matches } = selectRows(
+    definition.columns(result, settings),
+    ignoresNames ? { ...settings, columns: [] } : settings,
+  )
+  return { columns, rows: definition.rows(result).filter(matches) }
 }
 
-type TableBuilder<R> = (result: R, settings: KeyValueSettings) => ResultTable
+/**
+ * Applies --where for the simple format, which prints results and not rows. Returns undefined if
+ * nothing is to be printed.
+ */
+export function withMatchingRows(result: Result, settings: FormatSettings): Result | undefined {
+  if (result.kind === 'leaseKeepAliveEnd') return result
+  const { rows } = buildResultTable(result, { ...settings, formatName: 'simple' })
+  return (
+    definitionOf(result.kind).withRows?.(result, [...rows]) ?? (rows.length ? result : undefined)
+  )
+}
 
-/** The kinds of result that have a table. */
-export type TableKind = keyof typeof tableBuilders
+interface TableDefinition<R, Row> {
+  /** `result` is empty if the columns are needed before the request. */
+  columns(result: Partial<R>, settings: KeyValueSettings): readonly Column<Row>[]
+  rows(result: R): readonly Row[]
+  /** For a list whose simple format has a line for each row: returns it with only these rows. */
+  withRows?(result: R, rows: Row[]): R
+}
 
-const tableBuilders = {
-  memberList: ({ response }) => tableOf(memberColumns, response.members),
-  endpointHealth: ({ rows }) => tableOf(healthColumns, rows),
-  endpointStatus: (result) => tableOf(statusColumnsOf(result), result.rows),
-  endpointHashKv: ({ rows }) => tableOf(hashKvColumns, rows),
-  snapshotStatus: ({ status }) => tableOf(snapshotStatusColumns, [status]),
-  snapshotHashKv: ({ hash }) => tableOf(snapshotHashKvColumns, [hash]),
-  snapshotVerify: ({ report }) => tableOf(findingColumns, findingRows(report)),
-  get: ({ response, countOnly, keysOnly }, settings) =>
-    countOnly === true
-      ? tableOf([{ name: 'count', value: ({ count }) => parseInteger(count) }], [response])
-      : tableOf(keyValueColumns({ ...settings, keysOnly }), response.kvs.map(toKeyValueRow)),
-  watch: ({ response, withPrevious, comparer, time }, settings) => {
-    const columns = eventColumns({ ...settings, withPrevious, comparer })
-    const rows = eventRows(response)
-    if (time === undefined) return tableOf(columns, rows)
-    const timeColumn: Column<EventRow> = {
-      ...textColumn('time', () => new Date(time.at).toISOString()),
-      // Omit the date, which is the same for most rows.
-      cell: () => time.text.replace(/^.* /, ''),
-    }
-    return tableOf([timeColumn, ...columns], rows)
-  },
-  leaseGrant: ({ response }) => ({
-    ...tableOf(grantColumns, [response]),
-    ignoresColumnsFlag: true,
+function definitionOf(kind: RowResultKind): TableDefinition<RowResult, unknown> {
+  if (isSingleRowKind(kind)) {
+    return { columns: (_, settings) => singleRowColumns(kind, settings), rows: (it) => [it] }
+  }
+  // The cast is safe because the caller passes only results of this kind.
+  return definitions[kind] as TableDefinition<RowResult, unknown>
+}
+
+/** Ties the type of the rows to the columns. */
+const table = <R, Row>(definition: TableDefinition<R, Row>): TableDefinition<R, unknown> =>
+  definition
+
+/** Returns the definition for the result of an endpoint command, which already consists of rows. */
+const endpointTable = <R extends { rows: readonly unknown[] }>(
+  columns: (result: Partial<R>) => readonly Column<R['rows'][number]>[],
+): TableDefinition<R, unknown> => ({
+  columns,
+  rows: ({ rows }) => rows,
+  withRows: (result, rows) => ({ ...result, rows }),
+})
+
+const withResponse = <R extends { response: object }>(
+  result: R,
+  fields: Partial<R['response']>,
+): R => ({ ...result, response: { ...result.response, ...fields } })
+
+const definitions: {
+  [K in Exclude<RowResultKind, SingleRowKind>]: TableDefinition<ResultOf<K>, unknown>
+} = {
+  memberList: table({
+    columns: () => memberColumns,
+    rows: ({ response }) => response.members,
+    withRows: (result, members) => withResponse(result, { members }),
   }),
-  leaseKeepAlive: ({ response }) => ({
-    ...tableOf(grantColumns, [response]),
-    ignoresColumnsFlag: true,
+  endpointHealth: endpointTable(() => healthColumns),
+  endpointStatus: endpointTable(statusColumnsOf),
+  endpointHashKv: endpointTable(() => hashKvColumns),
+  snapshotStatus: table({ columns: () => snapshotStatusColumns, rows: ({ status }) => [status] }),
+  snapshotHashKv: table({ columns: () => snapshotHashKvColumns, rows: ({ hash }) => [hash] }),
+  snapshotVerify: table({ columns: () => findingColumns, rows: (it) => findingRows(it.report) }),
+  get: table({
+    columns: (_, settings) => keyValueColumns(settings),
+    rows: ({ response }) => response.kvs.map(toKeyValueRow),
   }),
-  leaseTimeToLive: ({ response, withKeys }) =>
-    tableOf(withKeys ? [...timeToLiveColumns, leaseKeysColumn] : timeToLiveColumns, [response]),
-  leaseList: ({ response }) => tableOf([leaseIdColumn], response.leases),
-  alarm: ({ response, isDisarmed = false }) => {
-    return { ...tableOf(alarmColumns, response.alarms), ignoresColumnsFlag: isDisarmed }
-  },
-  roleList: ({ response }) => tableOf([textColumn('role', (role: string) => role)], response.roles),
-  roleGet: ({ role, response }) => tableOf(permissionColumns, permissionRows(role, response)),
-  userList: ({ response }) => tableOf([textColumn('user', (user: string) => user)], response.users),
-  userDetail: ({ user, roles }) =>
-    tableOf(
-      [textColumn('user', (row: UserRoleRow) => row.user), ...permissionColumns],
-      roles.flatMap(({ role, response }) => {
-        return permissionRows(role, response).map((row) => ({ ...row, user }))
-      }),
-    ),
-  userGet: ({ user, response }) => tableOf(userColumns, [{ user, roles: response.roles }]),
-} satisfies { [K in ResultKind]?: TableBuilder<ResultOf<K>> }
+  watch: table({
+    columns: ({ withPrevious, comparer, time }, settings) =>
+      watchColumns({ ...settings, withPrevious, comparer, withTime: time !== undefined }),
+    rows: ({ response, time }) => eventRows(response).map((row) => ({ ...row, received: time })),
+    // `watch` has already removed the other events, because it may run a command for each.
+    withRows: (result) => result,
+  }),
+  leaseGrant: table({ columns: () => grantColumns, rows: ({ response }) => [response] }),
+  leaseKeepAlive: table({ columns: () => grantColumns, rows: ({ response }) => [response] }),
+  leaseTimeToLive: table({
+    columns: ({ withKeys }) => [...timeToLiveColumns, { ...keysColumn, isNamedOnly: !withKeys }],
+    rows: ({ response }) => [response],
+  }),
+  leaseList: table({
+    columns: () => leaseListColumns,
+    rows: ({ response, details }) =>
+      response.leases.map(({ ID }) => ({ ID, detail: details?.get(ID) })),
+    withRows: (result, leases) => withResponse(result, { leases }),
+  }),
+  alarm: table({
+    columns: () => alarmColumns,
+    rows: ({ response }) => response.alarms,
+    withRows: (result, alarms) => withResponse(result, { alarms }),
+  }),
+  roleList: table({
+    columns: () => [textColumn('role', (role: string) => role)],
+    rows: ({ response }) => response.roles,
+    withRows: (result, roles) => withResponse(result, { roles }),
+  }),
+  roleGet: table({
+    columns: () => permissionColumns,
+    rows: ({ role, response }) => permissionRows(role, response),
+  }),
+  userList: table({
+    columns: () => [textColumn('user', (user: string) => user)],
+    rows: ({ response }) => response.users,
+    withRows: (result, users) => withResponse(result, { users }),
+  }),
+  userDetail: table({
+    columns: () => [textColumn('user', (row: UserRoleRow) => row.user), ...permissionColumns],
+    rows: ({ user, roles }) =>
+      roles.flatMap(({ role, response }) =>
+        permissionRows(role, response).map((row) => ({ ...row, user })),
+      ),
+  }),
+  userGet: table({
+    columns: () => userColumns,
+    rows: ({ user, response }) => [{ user, roles: response.roles }],
+  }),
+}
 
-const healthColumns: readonly Column<EndpointHealth>[] = [
+export const healthColumns: readonly Column<EndpointHealth>[] = [
   endpointColumn,
   { name: 'health', fit: { isRequired: true }, value: ({ health }) => health },
   {
@@ -187,11 +253,24 @@ const timeToLiveColumns: readonly Column<LeaseTimeToLiveResponse>[] = [
   },
 ]
 
-const leaseKeysColumn: Column<LeaseTimeToLiveResponse> = {
+const keysColumn: Column<LeaseTimeToLiveResponse> = {
   name: 'keys',
   isLeftAligned: true,
   value: ({ keys }) => keys,
 }
+
+interface LeaseRow {
+  ID: string
+  detail: LeaseTimeToLiveResponse | undefined
+}
+
+const leaseListColumns: readonly Column<LeaseRow>[] = [
+  leaseIdColumn,
+  ...[...timeToLiveColumns.slice(1), keysColumn].map((column) => ({
+    ...columnOfPart(column, ({ detail }: LeaseRow) => detail),
+    isNamedOnly: true,
+  })),
+]
 
 const alarmColumns: readonly Column<AlarmMember>[] = [
   { name: 'memberId', value: ({ memberID }) => hexId(memberID) },

@@ -14,7 +14,7 @@ import type * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import type { ValueComparer } from './changes/value-change.js'
 import type { Paint, StyledText } from './colors.js'
-import type { Column } from './column.js'
+import type { Column, RowQuery } from './column.js'
 import type { Notice } from './notice.js'
 import type { OutputBuffer, ValueRenderer } from './output-buffer.js'
 import type { Decode } from './value.js'
@@ -53,7 +53,12 @@ export type Result =
    */
   | { kind: 'leaseKeepAliveEnd'; leaseId: string }
   | { kind: 'leaseTimeToLive'; response: rpc.LeaseTimeToLiveResponse; withKeys: boolean }
-  | { kind: 'leaseList'; response: rpc.LeaseLeasesResponse }
+  /** `details` has the state of each lease by its ID, if a column needs it. */
+  | {
+      kind: 'leaseList'
+      response: rpc.LeaseLeasesResponse
+      details?: ReadonlyMap<string, rpc.LeaseTimeToLiveResponse> | undefined
+    }
   | { kind: 'memberList'; response: rpc.MemberListResponse }
   /**
    * `name` and `peerUrls` (the flag's value) are as the user typed them. The simple format prints
@@ -115,10 +120,6 @@ export type Result =
 export interface RangeOptions {
   /** The --print-value-only flag, which only the simple format supports. */
   valuesOnly: boolean
-  /** Whether rows omit the value instead of showing an empty one. */
-  keysOnly?: boolean
-  /** Whether to print a single row with the count. */
-  countOnly?: boolean
 }
 
 export type ResultKind = Result['kind']
@@ -163,9 +164,9 @@ export interface Format {
   end?(): Output
   /**
    * Returns a printer for ranges of any size, which produces the same bytes as `print()` with less
-   * memory.
+   * memory. A format with columns has none, because `get` streams its rows as a `RowList`.
    */
-  createRangePrinter(options: RangeOptions): RangePrinter
+  createRangePrinter?(options: RangeOptions): RangePrinter
 }
 
 /**
@@ -197,8 +198,12 @@ export interface FormatSettings {
    * Whether tables are colored. The caller decides this from the terminal, NO_COLOR and --color.
    */
   color: boolean
-  /** The names passed to --columns. If this is empty or absent, all columns are printed. */
+  /** The names passed to --columns. Without any, the default columns are printed. */
   columns?: readonly string[]
+  /** It is set if there is a --where, or if --columns may name a field of a value. */
+  query?: RowQuery | undefined
+  /** Whether the table format rejects the outcome of a write, as that of etcdctl does. */
+  rejectsWrites?: boolean
   /** For --decode: converts a stored value to a structured one. */
   decode?: Decode
   /** For --decode in the simple format: renders a stored value as text. */
@@ -241,8 +246,24 @@ export const formatNames = [
 export const isRowFormat = (name: string): boolean =>
   rowFormatNames.some((candidate) => candidate === name)
 
-/** Returns whether a format supports --columns. */
-export const hasColumns = (name: string): boolean => name === 'table' || isRowFormat(name)
+/** The name that commands see for the simple format with --columns. */
+export const tabSeparated = 'tab-separated'
+
+/** Returns whether a format prints nothing but columns. */
+export const hasColumns = (name: string): boolean =>
+  name === 'table' || name === tabSeparated || isRowFormat(name)
+
+const selectableFormatNames: readonly string[] = ['simple', 'table', ...rowFormatNames]
+
+/** Throws if the settings have --columns or --where, and the format has no rows. */
+export function requireSelectableFormat(name: string, { columns, query }: FormatSettings): void {
+  if (selectableFormatNames.includes(name) || !(columns?.length || query?.hasConditions)) return
+  const flag = columns?.length ? '--columns' : '--where'
+  const list = selectableFormatNames.toSorted().join(', ')
+  throw new UnsupportedFormatError(
+    `${flag} does not work with the format ${name}; use one of: ${list}`,
+  )
+}
 
 export type FormatName = (typeof formatNames)[number]
 
@@ -275,13 +296,6 @@ export class UnsupportedFormatError extends OperatingError {
     const list = [...formatNames].sort().join(', ')
     const hint = `unknown format ${quoteGoString(name)}; use one of: ${list}`
     return new UnsupportedFormatError('unsupported output format', { hint })
-  }
-
-  static columnsUnsupported(name: string): UnsupportedFormatError {
-    const list = formatNames.filter(hasColumns).sort().join(', ')
-    return new UnsupportedFormatError(
-      `--columns does not work with the format ${name}; use one of: ${list}`,
-    )
   }
 
   /** Returns etcdctl's error for a format that cannot print the command's result. */

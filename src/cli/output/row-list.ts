@@ -3,15 +3,15 @@
 // constant. Only the table format has to wait for the last row.
 
 import type { Column } from './column.js'
-import { selectColumns } from './column-selection.js'
 import { OutputBuffer } from './output-buffer.js'
 import {
   type FormatSettings,
-  hasColumns,
   type RowFormat,
   type RowWriter,
+  requireSelectableFormat,
   UnsupportedFormatError,
 } from './result.js'
+import { type RowSelection, selectRows } from './selection/select-rows.js'
 
 /**
  * Rows in batches, such as a page of keys, the events of one response, or all rows at once. Each
@@ -37,6 +37,12 @@ export interface RowList<Row> {
   writeSimpleRow: SimpleRowWriter<Row>
   /** The sentence that Markdown has in place of a table without rows. */
   emptyReport?: string
+  /** Whether the command has already applied --where. */
+  isFiltered?: boolean
+  /** The number of rows after which no further batch is requested, or 0 for no limit. */
+  limit?: number | undefined
+  /** Receives the number of rows that were printed. */
+  onEnd?(rowCount: number): void
 }
 
 /**
@@ -44,43 +50,62 @@ export interface RowList<Row> {
  * requested.
  */
 export async function* formatRowList<Row>(
-  { columns, batches, writeSimpleRow, emptyReport }: RowList<Row>,
+  {
+    columns: offered,
+    batches,
+    writeSimpleRow,
+    emptyReport,
+    isFiltered,
+    limit,
+    onEnd,
+  }: RowList<Row>,
   formatName: string,
   settings: FormatSettings,
 ): AsyncGenerator<Buffer> {
   const { hex, isTerminal, decodedText, paint } = settings
   const out = new OutputBuffer({ hex, quotesUnprintable: isTerminal, decodedText, paint })
-  const writer = await createRowWriter(columns, {
-    simple: writeSimpleRow,
-    name: formatName,
-    settings,
-  })
+  requireSelectableFormat(formatName, settings)
+  const { columns, matches } = selectRows(offered, settings, isFiltered ? 'none' : offered)
+  const writer: RowWriter<Row> =
+    formatName === 'simple' && !settings.columns?.length
+      ? { writeRow: writeSimpleRow, end: () => undefined }
+      : (await loadRowFormat(formatName, settings))(columns)
+  const rowCountMax = limit || Number.POSITIVE_INFINITY
+  let rowCount = 0
   for await (const batch of batches) {
     for (const row of batch) {
+      if (!matches(row)) continue
       writer.writeRow(out, row)
+      if (++rowCount === rowCountMax) break
       if (out.sizeBytes >= chunkBytes) yield out.take()
     }
     if (out.sizeBytes > 0) yield out.take()
+    if (rowCount === rowCountMax) break
   }
   writer.end(out, emptyReport)
   if (out.sizeBytes > 0) yield out.take()
+  onEnd?.(rowCount)
 }
 
-async function createRowWriter<Row>(
-  columns: readonly Column<Row>[],
-  format: { simple: SimpleRowWriter<Row>; name: string; settings: FormatSettings },
-): Promise<RowWriter<Row>> {
-  const { simple, name, settings } = format
-  if (settings.columns?.length && !hasColumns(name))
-    throw UnsupportedFormatError.columnsUnsupported(name)
-  if (name === 'simple') return { writeRow: simple, end: () => undefined }
-  const createWriter = await loadRowFormat(name, settings)
-  return createWriter(selectColumns(columns, settings.columns))
+/** Applies --where lazily, so that the producer may still reuse its row object. */
+export function filterBatches<Row>(
+  batches: Batches<Row>,
+  { matches, hasConditions }: RowSelection<Row>,
+): Batches<Row> {
+  function* matchingRows(batch: Iterable<Row>): Generator<Row> {
+    for (const row of batch) if (matches(row)) yield row
+  }
+  async function* matchingBatches(): AsyncGenerator<Iterable<Row>> {
+    for await (const batch of batches) yield matchingRows(batch)
+  }
+  return hasConditions ? matchingBatches() : batches
 }
 
 /** Loads a row format by name. Throws `UnsupportedFormatError` if that format cannot print rows. */
 export async function loadRowFormat(name: string, settings: FormatSettings): Promise<RowFormat> {
   switch (name) {
+    case 'simple':
+      return (await import('./tab-separated.js')).createTabSeparatedFormat(settings)
     case 'jsonl':
       return (await import('./json-rows.js')).createJsonLinesFormat()
     case 'yaml':

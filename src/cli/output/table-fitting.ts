@@ -56,7 +56,7 @@ export function fitTable(
     return {
       column,
       name: column.name,
-      width: widest(cells, '\n', Math.max(title.length, reservedWidth?.(column) ?? 0)),
+      width: widest(cells, '\n', Math.max(textWidth(title), reservedWidth?.(column) ?? 0)),
       minWidth: isNarrowable ? minWidthOf(column) : undefined,
       isRequired: isSelection || index === 0 || isRequired,
     }
@@ -106,7 +106,7 @@ function widest(cells: readonly string[], separator: string | RegExp, minimum: n
 
 function minWidthOf(column: TextColumn): number {
   const wordWidth = narrowingOf(column) === 'wrap' ? widest(column.cells, /[ \n]/, 0) : 0
-  return Math.max(minTextWidth, column.title.length, Math.min(wordWidth, maxUnbrokenWordWidth))
+  return Math.max(minTextWidth, textWidth(column.title), Math.min(wordWidth, maxUnbrokenWordWidth))
 }
 
 function narrowColumn(

@@ -7,11 +7,9 @@
 // Output to a terminal differs in two ways: `watch` appends rows to one table with fixed column
 // widths, and every table is fitted to the terminal's width.
 import { oldGenerationLimitBytes } from '../../platform/heap-limit.js'
-import { emptyRangeResponse } from '../../protocol/etcd/range-summary.js'
 import { drawRecords, drawTable, spaceInBox, type TableAppearance, toTableText } from './box.js'
 import { loadPaint } from './colors.js'
 import { columnTitle, type TextColumn } from './column.js'
-import { createRowRangePrinter } from './key-value-columns.js'
 import { OutputBuffer } from './output-buffer.js'
 import { formatUserDetail, progressLine } from './response-text.js'
 import {
@@ -21,6 +19,7 @@ import {
   UnsupportedFormatError,
 } from './result.js'
 import { buildResultTable } from './result-tables.js'
+import { isSingleRowKind } from './single-row-results.js'
 import { createStreamingTable, type StreamingTable } from './streaming-table.js'
 import { ColumnCells, createTableCellRenderer } from './table-cells.js'
 import { loadTerminal, type Terminal } from './terminal.js'
@@ -31,10 +30,12 @@ export async function createTableFormat(settings: FormatSettings): Promise<Forma
   const terminal = await loadTerminal(settings.width)
   let watchTable: StreamingTable | undefined
   const print: Format['print'] = (result) => {
-    if (result.kind === 'userDetail') return formatUserDetail(result, print)
+    const isSelection = Boolean(settings.columns?.length || settings.query?.hasConditions)
+    if (result.kind === 'userDetail' && !isSelection) return formatUserDetail(result, print)
     if (result.kind === 'leaseKeepAliveEnd') return { stdout: '' }
-    const table = buildResultTable(result, settings)
-    if (table === undefined) throw UnsupportedFormatError.unsupportedResult('table')
+    if (settings.rejectsWrites && isSingleRowKind(result.kind))
+      throw UnsupportedFormatError.unsupportedResult('table')
+    const table = buildResultTable(result, { ...settings, formatName: 'table' })
     // A watch may deliver many responses without events, and an empty table for each would be
     // noise.
     if (result.kind === 'watch' && result.response.events.length === 0) {
@@ -56,24 +57,7 @@ export async function createTableFormat(settings: FormatSettings): Promise<Forma
     writer.end(out)
     return { stdout: out.finish() }
   }
-  return {
-    print,
-    createRangePrinter(options) {
-      const table = buildResultTable(
-        { kind: 'get', response: emptyRangeResponse, ...options },
-        settings,
-      )
-      const writer = createWriter(table?.columns ?? [])
-      return {
-        add: createRowRangePrinter(writer).add,
-        end() {
-          const out = new OutputBuffer({ hex: false })
-          writer.end(out)
-          return [out.finish()]
-        },
-      }
-    },
-  }
+  return { print }
 }
 
 /** The limit on the total size of a table, which is far more than a user can read. */

@@ -47,6 +47,12 @@ export const isList = (value: Value): value is readonly Value[] => Array.isArray
 const isJsonText = (value: object): value is JsonText =>
   'toLine' in value && typeof value.toLine === 'function'
 
+/** Returns whether a value is a number, which may be one that has kept its text from JSON. */
+export function isNumber(value: Value): boolean {
+  if (typeof value !== 'object') return typeof value === 'number' || typeof value === 'bigint'
+  return value !== null && isJsonText(value) && /^[-\d]/.test(value.text)
+}
+
 /**
  * Converts the bytes in a field to UTF-8 or base64 strings. Returns the field's name, with the
  * suffix Base64 if necessary, and its converted value.

@@ -27,11 +27,11 @@ const runLine = (args: string, env: Record<string, string> = {}): Promise<Run> =
   run(args.split(' '), { connection, env })
 
 test.each([
-  ['simple', '--write-out=simple'],
+  ['fields', '--write-out=fields'],
   ['json', '-w=json'],
 ])('--columns is rejected with the format %s before connecting', async (name, args) => {
   const { code, stderr, dialled } = await runLine(`get a --columns=key ${args}`)
-  const problem = `--columns does not work with the format ${name}; use one of: csv, jsonl, markdown, table, yaml`
+  const problem = `--columns does not work with the format ${name}; use one of: csv, jsonl, markdown, simple, table, yaml`
   expect([code, stderr, dialled]).toEqual([4, `Error: ${problem}\n`, []])
 })
 
@@ -44,7 +44,7 @@ test('ETCDCTL_COLUMNS applies only to formats that have columns', async () => {
 test('an unknown column is an error that lists the valid columns, except after a write', async () => {
   const { code, stderr, stdout } = await runLine('get a -w table --columns=keys')
   expect([code, `${stdout}`]).toEqual([4, ''])
-  expect(stderr).toMatch(/^Error: unknown column "keys"; use one of: key, value, createRevision, /)
+  expect(stderr).toMatch(/^Error: unknown column "keys"; use one of: key, value, value.PATH, /)
   const granted = await runLine('lease grant 60 -w jsonl --columns=keys')
   expect(`${granted.stdout}`).toBe('{"id":"000000000000001f","ttl":60}\n')
 })

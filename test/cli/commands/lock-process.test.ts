@@ -52,6 +52,16 @@ function processTests(startServer: () => Promise<RunningServer>): void {
   })
   afterAll(() => server[Symbol.asyncDispose]())
 
+  test.each([
+    [[], 'read '],
+    [['--stdin'], 'read input'],
+  ])('with the flags %j, the command prints %j', async (flags, expected) => {
+    const args = ['lock', 'n', ...flags, '--', 'sh', '-c', 'echo "read $(cat)"']
+    const { child, firstLine, ended } = start(args, server.endpoint)
+    child.stdin?.end('input')
+    expect([await firstLine, (await ended).code]).toEqual([expected, 0])
+  })
+
   // child-process.test.ts sends SIGTERM to `lock` too.
   const signals = repetitions<NodeJS.Signals[]>({ always: ['SIGINT'], all: ['SIGINT', 'SIGTERM'] })
   test.each(signals)('forwards %s to the command', async (signal) => {

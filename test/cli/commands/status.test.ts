@@ -302,3 +302,37 @@ describeWithEtcd('a real etcd', () => {
     expect(code).toBe(0)
   })
 })
+
+describe('--wait and --where', () => {
+  const leaderless = async (ID: string) => statusResponse(ID, { leader: '0' })
+
+  test('--wait returns as soon as the cluster is healthy, and prints only that state', async () => {
+    let listCount = 0
+    const onMemberList = () => {
+      if (++listCount < 3) throw new ContextError('deadlineExceeded')
+    }
+    const status = async (ID: string) => (listCount < 20 ? leaderless(ID) : statusResponse(ID))
+    const result = await runStatus(['--wait=1h', '--columns=health'], status, { onMemberList })
+    expect([result.code, result.shown]).toEqual([0, 'healthy\n'.repeat(3)])
+  })
+
+  test('--wait exits with 7 and the cause at its limit', async () => {
+    const { code, stderr } = await runStatus(['--wait=10s'], leaderless)
+    expect([code, stderr]).toEqual([7, expect.stringMatching(/not healthy after 10s: .*no quorum/)])
+  })
+
+  test('--wait exits with 7 if nothing listens', async () => {
+    const args = ['status', '--wait=10ms', '--timeout=10ms', '--endpoints=127.0.0.1:1']
+    const { code, stderr } = await run(args, { connection: 'real' })
+    expect([code, stderr]).toEqual([7, expect.stringContaining('no member has responded within')])
+  })
+
+  test('--where does not change the verdict', async () => {
+    const status = async (ID: string) => {
+      if (ID === '3') throw new ContextError('deadlineExceeded')
+      return statusResponse(ID)
+    }
+    const { code, stdout } = await runStatus(['--where=role=leader', '--columns=name'], status)
+    expect([code, `${stdout}`]).toEqual([1, 'm1\n'])
+  })
+})

@@ -188,7 +188,7 @@ test.each([
   'export --manifest --list-left-out -w yaml',
   'export -w xml',
   'export --columns key',
-  'backup verify DIR/backup --columns intact',
+  'backup verify DIR/backup --columns nothing',
   'backup prune DIR/backup --keep-for 14d --dry-run -w fields',
 ])('`%s` is refused before it reads anything', async (line) => {
   expect(await tsctl(line)).toMatchObject({ code: 4, stdout: '', dialled: [] })

@@ -208,21 +208,3 @@ test('prints or rejects random bytes without hanging', async () => {
   })
   await fc.assert(property, { numRuns: repetitions({ always: 40, all: 500 }) })
 })
-
-test.each(['table', 'csv', 'jsonl'])('%s prints the rows of all messages', async (name) => {
-  const settings = { hex: false, tableStyle: 'ascii', color: false } as const
-  const kv = { create_revision: '2', mod_revision: '3', version: '1', lease: '0' }
-  const kvs = ['a', 'b', 'c'].map((text) => {
-    return { ...kv, key: Buffer.from(text), value: Buffer.from(text.repeat(9)) }
-  })
-  const rangeResponse = { header: undefined, kvs, more: false, count: '3' }
-  const { print } = await loadFormat(name, settings)
-  const whole = String(print({ kind: 'get', response: rangeResponse }).stdout)
-  const printer = (await loadFormat(name, settings)).createRangePrinter({ valuesOnly: false })
-  let text = ''
-  for (const one of kvs) {
-    for (const chunk of printer.add(encode({ ...rangeResponse, kvs: [one] }))) text += String(chunk)
-  }
-  for (const chunk of printer.end()) text += String(chunk)
-  expect(text).toBe(whole)
-})

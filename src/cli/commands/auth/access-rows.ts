@@ -10,9 +10,7 @@ import type { CommandContext } from '../../framework/command.js'
 import { type ChangeMark, noChanges } from '../../output/changes/change-rows.js'
 import { diffLineSpan } from '../../output/colors.js'
 import type { Column } from '../../output/column.js'
-import { selectColumns } from '../../output/column-selection.js'
 import { displayText } from '../../output/display-text.js'
-import { hasColumns } from '../../output/result.js'
 import { loadRowFormat } from '../../output/row-list.js'
 
 /** Public format: a row of `auth export` in the formats that have columns. */
@@ -34,7 +32,7 @@ interface ChangeRow extends AccessRow {
 
 const changeNames = { '+': 'add', '-': 'delete', '~': 'change' }
 
-const changeColumns: readonly Column<ChangeRow>[] = [
+export const changeColumns: readonly Column<ChangeRow>[] = [
   { name: 'change', isLeftAligned: true, value: ({ mark }) => changeNames[mark] },
   ...accessColumns,
 ]
@@ -103,11 +101,9 @@ export function formatChange(change: AccessChange): string {
 }
 
 /** Throws if `printChanges` would fail because of --write-out or --columns. */
-export async function checkChangeFormat({ globals }: CommandContext): Promise<void> {
-  const { writeOut, tableStyle, columns } = globals
-  if (writeOut === 'simple') return
-  await loadRowFormat(writeOut, { hex: false, color: false, tableStyle })
-  if (hasColumns(writeOut)) selectColumns(changeColumns, columns)
+export async function checkChangeFormat({ globals, selectRows }: CommandContext): Promise<void> {
+  await loadRowFormat(globals.writeOut, { hex: false, color: false, tableStyle: 'ascii' })
+  await selectRows(changeColumns)
 }
 
 export async function printChanges(

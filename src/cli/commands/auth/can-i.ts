@@ -78,6 +78,7 @@ export const canICommand = defineCommand({
   declareArgs: declarePermissionArgs,
   options: createPermissionQueryParser('can-i'),
   formats: 'rows',
+  rows: { columns },
   async run(ctx, options) {
     const isAllowed = await hasPermission(ctx, options)
     await ctx.printRows(columns, [[{ ...options, isAllowed }]], (out) =>

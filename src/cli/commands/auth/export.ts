@@ -23,12 +23,15 @@ export async function exportAccess(
   from: SourceSpec | undefined,
 ): Promise<void> {
   const state = await readAccess(ctx, from)
-  const { writeOut, columns } = ctx.globals
+  const { outputFormat } = ctx
   const isFile =
-    writeOut === 'simple' || (['yaml', 'json'].includes(writeOut) && columns.length === 0)
-  if (!isFile) return ctx.printRows(accessColumns, [toRows(state)], () => undefined)
+    ['simple', 'json', 'yaml'].includes(outputFormat) && (await ctx.namedColumns()).size === 0
+  if (!isFile) {
+    await ctx.printRows(accessColumns, [toRows(state)], () => undefined)
+    return
+  }
   const document = toAccessDocument(state)
-  await ctx.write(writeOut === 'json' ? `${formatJson(document)}\n` : formatYaml(document))
+  await ctx.write(outputFormat === 'json' ? `${formatJson(document)}\n` : formatYaml(document))
 }
 
 async function readAccess(ctx: CommandContext, from: SourceSpec | undefined): Promise<AccessState> {

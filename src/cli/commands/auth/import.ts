@@ -82,9 +82,7 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
   }
   printNotices(ctx, notices)
   if (changes.length === 0) {
-    return ctx.globals.writeOut === 'simple'
-      ? ctx.write('nothing to change\n')
-      : printChanges(ctx, [])
+    return ctx.outputFormat === 'simple' ? ctx.write('nothing to change\n') : printChanges(ctx, [])
   }
   // A password from a pipe can be read only once, so those that were read above are kept.
   const newUsers = usersNeedingPasswords(changes).filter((user) => !resetPasswords.has(user))

@@ -136,6 +136,7 @@ export const whoCanCommand = defineCommand({
   declareArgs: declarePermissionArgs,
   options: createPermissionQueryParser('who-can'),
   formats: 'rows',
+  rows: { columns },
   async run(ctx, options) {
     const rows = await findAccessRows(ctx, options)
     await ctx.printRows(columns, [rows], (out, { user, role, grants }) => {

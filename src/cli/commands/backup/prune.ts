@@ -34,10 +34,12 @@ export const pruneCommand = defineCommand({
     if (keepForMs === undefined)
       throw new UsageError('specify how far back the backup must reach, such as --keep-for 14d')
     if (keepForMs < 0) throw new UsageError('--keep-for cannot be negative')
-    const printsRows = isDryRun && (explicitFormat(line) ?? 'simple') !== 'simple'
+    const hasFormat = (explicitFormat(line) ?? 'simple') !== 'simple'
+    const printsRows = isDryRun && (hasFormat || line.explicitFlags.has('columns'))
     return { folder, keepForMs, isDryRun, printsRows }
   },
   formats: ({ isDryRun }) => (isDryRun ? 'rows' : 'any'),
+  outcome: ({ dryRun }) => (dryRun ? { columns: fileColumns } : undefined),
   async run(ctx, options) {
     const { keepForMs, isDryRun } = options
     const folder = await folderOrDefault(ctx, options.folder, {

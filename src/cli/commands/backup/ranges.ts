@@ -37,7 +37,7 @@ function toJumpRow({ revision, fromTime, toTime }: ClockJump): Omit<RangeRow, 'h
 const formatIsoTime = (time: number): string => new Date(time).toISOString()
 
 /** Public format: the fields of `backup status --ranges`. */
-const columns: readonly Column<RangeRow>[] = [
+export const rangeColumns: readonly Column<RangeRow>[] = [
   { name: 'history', value: ({ history }) => history },
   { name: 'from', isLeftAligned: true, value: ({ fromTime }) => formatIsoTime(fromTime) },
   { name: 'to', isLeftAligned: true, value: ({ toTime }) => formatIsoTime(toTime) },
@@ -49,11 +49,9 @@ const columns: readonly Column<RangeRow>[] = [
 
 /** Prints the ranges in the --write-out format. */
 export async function printRanges(ctx: CommandContext, chain: Chain): Promise<void> {
-  if (ctx.globals.writeOut === 'simple')
-    return ctx.write(
-      formatRangesTable(chain, ctx.clock.wall(), await loadTerminal(ctx.terminalWidth)),
-    )
-  return ctx.printRows(columns, [toRows(chain)], () => {})
+  if (ctx.outputFormat === 'simple')
+    return ctx.write(formatRangesTable(chain, ctx.clock.wall(), await loadTerminal(ctx.tableWidth)))
+  await ctx.printRows(rangeColumns, [toRows(chain)], () => {})
 }
 
 const stateNames: Readonly<Record<RangeRow['state'], string>> = {

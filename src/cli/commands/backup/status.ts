@@ -15,7 +15,7 @@ import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
 import { loadTerminal } from '../../output/terminal.js'
 import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
-import { formatRangesTable, printRanges } from './ranges.js'
+import { formatRangesTable, printRanges, rangeColumns } from './ranges.js'
 
 interface StatusRow extends BackupStatus {
   lagSeconds: number | undefined
@@ -35,6 +35,7 @@ export const backupStatusCommand = defineCommand({
     return { folder: optionalFolderArg(args, 'status'), maxLagMs: maxLag, listsRanges: ranges }
   },
   formats: 'rows',
+  rows: ({ ranges }) => ({ columns: ranges ? rangeColumns : columns, isSimpleText: true }),
   async run(ctx, options) {
     const { maxLagMs, listsRanges } = options
     const folder = await folderOrDefault(ctx, options.folder, {
@@ -58,8 +59,8 @@ export const backupStatusCommand = defineCommand({
         for (const line of formatStatusLines(row, { isTerminal: ctx.isTerminal, now }))
           out.text(`${line}\n`)
       })
-      if (ctx.isInteractive && ctx.globals.writeOut === 'simple')
-        await ctx.write(`\n${formatRangesTable(chain, now, await loadTerminal(ctx.terminalWidth))}`)
+      if (ctx.isInteractive && ctx.outputFormat === 'simple')
+        await ctx.write(`\n${formatRangesTable(chain, now, await loadTerminal(ctx.tableWidth))}`)
     }
     const problem = maxLagMs === undefined ? undefined : findLagProblem(status, { now, maxLagMs })
     if (problem !== undefined) throw new CommandError(problem)

@@ -27,9 +27,12 @@ export const verifyCommand = defineCommand({
   options: ({ live }, args, line) => ({
     folder: optionalFolderArg(args, 'verify'),
     isLive: live,
-    printsRow: (explicitFormat(line) ?? 'simple') !== 'simple' || line.explicitFlags.has('columns'),
+    printsRow:
+      (explicitFormat(line) ?? 'simple') !== 'simple' ||
+      ['columns', 'where'].some((name) => line.explicitFlags.has(name)),
   }),
   formats: 'rows',
+  rows: () => ({ columns, isSimpleText: true }),
   async run(ctx, options) {
     const { isLive, printsRow } = options
     const writeText = async (text: string): Promise<void> =>

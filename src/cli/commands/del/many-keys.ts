@@ -15,13 +15,13 @@ const unconfirmedKeysMax = 100
 /** The maximum number of keys that are listed before the confirmation prompt. */
 const listedKeysMax = 10
 
-const columns: readonly Column<{ key: Buffer }>[] = [
+export const dryRunColumns: readonly Column<{ key: Buffer }>[] = [
   { name: 'key', isLeftAligned: true, value: ({ key }) => key },
 ]
 
 export function printKeys(ctx: CommandContext, range: KeyRange): Promise<void> {
   return withSource(ctx, undefined, async (source) => {
-    await ctx.printRows(columns, source.keyValues(range), (out, { key }) => out.line(key))
+    await ctx.printRows(dryRunColumns, source.keyValues(range), (out, { key }) => out.line(key))
   })
 }
 

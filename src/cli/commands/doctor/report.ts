@@ -33,7 +33,7 @@ export async function reportFindings(
   findings: readonly FindingRow[],
   { strict, printsAll, isOfCluster, isMeasured, hasMetricsEndpoints }: ReportOptions,
 ): Promise<void> {
-  const isForReader = ctx.terminalWidth !== undefined && ctx.globals.writeOut === 'simple'
+  const isForReader = ctx.terminalWidth !== undefined && ctx.outputFormat === 'simple'
   // The checks of files describe them, so they are of interest even if they pass.
   const isBrief = isForReader && !printsAll && isOfCluster
   // Scripts from before the metrics and the other members were checked get no new rows and no new
@@ -94,7 +94,7 @@ async function printRows(
   rows: readonly FindingRow[],
   { isForReader, isOfCluster }: { isForReader: boolean; isOfCluster: boolean },
 ): Promise<void> {
-  await ctx.printRows(columns, [rows], (out, row) => {
+  await ctx.printRows(findingColumns, [rows], (out, row) => {
     const { step, endpoint = '', seen, remedy } = row
     // Scripts depend on the labels in a pipe.
     const result = isForReader && row.isIncomplete ? 'unknown' : row.result
@@ -147,7 +147,7 @@ const listSteps = (rows: readonly FindingRow[]): string =>
 const formatNonZero = (count: number, noun: string): string =>
   count === 0 ? '' : formatCount(count, noun)
 
-const columns: readonly Column<FindingRow>[] = [
+export const findingColumns: readonly Column<FindingRow>[] = [
   { name: 'step', isLeftAligned: true, value: ({ step }) => step },
   { name: 'endpoint', isLeftAligned: true, value: ({ endpoint }) => endpoint || undefined },
   { name: 'result', isLeftAligned: true, value: ({ result }) => result },

@@ -9,6 +9,7 @@ import { transportFromFlags } from '../../framework/cluster/connect-options.js'
 import { elapsedNs } from '../../framework/cluster/endpoints.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import type { EndpointHealth } from '../../output/result.js'
+import { healthColumns } from '../../output/result-tables.js'
 
 /** The paths to try in order. Older servers do not have /livez. */
 const livenessPaths = ['/livez', '/health?serializable=true']
@@ -17,8 +18,9 @@ export async function runLocalHealth(ctx: CommandContext): Promise<void> {
   const rows = await Promise.all(
     (await ctx.endpoints()).map((endpoint) => checkLiveness(ctx, endpoint)),
   )
-  if (ctx.globals.writeOut === 'simple') {
-    for (const row of rows) {
+  if (ctx.outputFormat === 'simple') {
+    const { matches } = await ctx.selectRows(healthColumns)
+    for (const row of rows.filter(matches)) {
       const took = formatGoDuration(row.tookNs ?? 0n)
       if (row.health) await ctx.write(`${row.endpoint} is alive: took = ${took}\n`)
       else ctx.writeStderr(`${row.endpoint} is not alive: ${row.error}\n`)

@@ -17,7 +17,7 @@ import {
   type Since,
 } from '../../framework/flags/deleted-flags.js'
 import { printRowsWithHeader } from '../../framework/terminal/header-line.js'
-import type { Column } from '../../output/column.js'
+import { type Column, columnOfPart } from '../../output/column.js'
 import { hexId, humanSize } from '../../output/numbers.js'
 import type { Listing } from './listing.js'
 
@@ -32,12 +32,15 @@ export async function printDeletedKeys(
   source: Source,
   listing: DeletedListing,
 ): Promise<void> {
-  const { directory, since, includesLeased, matches, withValues, order, isLong } = listing
+  const { directory, since, includesLeased, matches, order, limit, isLong } = listing
+  const columns = deletedColumns(listing.columns, includesLeased)
+  const selection = await ctx.selectRows(columns)
+  const withValues = listing.withValues || selection.uses('value')
   const deleted = await openDeletedKeys(ctx, source, { directory, since, withValues })
   let [keyCount, leasedCount] = [0, 0]
   async function* matchingKeys(): AsyncGenerator<readonly DeletedKey[]> {
     for await (const batch of deleted.read()) {
-      const matching = batch.filter(({ kv }) => matches(kv))
+      const matching = batch.filter((row) => matches(row.kv) && selection.matches(row))
       const listed = includesLeased ? matching : matching.filter(({ kv }) => kv.lease === 0n)
       leasedCount += matching.length - listed.length
       keyCount += listed.length
@@ -45,13 +48,9 @@ export async function printDeletedKeys(
     }
   }
   const rows = order === undefined ? matchingKeys() : [await sortKeys(matchingKeys(), order)]
-  const columns = [
-    ...listing.columns.map(toDeletedColumn),
-    ...deletionColumns,
-    ...(includesLeased ? [leaseColumn] : []),
-  ]
   const header = isLong ? longHeader : undefined
-  await printRowsWithHeader(ctx, { columns, header }, rows, (out, { kv, deletion }) => {
+  const list = { columns, header, limit, isFiltered: true }
+  await printRowsWithHeader(ctx, list, rows, (out, { kv, deletion }) => {
     if (isLong) out.text(`${formatDeletion(deletion)} ${humanSize(kv.valueSize).padStart(8)}  `)
     listing.writeKey(out, kv)
   })
@@ -78,16 +77,16 @@ const formatDeletion = (deletion: Deletion): string =>
   `${formatDeletionTime(deletion).padEnd(timeWidth)} ` +
   formatDeletionRevision(deletion).padStart(10)
 
-const toDeletedColumn = ({
-  value,
-  cell = value,
-  comparedCell: _,
-  ...column
-}: Column<FoundKey>): Column<DeletedKey> => ({
-  ...column,
-  value: ({ kv }) => value(kv),
-  cell: ({ kv }) => cell(kv),
-})
+export const deletedColumns = (
+  foundColumns: readonly Column<FoundKey>[],
+  includesLeased: boolean,
+): readonly Column<DeletedKey>[] => [
+  ...foundColumns
+    .filter(({ name }) => name !== leaseColumn.name)
+    .map((column) => columnOfPart(column, ({ kv }: DeletedKey) => kv)),
+  ...deletionColumns,
+  { ...leaseColumn, isNamedOnly: !includesLeased },
+]
 
 const deletionColumns: readonly Column<DeletedKey>[] = [
   {

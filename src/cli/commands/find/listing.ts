@@ -3,14 +3,35 @@ import type { FoundKey, SortOrder } from '../../../data/keyspace/search/sort-res
 import type { KeyDirectory } from '../../../data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import type { Column } from '../../output/column.js'
+import type { ValueDecoder } from '../../output/decode.js'
+import { leaseColumn, sizeColumn, valueColumn } from '../../output/key-value-columns.js'
 import type { SimpleRowWriter } from '../../output/row-list.js'
 
 export interface Listing {
   readonly directory: KeyDirectory
   readonly matches: (kv: KeyValueView) => boolean
   readonly order: SortOrder | undefined
+  /** The number of keys to print, or 0 for all. */
+  readonly limit: number
   readonly isLong: boolean
   readonly columns: readonly Column<FoundKey>[]
   /** Writes the end of a row in the simple format: the key and, with --decode, its value. */
   readonly writeKey: SimpleRowWriter<FoundKey>
 }
+
+export const foundColumns = ({
+  isLong,
+  decoder,
+}: {
+  isLong: boolean
+  decoder: ValueDecoder | undefined
+}): readonly Column<FoundKey>[] => [
+  { name: 'key', isLeftAligned: true, value: ({ key }) => key },
+  // Keys from an export have no revisions or version.
+  { name: 'createRevision', value: ({ createRevision }) => createRevision || undefined },
+  { name: 'modRevision', value: ({ modRevision }) => modRevision || undefined },
+  { name: 'version', value: ({ version }) => version || undefined },
+  { ...sizeColumn, isNamedOnly: !isLong },
+  { ...valueColumn({ decode: decoder?.decode }), isNamedOnly: decoder === undefined },
+  { ...leaseColumn, isNamedOnly: true },
+]

@@ -1,8 +1,9 @@
-// This module implements `get --raw`, which prints the exact bytes of one value.
+// This module implements `get --raw`, which prints the exact bytes of one value or of one field.
 
 import { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { type CommandContext, UsageError } from '../../framework/command.js'
+import { type CommandContext, type CommandLine, UsageError } from '../../framework/command.js'
 import { globalFlags } from '../../framework/flags/global-flags.js'
+import { type ReadOptions, withRangeReader } from './read.js'
 
 /** The flags of `get` that select the value, or that make no difference for a single value. */
 const honoredFlags: readonly string[] = [
@@ -11,6 +12,9 @@ const honoredFlags: readonly string[] = [
   ...['limit', 'order', 'sort-by'],
 ]
 
+/** With --columns, these flags decide what the fields of the value are. */
+const fieldFlags: readonly string[] = ['columns', 'decode', 'encryption-provider-config']
+
 /** The global flags that change how a value is printed. `formats` of `get` checks --write-out. */
 const formattingFlags: readonly string[] = ['hex', 'columns']
 
@@ -18,27 +22,39 @@ const isHonored = (name: string): boolean =>
   honoredFlags.includes(name) ||
   (globalFlags.some((flag) => flag.name === name) && !formattingFlags.includes(name))
 
-/** Throws if the command line asks for more than the bytes of one value. */
-export function checkRawFlags(explicitFlags: ReadonlySet<string>, args: readonly string[]): void {
-  const flag = [...explicitFlags].find((name) => !isHonored(name))
+/** Throws if the command line asks for more than the bytes of one value or of one of its fields. */
+export function checkRawFlags({ explicitFlags, values }: CommandLine, args: readonly string[]) {
+  const { columns } = values
+  const isField = Array.isArray(columns) && columns.length === 1 && /^value\./i.test(columns[0])
+  const flag = [...explicitFlags].find(
+    (name) => !isHonored(name) && !(isField && fieldFlags.includes(name)),
+  )
   if (flag === undefined && args.length === 1) return
   const conflict = flag === undefined ? 'a range' : `--${flag}`
+  const exception = flag === 'columns' ? ', unless that names one field, such as value.host' : ''
   throw new UsageError(
-    `--raw prints the exact bytes of one value, and cannot be combined with ${conflict}`,
+    '--raw prints the exact bytes of one value, ' +
+      `and cannot be combined with ${conflict}${exception}`,
   )
 }
 
-/** Prints the value in the encoded range response, and returns whether there is one. */
+/** Prints the value, or the field that --columns names. Returns whether the key exists. */
 export async function printRawValue(
   ctx: CommandContext,
-  messages: AsyncIterable<Buffer> | Iterable<Buffer>,
+  options: ReadOptions & { exitCode: boolean },
 ): Promise<boolean> {
-  let hasValue = false
-  for await (const message of messages) {
-    const [kv] = RangeResponse.decode(message).kvs
-    if (kv === undefined) continue
-    hasValue = true
-    await ctx.write(kv.value)
-  }
-  return hasValue
+  const hasField = ctx.settings.all.some(
+    ({ flag, origin }) => flag.name === 'columns' && origin === 'flag',
+  )
+  return withRangeReader(ctx, options, async (reader) => {
+    let hasKey = false
+    for await (const message of reader.read(options.request)) {
+      const [kv] = RangeResponse.decode(message).kvs
+      if (kv === undefined) continue
+      hasKey = true
+      if (hasField) await (await import('./raw-field.js')).printRawField(ctx, kv, options)
+      else await ctx.write(kv.value)
+    }
+    return hasKey
+  })
 }

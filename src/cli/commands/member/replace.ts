@@ -16,8 +16,10 @@ import { connectToMember } from '../../framework/cluster/member-endpoints.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import { tabSeparated } from '../../output/result.js'
 import { dirArgs } from '../snapshot/restore-steps.js'
 import { refuseProxyList } from './grpc-proxy.js'
+import { isNamedBy, isUrl } from './member-ref.js'
 import type { OldDirectory } from './old-directory.js'
 import {
   type NewMember,
@@ -100,7 +102,8 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
   // Print only after both changes have been made. Printing can fail, for example on a closed output
   // or an unsupported format, and must not stop the command between them.
   try {
-    if (removeResponse !== undefined)
+    // A script that selects columns gets one line, which is that of the new member.
+    if (removeResponse !== undefined && ctx.outputFormat !== tabSeparated)
       await ctx.print({ kind: 'memberRemove', response: removeResponse, memberId })
     await ctx.print({ kind: 'memberAdd', response: addResponse, name, peerUrls })
   } finally {
@@ -154,7 +157,10 @@ export async function repeatNextSteps(
   refuseProxyList(list)
   const { members } = list
   const learner = members.find((member) => member.isLearner && member.name === '')
-  const isMember = members.some((member) => member.name === name || member.ID === memberId)
+  // The learner may have taken over the peer URL that named the old member.
+  const isMember = members.some(
+    (member) => member.ID === memberId || (member !== learner && isNamedBy(member, name)),
+  )
   if (learner === undefined || isMember) return false
   const { ID: id, peerURLs: peerUrls } = learner
   const hexId = BigInt(id).toString(16)
@@ -181,7 +187,7 @@ export async function repeatNextSteps(
     ctx.hint(`${problem}, so check them in the next command`)
   }
   const clientUrls = replacementClientUrls(withStoredUrls(learner, directory), peerUrls)
-  const knownName = owner?.name || (idPattern.test(name) ? unknownName : name)
+  const knownName = owner?.name || (idPattern.test(name) || isUrl(name) ? unknownName : name)
   printNextSteps(ctx, { id, name: knownName, peerUrls, clientUrls }, { members, directory })
   return true
 }

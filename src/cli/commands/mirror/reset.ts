@@ -7,7 +7,12 @@ import { planReset } from '../../../data/mirror/reset.js'
 import { MirrorStateError } from '../../../data/mirror/state.js'
 import { defineCommand } from '../../framework/command.js'
 import { markOutcomeReported } from '../../framework/hints/unknown-outcome.js'
-import { executePlan, type Plan, planFormats } from '../../framework/plans/execute-plan.js'
+import {
+  executePlan,
+  type Plan,
+  planFormats,
+  planRows,
+} from '../../framework/plans/execute-plan.js'
 import { openDestination } from '../../framework/sources/destination.js'
 import { explainDenial, explainFailure } from './advice.js'
 import { declareLeasesFlag, declareMirrorArgs, parseMirrorOptions } from './arguments.js'
@@ -28,6 +33,7 @@ export const resetCommand = defineCommand({
     yes,
   }),
   formats: planFormats,
+  outcome: planRows,
   async run(ctx, options) {
     const destination = await openDestination(ctx, options.to)
     const target = await findTarget(ctx, destination, options).catch(explainDenial(options))

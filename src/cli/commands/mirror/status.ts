@@ -53,15 +53,17 @@ export const mirrorStatusCommand = defineCommand({
     return { ...request, listsAll, maxLagMs: flags.maxLag }
   },
   formats: 'rows',
+  rows: () => ({ columns }),
   async run(ctx, { listsAll, maxLagMs, to, ...request }) {
     const destination = await openDestination(ctx, to)
     const list = await (listsAll ? readAll(destination) : readOne(ctx, destination, request))
     const nowMs = ctx.clock.wall()
     const rows = await createRows(destination, list, nowMs)
-    const terminal = await loadTerminal(ctx.terminalWidth)
-    await ctx.printRows(columns, [rows], (out, row) => {
+    const terminal = await loadTerminal(ctx.tableWidth)
+    const shown = rows.filter((await ctx.selectRows(columns)).matches)
+    await ctx.printRows(columns, [shown], (out, row) => {
       // The widths of the columns depend on all rows.
-      if (row === rows[0]) out.text(formatSimple(rows, terminal))
+      if (row === shown[0]) out.text(formatSimple(shown, terminal))
     })
     const lagLimit = maxLagMs === undefined ? undefined : { nowMs, maxLagMs }
     const problems = list.unreadable.map(({ reason }) => reason)

@@ -2,14 +2,15 @@
 //
 //     simple, table, markdown    tables of members, calls, prefixes and keys, and the findings
 //     json, yaml                 one object with a list for each of these
-//     other formats, --columns   one list of rows, whose column `kind` says which they are
+//     other formats              one list of rows, whose column `kind` says which they are
+//
+// With --columns or --where, every format prints that list.
 
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
+import { requireFormat } from '../../framework/flags/supported-formats.js'
 import type { Column } from '../../output/column.js'
-import { selectColumns } from '../../output/column-selection.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
-import { hasColumns, UnsupportedFormatError } from '../../output/result.js'
 import { loadTerminal } from '../../output/terminal.js'
 import { formatJson, type Value } from '../../output/value.js'
 import { formatYaml } from '../../output/yaml.js'
@@ -29,14 +30,8 @@ import type { Report } from './report.js'
 
 /** Throws for a format or a column that a report does not have, before any time is spent. */
 export async function checkReportFormat(ctx: CommandContext): Promise<void> {
-  const { writeOut, columns } = ctx.globals
-  if (columns.length > 0 && !hasColumns(writeOut)) {
-    throw UnsupportedFormatError.columnsUnsupported(writeOut)
-  }
-  if (!hasColumns(writeOut) && writeOut !== 'simple' && writeOut !== 'json') {
-    throw UnsupportedFormatError.unsupportedResult(writeOut)
-  }
-  selectColumns(flatColumns, columns)
+  requireFormat(ctx.globals.writeOut, 'rows')
+  await ctx.selectRows(flatColumns)
 }
 
 const formatsWithSections = ['simple', 'table', 'markdown', 'json', 'yaml']
@@ -47,9 +42,10 @@ export async function printReport(
   report: Report,
   clusterName?: string,
 ): Promise<void> {
-  const { writeOut, columns } = ctx.globals
-  if (columns.length > 0 || !formatsWithSections.includes(writeOut)) {
-    return ctx.printRows(flatColumns, [toFlatRows(report)], noSimpleFormat)
+  const { writeOut } = ctx.globals
+  if ((await ctx.namedColumns()).size > 0 || !formatsWithSections.includes(writeOut)) {
+    await ctx.printRows(flatColumns, [toFlatRows(report)], noSimpleFormat)
+    return
   }
   if (writeOut === 'json') return ctx.write(`${formatJson(toDocument(report))}\n`)
   if (writeOut === 'yaml') return ctx.write(formatYaml(toDocument(report)))
@@ -90,12 +86,10 @@ async function printTable<Row>(
 ): Promise<void> {
   if (ctx.globals.writeOut === 'simple') {
     const { layOutTable } = await import('./text-table.js')
-    const options = { width: ctx.terminalWidth, hex: ctx.globals.hex }
+    const options = { width: ctx.tableWidth, hex: ctx.globals.hex }
     const { lines, omissions } = layOutTable(columns, rows, options)
     await ctx.write(`${lines.join('\n')}\n`)
-    const notice = (await loadTerminal(ctx.terminalWidth))?.describeOmissions(omissions, [
-      '-w yaml',
-    ])
+    const notice = (await loadTerminal(ctx.tableWidth))?.describeOmissions(omissions, ['-w yaml'])
     if (notice !== undefined) ctx.hint(notice.text)
   } else await ctx.printRows(columns, [rows], noSimpleFormat)
   await ctx.write('\n')
@@ -144,7 +138,7 @@ const toFlatRows = (report: Report): FlatRow[] => [
 ]
 
 /** Public format: scripts may read csv by position, so a new column goes at the end. */
-const flatColumns: readonly Column<FlatRow>[] = [
+export const flatColumns: readonly Column<FlatRow>[] = [
   ...['kind', 'member', 'readsPerSecond', 'writesPerSecond', 'fsyncP99Ms', 'commitP99Ms'],
   ...['watchers', 'dbSize', 'quota', 'id', 'isLeader', 'prefix', 'bytesPerSecond', 'keys'],
   ...['unchangedPercent', 'writes', 'deletions', 'problem', 'message', 'remedy'],

@@ -21,6 +21,7 @@ export function createDiffPrinter(
     const header = hasHeader ? undefined : formatHistoryHeader(layout)
     hasHeader = true
     const rows = [eventRows(response)]
-    await printRowsWithHeader(ctx, { columns: [], header }, rows, createHistoryWriter(layout))
+    const list = { columns: [], header, isFiltered: true }
+    await printRowsWithHeader(ctx, list, rows, createHistoryWriter(layout))
   }
 }

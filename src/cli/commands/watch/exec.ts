@@ -23,7 +23,7 @@ export async function runForEvents(
   command: readonly string[],
   { header, events }: WatchResponse,
 ): Promise<void> {
-  const formatEvent = ctx.globals.writeOut === 'jsonl' ? await loadEventFormatter() : undefined
+  const formatEvent = ctx.outputFormat === 'jsonl' ? await loadEventFormatter() : undefined
   for (const event of events) {
     const env = { ...ctx.env, ...eventVariables(header?.revision ?? '0', event) }
     const stdin = formatEvent === undefined ? 'ignore' : { text: formatEvent(event) }

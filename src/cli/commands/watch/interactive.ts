@@ -15,6 +15,7 @@ import {
 } from '../../framework/arguments/parse.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
+import type { EventFilter } from './rows.js'
 import {
   declareWatchFlags,
   followWatch,
@@ -38,11 +39,12 @@ export interface InteractiveOptions {
   environment: WatchEnvironment
   /** The names of the flags on the command line. */
   explicitFlags: ReadonlySet<string>
+  matches: EventFilter | undefined
 }
 
 export async function runInteractiveWatch(
   ctx: CommandContext,
-  { environment, explicitFlags }: InteractiveOptions,
+  { environment, explicitFlags, matches }: InteractiveOptions,
 ) {
   const allFlags = collectFlags(declareWatchFlags)
   for (const { name } of allFlags) {
@@ -76,7 +78,7 @@ export async function runInteractiveWatch(
     const watch = connection.watch(options.createRequest, { signal })
     watches.add(watch)
     return new Promise((resolve) => {
-      const task = followWatch(ctx, watch, { ...options, onResponse: () => resolve() })
+      const task = followWatch(ctx, watch, { ...options, matches, onResponse: () => resolve() })
         .then(() => undefined, fail)
         .finally(() => {
           watches.delete(watch)

@@ -21,6 +21,7 @@ import { WatchCreateRequest_FilterType, WatchResponse } from '../../../protocol/
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
+import type { EventFilter } from './rows.js'
 
 /**
  * A watch response, with a function that computes the checkpoint after some of its events have been
@@ -52,9 +53,9 @@ export interface ResumableWatchOptions {
 export async function* startResumableWatch(
   ctx: CommandContext,
   { connection, createRequest }: { connection: Connection; createRequest: WatchCreate },
-  options: ResumableWatchOptions,
+  options: ResumableWatchOptions & { matches?: EventFilter | undefined },
 ): AsyncGenerator<WatchResponse, void, undefined> {
-  const { only, stateFile, eventCount, timeoutMs } = options
+  const { only, stateFile, eventCount, timeoutMs, matches } = options
   const timeoutController = new AbortController()
   const timer =
     timeoutMs === undefined
@@ -69,8 +70,12 @@ export async function* startResumableWatch(
     let previous = checkpoint ?? { revision: 0n, extraEvents: 0 }
     for await (const { response, checkpointAfter } of steps) {
       hasResponse = true
-      const events = response.events.slice(0, remainingCount)
-      remainingCount -= events.length
+      const events: Event[] = []
+      for (const event of response.events) {
+        if (remainingCount <= 0) break
+        events.push(event)
+        if (eventCount !== undefined && (matches?.(event) ?? true)) remainingCount--
+      }
       const isProgress =
         createRequest.progress_notify === true && response.watch_id !== syntheticWatchIds.checkpoint
       const shouldYield = events.length > 0 || response.canceled || isProgress
@@ -79,19 +84,16 @@ export async function* startResumableWatch(
       if (stateFile !== undefined && nextCheckpoint !== undefined)
         await writeCheckpoint(ctx, stateFile, nextCheckpoint)
       previous = nextCheckpoint ?? previous
-      if (remainingCount === 0) return
+      if (remainingCount <= 0) return
     }
   } finally {
     timer?.cancel()
   }
   if (timeoutController.signal.aborted && eventCount !== undefined) {
     const eventNoun = only === undefined ? 'changes' : only === 'put' ? 'puts' : 'deletions'
-    throw new CommandError(
-      `only ${eventCount - remainingCount} of ${eventCount} ${eventNoun} arrived`,
-      {
-        code: 'conditionNotMet',
-      },
-    )
+    const events = matches ? `matching ${eventNoun}` : eventNoun
+    const problem = `only ${eventCount - remainingCount} of ${eventCount} ${events} arrived`
+    throw new CommandError(problem, { code: 'conditionNotMet' })
   }
   // Without a response, the absence of events does not show that nothing has changed.
   if (timeoutController.signal.aborted && !hasResponse) {

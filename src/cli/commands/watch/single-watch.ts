@@ -29,6 +29,7 @@ import {
 } from '../../framework/flags/decode-flags.js'
 import { loadValueComparer } from '../../output/changes/load-comparer.js'
 import type { ResumableWatchOptions } from './resumable.js'
+import type { EventFilter } from './rows.js'
 
 export type WatchFlags = FlagsOf<typeof declareWatchFlags>
 
@@ -161,6 +162,7 @@ const environmentKeys = ({ key, rangeEnd }: WatchEnvironment): string[] =>
   rangeEnd === '' ? [key] : [key, rangeEnd]
 
 interface FollowOptions extends WatchOptions {
+  matches?: EventFilter | undefined
   onResponse?: (watchResponse: WatchResponse) => void
   /**
    * Whether the watch requested the previous key and value (--prev-kv). `watch -i` leaves it
@@ -178,7 +180,7 @@ export async function followWatch(
   watch: AsyncIterable<WatchResponse>,
   options: FollowOptions,
 ): Promise<{ cancellation: Error | undefined }> {
-  const { command, onResponse } = options
+  const { command, matches, onResponse } = options
   const print = await loadResponsePrinter(ctx, options)
   let cancellation: Error | undefined
   for await (const watchResponse of watch) {
@@ -188,10 +190,14 @@ export async function followWatch(
     if (isCausedBySlowReader(watchResponse)) ctx.warning(slowReaderMessage)
     if (watchResponse.canceled)
       ctx.writeStderr(`watch was canceled (${cancelReason(watchResponse)})\n`)
-    await print(toPrintableResponse(watchResponse))
-    if (command.length > 0 && watchResponse.events.length > 0) {
+    const events = matches ? watchResponse.events.filter(matches) : watchResponse.events
+    // Without its events, the response would look like a progress notification.
+    if (events.length === 0 && watchResponse.events.length > 0) continue
+    const matching = { ...watchResponse, events }
+    await print(toPrintableResponse(matching))
+    if (command.length > 0 && events.length > 0) {
       const { runForEvents } = await import('./exec.js')
-      await runForEvents(ctx, command, watchResponse)
+      await runForEvents(ctx, command, matching)
     }
   }
   return { cancellation }
@@ -201,9 +207,9 @@ async function loadResponsePrinter(
   ctx: CommandContext,
   { createRequest, withPrevious, withTime, withDiff }: FollowOptions,
 ): Promise<(response: WatchResponse) => Promise<void>> {
-  const { writeOut } = ctx.globals
-  const printsDiff = withDiff && writeOut === 'simple'
-  const hasComparedCells = createRequest.prev_kv && ['table', 'markdown'].includes(writeOut)
+  const { outputFormat } = ctx
+  const printsDiff = withDiff && outputFormat === 'simple'
+  const hasComparedCells = createRequest.prev_kv && ['table', 'markdown'].includes(outputFormat)
   const comparer =
     printsDiff || hasComparedCells
       ? await loadValueComparer((await ctx.loadDecoder())?.decodeForDisplay)

@@ -124,8 +124,12 @@ export async function formatCommandLineError(
   const usage = suggestions.length > 0 ? '' : `${formatUsage(resolved, table).split('\n\n')[0]}\n\n`
   const command = [name, ...resolved.path].join(' ')
   const helpHint = `Run '${command} --help' for its flags.\n`
-  return `${errorLine}${formatSuggestions(suggestions)}${usage}${helpHint}`
+  const reason = unknownFlag === 'where' ? `${whereRefusal}\n` : ''
+  return `${errorLine}${reason}${formatSuggestions(suggestions)}${usage}${helpHint}`
 }
+
+const whereRefusal =
+  '--where only selects rows to print, so a command that changes data or has no rows refuses it.'
 
 function formatUnknownSubcommand(
   input: string,

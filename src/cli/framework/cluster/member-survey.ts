@@ -21,6 +21,8 @@ export interface SurveyOptions {
   readCheck?: ReadCheck
   /** The members to query if the cluster does not return its member list. */
   fallbackMembers?: readonly Member[] | undefined
+  /** The time to wait for the member list, if it is not --command-timeout. */
+  listTimeoutMs?: number
 }
 
 /** Returns the confirmed health of the cluster. It throws what `surveyMembers` throws. */
@@ -83,12 +85,12 @@ export async function findRouteProblem(
 /** Lists the members with a serializable request, which works without a leader. */
 export async function listMembers(
   ctx: CommandContext,
-  { timeoutMs, fallbackMembers }: SurveyOptions,
+  { timeoutMs, fallbackMembers, listTimeoutMs }: SurveyOptions,
 ): Promise<readonly Member[]> {
   const callOptions =
-    fallbackMembers === undefined
+    fallbackMembers === undefined && listTimeoutMs === undefined
       ? ctx.startCommandTimeout()()
-      : { deadlineMs: memberTimeoutMs(ctx.globals, timeoutMs) }
+      : { deadlineMs: Math.max(listTimeoutMs ?? 0, memberTimeoutMs(ctx.globals, timeoutMs)) }
   const listAs = async (credentials: Partial<ConnectOptions>): Promise<readonly Member[]> => {
     const connection = await ctx.connect(credentials)
     try {

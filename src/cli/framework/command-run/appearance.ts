@@ -15,6 +15,10 @@ export function terminalWidth(io: Io): number | undefined {
   return terminalColumns(io.stdout) ?? terminalColumns(io.stderr)
 }
 
+/** Returns the width that a table must fit, or undefined if it may have any width. */
+export const tableWidth = ({ width }: GlobalOptions, io: Io): number | undefined =>
+  width || terminalWidth(io)
+
 /**
  * Returns whether the CLI was invoked as tsctl. When it is invoked as etcdctl or etcdutl, its
  * output must match that program's exactly.

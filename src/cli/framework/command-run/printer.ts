@@ -2,6 +2,7 @@
 // loaded on first use.
 
 import { loadPaint, noPaint, renderSpans } from '../../output/colors.js'
+import type { RowQuery } from '../../output/column.js'
 import type { ValueDecoder } from '../../output/decode.js'
 import { escapeForTerminal } from '../../output/display-text.js'
 import { loadFormat } from '../../output/format.js'
@@ -13,12 +14,16 @@ import {
   isRowFormat,
   type Output,
   type Result,
+  tabSeparated,
+  UnsupportedFormatError,
 } from '../../output/result.js'
+import { selectRows } from '../../output/selection/select-rows.js'
+import { argToBytes } from '../arguments/argument.js'
 import type { ParsedArgs } from '../arguments/parse.js'
-import type { CommandContext } from '../command.js'
+import type { CommandContext, DeclaredRows } from '../command.js'
 import type { DecodeFlags } from '../flags/decode-flags.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
-import { isTsctl, shouldUseColor, terminalWidth } from './appearance.js'
+import { isTsctl, shouldUseColor, tableWidth } from './appearance.js'
 import type { Io, OutputState } from './io.js'
 import { once } from './once.js'
 
@@ -26,6 +31,7 @@ interface ResultPrinterDeps {
   readonly parsed: ParsedArgs
   readonly output: OutputState
   globals(): GlobalOptions
+  loadRows(): Promise<DeclaredRows | undefined>
 }
 
 interface ResultPrinter
@@ -35,12 +41,20 @@ interface ResultPrinter
     | 'printLines'
     | 'printRange'
     | 'printRows'
+    | 'selectRows'
+    | 'namedColumns'
     | 'writeStyled'
     | 'loadScreenPaint'
     | 'loadDecoder'
   > {
   /** Loads the format. It rejects if --write-out or a flag that belongs to it is invalid. */
   format(): Promise<Format>
+  /** See `CommandContext.outputFormat`. */
+  formatName(): string
+  /** Throws if the command cannot honor the --columns or --where of its command line. */
+  checkRowFlags(): Promise<void>
+  /** Prints the warnings about all rows of the run. Call it whether or not the command failed. */
+  reportOnRows(): void
   /** Prints the trailer of the format, if the format was used and has one. */
   finish(): Promise<void>
 }
@@ -53,7 +67,7 @@ const writeOutcomes: Partial<Record<Result['kind'], string>> = {
 
 export function createResultPrinter(
   io: Io,
-  { parsed, output, globals }: ResultPrinterDeps,
+  { parsed, output, globals, loadRows }: ResultPrinterDeps,
 ): ResultPrinter {
   const { writer } = output
   const textPaint = once(() => loadPaint(isTsctl(io) && shouldUseColor(globals(), io)))
@@ -63,16 +77,32 @@ export function createResultPrinter(
     for (const notice of notices.splice(0)) output.notify(notice)
   }
   const loadDecoder = once(() => loadRequestedDecoder(parsed, io))
-  const formatSettings = once(
-    async (): Promise<FormatSettings> => ({
-      ...(await resolveFormatSettings(parsed, globals(), io)),
-      ...toDecodeSettings(await loadDecoder()),
-      onNotice: (notice) => notices.push(notice),
-    }),
-  )
+  const onNotice = (notice: Notice): unknown => notices.push(notice)
+  const { explicitFlags } = parsed
+  const hasRowFlags = explicitFlags.has('columns') || explicitFlags.has('where')
+  const formatName = (): string => {
+    const { writeOut, columns } = globals()
+    const isSelected = writeOut === 'simple' && explicitFlags.has('columns') && columns.length > 0
+    return isSelected ? tabSeparated : writeOut
+  }
+  let query: RowQuery | undefined
+  const formatSettings = once(async (): Promise<FormatSettings> => {
+    const settings = await resolveFormatSettings(parsed, globals(), io)
+    const decoder = await loadDecoder()
+    query = await loadRowQuery(parsed, { ...settings, onNotice }, decoder)
+    return { ...settings, ...toDecodeSettings(decoder), query, onNotice }
+  })
+  async function loadRequestedFormat(): Promise<Format> {
+    const settings = await formatSettings()
+    if (!hasRowFlags || hasPrintedRows(await loadRows()))
+      return loadFormat(globals().writeOut, settings)
+    if (formatName() === tabSeparated)
+      throw new UnsupportedFormatError('--columns does not work here, because no rows are printed')
+    return loadFormat(globals().writeOut, { ...settings, query: undefined })
+  }
   let pendingFormat: Promise<Format> | undefined
   const format = (): Promise<Format> => {
-    pendingFormat ??= formatSettings().then((options) => loadFormat(globals().writeOut, options))
+    pendingFormat ??= loadRequestedFormat()
     return pendingFormat
   }
 
@@ -93,6 +123,25 @@ export function createResultPrinter(
 
   return {
     format,
+    formatName,
+    async checkRowFlags() {
+      const rows = hasRowFlags ? await loadRows() : undefined
+      if (rows === undefined) return
+      const { checkRowFlags } = await import('../flags/row-flags.js')
+      await checkRowFlags(rows, globals().writeOut, await formatSettings())
+    },
+    reportOnRows() {
+      query?.finish()
+      printNotices()
+    },
+    async namedColumns() {
+      const settings = await formatSettings()
+      const rows = settings.columns?.length || query ? await loadRows() : undefined
+      if (rows === undefined) return new Set()
+      return (await import('../flags/row-flags.js')).findNamedColumns(rows, settings)
+    },
+    selectRows: async (columns, comparable) =>
+      selectRows(columns, await formatSettings(), comparable),
     loadScreenPaint: textPaint,
     loadDecoder,
     async writeStyled(spans) {
@@ -113,7 +162,8 @@ export function createResultPrinter(
       await writeOutput(lines, write)
     },
     async printRange(messages, options) {
-      const printer = (await format()).createRangePrinter(options)
+      const printer = (await format()).createRangePrinter?.(options)
+      if (printer === undefined) throw UnsupportedFormatError.unsupportedResult(formatName())
       for await (const message of messages) {
         for (const chunk of printer.add(message)) await writer.writeThrough(chunk)
       }
@@ -124,15 +174,24 @@ export function createResultPrinter(
     },
     async printRows(columns, batches, simple, options) {
       const { formatRowList } = await import('../../output/row-list.js')
+      let rowCount = 0
       const list = { columns, batches, writeSimpleRow: simple, ...options }
-      for await (const chunk of formatRowList(list, globals().writeOut, await formatSettings())) {
+      const onEnd = (count: number): void => {
+        rowCount = count
+      }
+      const settings = await formatSettings()
+      for await (const chunk of formatRowList({ ...list, onEnd }, globals().writeOut, settings)) {
         await writer.writeThrough(chunk)
       }
       printNotices()
+      return rowCount
     },
     finish,
   }
 }
+
+const hasPrintedRows = (rows: DeclaredRows | undefined): boolean =>
+  rows !== undefined && ('kind' in rows || rows.columns.length > 0)
 
 async function resolveFormatSettings(
   { explicitFlags }: ParsedArgs,
@@ -140,13 +199,30 @@ async function resolveFormatSettings(
   io: Io,
 ): Promise<FormatSettings> {
   const { hex, tableStyle, writeOut } = globals
-  // A format without columns rejects an explicit --columns. It ignores a value from ETCDCTL_COLUMNS
-  // or a context, which may be meant for other commands.
+  // A value from ETCDCTL_COLUMNS or a context may be meant for other commands, so only the formats
+  // that always print columns apply it.
   const columns = explicitFlags.has('columns') || hasColumns(writeOut) ? globals.columns : []
   const isTerminal = io.stdout.isTTY === true
   const color = shouldUseColor(globals, io)
   const paint = await loadPaint(color && isTsctl(io))
-  return { hex, tableStyle, columns, isTerminal, color, width: terminalWidth(io), paint }
+  const width = tableWidth(globals, io)
+  return { hex, tableStyle, columns, isTerminal, color, width, paint, rejectsWrites: !isTsctl(io) }
+}
+
+/** Fields are read from decoded values even without --decode, which only adds its keys. */
+async function loadRowQuery(
+  { values: { where } }: ParsedArgs,
+  { columns = [], onNotice }: FormatSettings,
+  decoder: ValueDecoder | undefined,
+): Promise<RowQuery | undefined> {
+  const conditions = Array.isArray(where) ? where.map(argToBytes) : []
+  if (conditions.length === 0 && !columns.some((name) => name.includes('.'))) return undefined
+  const { createRowQuery } = await import('../../output/selection/row-query.js')
+  return createRowQuery({
+    conditions,
+    decode: decoder?.decode,
+    onWarning: (text) => onNotice?.({ kind: 'warning', text }),
+  })
 }
 
 async function loadRequestedDecoder(

@@ -5,7 +5,7 @@
 import { Command } from 'commander'
 import { ownValue } from '../../../platform/own-value.js'
 import { formatNames } from '../../output/result.js'
-import type { Flag } from '../arguments/parse.js'
+import { defaultFlagValues, type Flag, parseCommandLine } from '../arguments/parse.js'
 import {
   type CommandEntry,
   type ResolvedCommand,
@@ -13,6 +13,7 @@ import {
 } from '../arguments/resolve-command.js'
 import { globalFlags } from '../flags/global-flags.js'
 import { declareProgramFlags } from '../flags/program-flags.js'
+import { loadDeclaredColumns } from '../flags/row-flags.js'
 import type { ProgramName } from '../process/program.js'
 
 export interface Candidate {
@@ -83,6 +84,10 @@ export async function findCompletions(
   const flagPrefix = pendingFlag === undefined ? (/^--[^=]+=/.exec(partial)?.[0] ?? '') : ''
   const flag = pendingFlag ?? findFlag(flagPrefix.slice(0, -1), resolved)
   if (isAfterSeparator) return { resolved, flagPrefix, candidates: [] }
+  if (flag?.name === 'columns' || flag?.name === 'where') {
+    const typed = partial.slice(flagPrefix.length)
+    return { resolved, flagPrefix, candidates: await columnCandidates(flag, resolved, typed) }
+  }
   if (flag !== undefined)
     return { resolved, flagPrefix, candidates: flagValueCandidates(flag.name, resolved) }
   const candidates = partial.startsWith('-')
@@ -130,6 +135,26 @@ function flagValueCandidates(
   return toCandidates(
     ownValue(flagChoicesByCommand[command] ?? {}, flag) ?? ownValue(flagChoices, flag),
   )
+}
+
+/** Completes the last name of a list for --columns, or the field of a condition for --where. */
+async function columnCandidates(
+  flag: Flag,
+  { node, remainingArgs, flags, declaredFlags }: ResolvedCommand,
+  typed: string,
+): Promise<readonly Candidate[]> {
+  // The empty argument is the value of the flag, if that is still pending.
+  const { values } = parseCommandLine([...remainingArgs, ''], flags)
+  const rows =
+    node?.kind === 'command'
+      ? await node.loadRows({ ...defaultFlagValues(declaredFlags), ...values })
+      : undefined
+  if (rows === undefined) return []
+  const { printable, comparable } = await loadDeclaredColumns(rows)
+  if (flag.name === 'where') return toCandidates(comparable.map(({ name }) => name))
+  const chosen = typed.split(',').slice(0, -1)
+  const names = printable.map(({ name }) => name).filter((name) => !chosen.includes(name))
+  return toCandidates(names.map((name) => [...chosen, name].join(',')))
 }
 
 function flagCandidates({ program, group, node, flags }: ResolvedCommand): readonly Candidate[] {

@@ -23,6 +23,7 @@ import {
   parseGoDurationMs,
   parseLocalPath,
   parseSafeInt,
+  parseSafeUint,
   ValueError,
 } from '../arguments/flag-values.js'
 import type { Flag } from '../arguments/parse.js'
@@ -37,8 +38,10 @@ export interface GlobalOptions {
   readonly writeOut: string
   readonly tableStyle: 'ascii' | 'unicode'
   readonly color: 'auto' | 'always' | 'never'
-  /** The columns to print. An empty list means all columns. */
+  /** The columns to print. An empty list means the default columns. */
   readonly columns: readonly string[]
+  /** The width that tables must fit, or 0 for that of the terminal. */
+  readonly width: number
   readonly hex: boolean
   readonly debug: boolean
   readonly dialTimeoutMs: number
@@ -289,7 +292,13 @@ export const globalFlags: readonly GlobalFlag[] = [
     enumKind(['ascii', 'unicode']),
     'table border style: ascii, unicode',
   ),
-  valueFlag('columns', 'columns', listKind(), 'columns to print, in order (e.g. key,modRevision)'),
+  valueFlag('columns', 'columns', listKind(), 'columns to print, in order (e.g. key,value.host)'),
+  valueFlag(
+    'width',
+    'width',
+    { ...sizeKind, parse: parseSafeUint },
+    "width that tables must fit, also in a pipe (0 means the terminal's)",
+  ),
   valueFlag(
     'color',
     'color',

@@ -34,9 +34,9 @@ $ tsctl find --value 5432
 $ tsctl find --text db
 - show the largest values
 < tsctl put /app/log "$(seq 500)"
-$ tsctl find -l --sort-by size | head -2
+$ tsctl find -l --sort-by size --limit 2
 - list the keys that were written most often
-$ tsctl find -l --sort-by version | head -2
+$ tsctl find -l --sort-by version --limit 2
 - find keys modified after revision 2
 $ tsctl find --newer-than 2
 - delete the matching keys
@@ -100,6 +100,9 @@ the last compaction, only its latest change remains.
 With --who, it shows the user who made each change, if authentication was enabled. Only a member's
 log records this, so --from must be the data directory of a stopped member, or a copy of it. For
 Kubernetes objects, it shows the program that last modified them.
+
+A deletion has no value: --where value.state=done omits deletions, and value.state!=done includes
+them.
 - show the history of one key
 < tsctl put /app/mode live
 < tsctl put /app/mode test

@@ -16,16 +16,19 @@ $ tsctl status
 - refresh continuously until Ctrl-C
 $ tsctl status --watch
 ! runs until interrupted
-- select columns for a script
-$ tsctl status -w csv --columns name,health
-* The exit code is 1 if a member is unhealthy or cannot be checked, or if an alarm is active.
-* With \`json\`, \`jsonl\`, \`yaml\` and \`csv\`, standard output contains only the members, and the
-summary line is reported as the error.
+- wait for a cluster that is starting
+$ tsctl status --wait 1m --columns name,health
+- print the name of the leader
+$ tsctl status --where role=leader --columns name
+* The exit code is 1 if a member is unhealthy or cannot be checked, or if an alarm is active. With
+--wait, it is 7 instead. --where does not change it.
+* With --columns in \`simple\`, and in \`json\`, \`jsonl\`, \`yaml\` and \`csv\`, standard output
+contains only the members, and the summary line is reported as the error.
 
 # member
 A cluster of 3 members tolerates 1 failure, and a cluster of 5 tolerates 2. Change one member at a
 time, and wait until it is healthy before you change the next.
-You can give a member's name instead of its ID.
+You can give a member's name or peer URL instead of its ID.
 
 # member list
 Lists the members of the cluster with their ID, status, name, peer and client URLs, and whether they

@@ -17,7 +17,9 @@ $ tsctl get /app/ --prefix --keys-only
 < tsctl put /limits '{"cpu":2,"zones":["a","b"]}'
 $ tsctl get --decode /limits
 - count keys
-$ tsctl get /app/ --prefix --count-only -w fields
+$ tsctl get /app/ --prefix --count-only --columns count
+- print fields of the JSON values that meet a condition
+$ tsctl get /limits --columns key,value.zones.0 --where value.cpu=2
 - get the value at an older revision
 < tsctl put /app/port 8080
 $ tsctl get /app/port --rev 4 --print-value-only
@@ -27,7 +29,8 @@ $ tsctl get /limits --raw > limits.json
 $ tsctl get /jobs/ --prefix --keys-only --limit 1 --exit-code || echo none
 * A missing key prints nothing, and the exit code is 0.
 * --raw prints one value without a final newline, whatever ETCDCTL_WRITE_OUT and ETCDCTL_HEX are.
-The exit code is 7 if the key is missing, and 0 if its value is empty.
+The exit code is 7 if the key is missing, and 0 if its value is empty. With --columns value.PATH, it
+prints that field, or exits with 7.
 * Each key and each value is followed by a newline. If they may contain newlines, use -w jsonl,
 which prints one object per line.
 
@@ -131,7 +134,10 @@ a kill, the last events may be repeated. If the changes since the previous run a
 exits with 1, or with --initial continues and may miss deletions.
 
 With -i, each line of standard input is \`progress\` or \`watch KEY\`. A line takes only --prefix,
---rev, --prev-kv and --progress-notify. --decode goes on the command line.
+--rev, --prev-kv and --progress-notify. --decode and --where go on the command line.
+
+With --where, other events are not printed or counted, and run no command. A deletion has no value:
+value.state=done omits deletions, and value.state!=done includes them.
 - watch all keys under /app/
 $ tsctl watch /app/ --prefix
 ! runs until interrupted
@@ -173,11 +179,19 @@ is unchanged.
 
 # wait
 Waits until a key exists, is deleted or has a value. Use it in scripts that start services in order.
+
+A key matches if it exists and meets --value and --where. With --prefix, the command waits until
+--count keys match at the same revision or, with --deleted, until none does.
 - return immediately if the key already exists
 < tsctl put db/ready yes
 $ tsctl wait db/ready
 - wait for at most one second
 $ tsctl wait db/migrated --timeout 1s; echo "exit code $?"
+- wait for a field of a JSON value
+< tsctl put jobs/42 '{"state":"done"}'
+$ tsctl wait jobs/42 --where value.state=done
+- wait until no job is running
+$ tsctl wait jobs/ --prefix --deleted --where value.state=running
 * The exit code is 7 if the timeout expires.
 
 # lease
@@ -188,7 +202,7 @@ expires. A program renews its lease while it runs, so its keys are deleted if it
 Creates a lease that expires after TTL seconds, and prints its ID.
 - create a one-minute lease
 $ tsctl lease grant 60
-* The ID is the second field of the output.
+* The ID is the second field of the output. With --columns id, it is the whole output.
 
 # lease revoke
 Revokes a lease immediately and deletes its keys.
@@ -206,6 +220,8 @@ $ tsctl lease timetolive 32695410dcc0ca06 --keys
 Prints the IDs of all leases.
 - list all leases
 $ tsctl lease list
+- show the TTL that each lease was granted, and its keys
+$ tsctl lease list --columns id,grantedTtl,keys
 
 # lease keep-alive
 Renews a lease until the command is interrupted or the lease expires.

@@ -92,8 +92,8 @@ $ tsctl doctor --from /var/lib/etcd
 $ tsctl doctor --from /var/lib/etcd --lost m2 --lost m3
 ! needs a data directory
 - list the problems in a script
-$ tsctl doctor -w jsonl | jq -r 'select(.problem) | .problem'
-! needs jq
+$ tsctl doctor --where 'problem!=' --columns problem
+! depends on the cluster
 * The exit code is 1 if a check fails or, with --strict, if there is a warning.
 * A failing endpoint is only a warning if another endpoint works.
 * A member that takes longer than a second to respond counts as down. On a slow link, raise
@@ -174,6 +174,7 @@ $ tsctl lock nightly --wait 0 -- echo working
 * tsctl exits with the command's exit code, or with 7 if --wait has passed. However short --wait is,
 the cluster has --command-timeout to respond. If it does not, the exit code is 1.
 * The command receives the lock's key in ETCD_LOCK_KEY and its revision in ETCD_LOCK_REV.
+* The command gets no standard input, as in etcdctl. With --stdin, it gets that of tsctl.
 * The lock is released when the command exits, even if its background processes keep running.
 * If the lease is lost, the command and the processes that it started receive SIGTERM, and then
 SIGKILL. docs/reference/exit-codes.md has the times, and what follows a signal.

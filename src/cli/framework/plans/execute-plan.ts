@@ -72,6 +72,14 @@ export const declarePlanFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
 export const planFormats = ({ dryRun }: Pick<PlanFlags, 'dryRun'>): SupportedFormats =>
   dryRun ? 'rows' : 'any'
 
+export async function planRows(flags: Pick<PlanFlags, 'dryRun' | 'diff'>) {
+  if (!flags.dryRun) return undefined
+  const comparer = flags.diff ? await loadValueComparer() : undefined
+  return { columns: changeColumns({ names: changeNames, comparer }) }
+}
+
+const changeNames = { '+': 'add', '-': 'delete', '~': 'change' }
+
 /** The changes that a bulk command is about to make, and the cluster to make them in. */
 export interface Plan extends PlannedChanges {
   destination: Destination
@@ -190,7 +198,6 @@ async function keepLeases(plan: Plan, ended: KeySample): Promise<Plan> {
 }
 
 async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): Promise<void> {
-  const names = { '+': 'add', '-': 'delete', '~': 'change' }
   const comparer = diff ? await loadValueComparer() : undefined
   async function* rows(): AsyncGenerator<readonly ValueChange[]> {
     for await (const changes of effectiveChanges(plan)) {
@@ -201,7 +208,7 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
       }))
     }
   }
-  const columns = changeColumns({ names, comparer })
+  const columns = changeColumns({ names: changeNames, comparer })
   await ctx.printRows(columns, rows(), createChangeWriter(comparer), noChanges)
 }
 

@@ -5,7 +5,7 @@
 import { coveredDirectory, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { openClusterSource, openPathSource } from '../../../data/keyspace/sources/open-source.js'
 import { type Source, SourceError } from '../../../data/keyspace/sources/source.js'
-import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
+import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { displayText } from '../../output/display-text.js'
 import { clusterName } from '../cluster/cluster-context.js'
 import { argToBytes, type CommandContext, UsageError } from '../command.js'
@@ -82,6 +82,10 @@ export async function withSource<T>(
     await source.close()
   }
 }
+
+/** Returns the connection of a source that has the current keys of a running cluster. */
+export const currentClusterOf = (source: Source, spec: SourceSpec | undefined) =>
+  spec && formatMoment(spec) !== undefined ? undefined : source.liveCluster?.connection
 
 /**
  * Reports on a terminal that a prefix has no keys, which is not an error.

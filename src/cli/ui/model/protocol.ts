@@ -315,8 +315,8 @@ export interface ValueDetails {
   /** The revision of the key's last change. */
   revision: number
   version: number
-  /** The key's lease. `seconds` is its granted TTL, or undefined if the lease no longer exists. */
-  lease: { id: string; seconds: number | undefined } | undefined
+  /** The key's lease. `secondsLeft` is known only for the present state of a cluster. */
+  lease: { id: string; secondsLeft: number | undefined } | undefined
   /**
    * The decoded, multi-line form of a structured value, or undefined if it would add nothing to
    * `stored`.

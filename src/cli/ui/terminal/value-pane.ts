@@ -100,6 +100,7 @@ function renderKeyHeader(
     size: formatSize(value.size),
     revision: `revision ${value.revision}`,
     ...(value.lease && { lease: `lease ${value.lease.id}` }),
+    ...(value.lease?.secondsLeft !== undefined && { ttl: `TTL ${value.lease.secondsLeft}s` }),
   }
   const demands = [
     { name: 'key', text: key, width: lineWidth([key]), minWidth: 8 },
@@ -109,7 +110,7 @@ function renderKeyHeader(
       width: lineWidth([text]),
     })),
   ]
-  const space = { width: columns, gap: 2, minorNames: ['lease', 'kind'] }
+  const space = { width: columns, gap: 2, minorNames: ['lease', 'kind', 'ttl'] }
   const [keyColumn, ...shownFields] = fitColumns(demands, space).shown
   const title = shortenKey(escapeToOneLine(key), keyColumn?.width ?? columns)
   const metadata = shownFields.map(({ text }) => text).join('  ')

@@ -79,6 +79,7 @@ function KeyHeader({
     `revision ${value.revision}`,
     timeline && formatRevisionAge(timeline.observations, value.revision, Date.now()),
     value.lease && `lease ${value.lease.id}`,
+    value.lease?.secondsLeft === undefined ? undefined : `TTL ${value.lease.secondsLeft}s`,
   ]
   return (
     <>

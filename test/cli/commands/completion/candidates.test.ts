@@ -20,6 +20,18 @@ test('completes keys from the cluster that the command line names', async () => 
   expect(`${(await run(args, { env: { TSCTL_COMPLETION: '60s' } })).stdout}`).toBe('/app/\n')
 })
 
+test.each([
+  ['get k --columns key,v', 'key,value key,version'],
+  ['get k --count-only --columns=', '--columns=count'],
+  ['get k --count-only --where t', 'ttl'],
+  ['lease grant 60 --columns ', 'id ttl'],
+  ['wait k --where le', 'lease'],
+  ['defrag --columns ', ''],
+])('completes the columns of `%s`', async (line, expected) => {
+  const { stdout, dialled } = await run(['completion', 'offers', '--', ...line.split(' ')])
+  expect([`${stdout}`.trim().replaceAll('\n', ' '), dialled]).toEqual([expected, []])
+})
+
 test('offers nothing if disabled, for an invalid line, or without a cluster', async () => {
   const complete = async (args: string[], more = {}) => {
     const result = await run(['completion', 'offers', '--', ...args], {

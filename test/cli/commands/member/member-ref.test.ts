@@ -21,6 +21,15 @@ test('a member name is resolved to its ID, even if the name looks like an ID', a
   expect(`${(await tsctl(['move-leader', 'abc'])).stdout}`).toContain(`to ${id}`)
 })
 
+test('a peer URL names its member, and an unknown one is refused with the known ones', async () => {
+  const url = `${(await tsctl(['member', 'list', '--columns=peerUrls'])).stdout}`.trim()
+  const moved = await tsctl(['move-leader', `${url.toUpperCase()}/`, '--columns=toId'])
+  expect(`${moved.stdout}`).toBe(`${id}\n`)
+  expect(lastLine(await tsctl(['member', 'remove', 'http://other:2380']))).toBe(
+    `Error: no member has the peer URL http://other:2380; the peer URLs are ${url}`,
+  )
+})
+
 test('an abbreviated subcommand resolves as it does in etcdctl', async () => {
   for (const abbreviation of ['r', 're', 'rem']) {
     const result = await tsctl(['member', abbreviation, 'm7'])

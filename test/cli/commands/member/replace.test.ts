@@ -82,6 +82,9 @@ test.for(programs)('replaces a dead member of a %s cluster', async (program, { s
       return `${stdout}`.includes(`:${port},`) || undefined
     })
   }
+  // The learner has this peer URL now, and must not be replaced in turn.
+  const byUrl = await tsctl('member', 'replace', `http://127.0.0.1:${port}`)
+  expect([byUrl.code, `${byUrl.stdout}`]).toEqual([0, ''])
   const repeated = await tsctl('member', 'replace', 'm3')
   expect([repeated.code, repeated.stdout.toString()]).toEqual([0, ''])
   expect(repeated.stderr).toContain(`--name m3 --initial-cluster-state existing`)

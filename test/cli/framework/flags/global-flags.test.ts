@@ -21,6 +21,7 @@ test('flags without a default are empty, or undefined if they name a file', () =
     discoverySrv: '',
     discoverySrvName: '',
     columns: [],
+    width: 0,
     s3Endpoint: '',
     s3Sse: '',
     tlsServerName: '',

@@ -215,6 +215,7 @@ test('uses etcdctl’s defaults if no flags or variables are set', () => {
     tableStyle: 'ascii',
     color: 'auto',
     columns: [],
+    width: 0,
     s3Endpoint: '',
     s3VirtualHosted: false,
     s3Sse: '',

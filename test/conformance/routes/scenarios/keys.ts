@@ -20,6 +20,8 @@ export const keyScenarios: readonly Scenario[] = [
       await trial.tsctl('ls /app')
       await trial.tsctl('find /app -l --sort-by revision')
       await trial.tsctl('du /app')
+      const leased = await trial.tsctl('get /app/ --prefix --keys-only --where ttl!= --columns key')
+      expect(leased.stdout).toBe('/app/leased\n')
       await writeFile(`${trial.dir}/check.sh`, 'test "$B" = 3')
       await trial.tsctl('env /app/dir -- sh DIR/check.sh')
     },

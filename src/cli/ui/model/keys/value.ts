@@ -1,6 +1,7 @@
 // This module loads what the UIs show about a single key: its decoded and stored value with
 // metadata, its history, and the diff between two of its versions.
 
+import type { Connection } from '../../../../connection/connection.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { isSecret } from '../../../../data/kubernetes/recognize.js'
 import { classifyValue, textOf } from '../../../../data/values/value-kind.js'
@@ -32,9 +33,16 @@ const maxDisplayedBytes = 256 * 1024
  */
 const maxCompleteBytes = 1.5 * 1024 * 1024
 
+interface ValueOptions {
+  readonly decoder: ValueDecoder
+  readonly isRevealed: boolean
+  /** It is undefined for a past state, in which a key has no remaining TTL. */
+  readonly currentCluster: Connection | undefined
+}
+
 export async function loadValueDetails(
   kv: KeyValueView,
-  { source, decoder, isRevealed }: { source: Source; decoder: ValueDecoder; isRevealed: boolean },
+  { decoder, isRevealed, currentCluster }: ValueOptions,
 ): Promise<ValueDetails> {
   const { hexDump, kubectlEditHint } = await import('../../../output/decode.js')
   const { key, value } = kv
@@ -46,7 +54,7 @@ export async function loadValueDetails(
     createRevision: kv.createRevision,
     revision: kv.modRevision,
     version: kv.version,
-    lease: await loadLease(kv, source),
+    lease: await loadLease(kv, currentCluster),
     kubectlHint: kubectlEditHint({ key, value: plaintext }),
     isMasked,
   }
@@ -74,11 +82,20 @@ export async function loadValueDetails(
   }
 }
 
-async function loadLease({ lease }: KeyValueView, source: Source): Promise<ValueDetails['lease']> {
+async function loadLease(
+  { lease }: KeyValueView,
+  connection: Connection | undefined,
+): Promise<ValueDetails['lease']> {
   if (lease === 0n) return undefined
-  const seconds = await source.ttlOf(lease).catch(() => undefined)
-  return { id: hexId(String(lease)), seconds }
+  const ID = String(lease)
+  const state = await connection?.lease
+    .leaseTimeToLive({ ID }, { deadlineMs: leaseTimeoutMs })
+    .catch(() => undefined)
+  return { id: hexId(ID), secondsLeft: state && Math.max(0, Number(state.TTL)) }
 }
+
+/** The value is shown without its TTL after this time. */
+const leaseTimeoutMs = 2000
 
 /** The maximum number of changes in the history of a key. `tsctl history` shows older ones. */
 const maxChanges = 200

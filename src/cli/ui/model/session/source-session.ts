@@ -15,6 +15,7 @@ import { argToBytes } from '../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { formatSuggestedCommand, localShell } from '../../../framework/hints/suggested-command.js'
 import { openDestination } from '../../../framework/sources/destination.js'
+import { currentClusterOf } from '../../../framework/sources/sources.js'
 import type { ValueDecoder } from '../../../output/decode.js'
 import { loadAccessOverview } from '../cluster/access.js'
 import { createBackupMonitor } from '../cluster/backup-monitor.js'
@@ -221,7 +222,7 @@ type HandlersFor<Q extends keyof Methods> = Pick<MethodHandlers, Q>
 function keyHandlers(
   cache: SourceCache,
   timeline: TimelineLoader,
-  { ctx: { clock }, loadDecoder }: SessionDeps,
+  { ctx: { clock }, file, loadDecoder }: SessionDeps,
 ): Omit<
   MethodHandlers,
   | 'start'
@@ -276,7 +277,9 @@ function keyHandlers(
     async value({ key, at, isRevealed = false }) {
       const source = await cache.at(at)
       const [kv] = await source.get([argToBytes(key)])
-      return kv && loadValueDetails(kv, { source, decoder: await loadDecoder(), isRevealed })
+      if (kv === undefined) return undefined
+      const currentCluster = at === undefined ? currentClusterOf(source, file) : undefined
+      return loadValueDetails(kv, { decoder: await loadDecoder(), isRevealed, currentCluster })
     },
     async history({ key }) {
       const source = await openLatest()

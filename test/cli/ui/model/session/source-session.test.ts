@@ -147,6 +147,15 @@ describe('keys', () => {
     expect([then.skipped, then.rows.map(({ key }) => key)]).toEqual([1400, keys.slice(1400)])
   })
 
+  test('has the remaining TTL of a key only for the present', async () => {
+    await run('put', 'k', 'v', '--ttl', '6000s')
+    const leaseAt = async (at: string | typeof now) =>
+      (await page.call('value', { key: 'k', at }))?.lease
+    await rowsAt('')
+    expect((await leaseAt(now))?.secondsLeft).toBeGreaterThan(5000)
+    expect(await leaseAt(String(await revision()))).toEqual({ id: expect.any(String) })
+  })
+
   test('masks a Kubernetes secret until it is explicitly revealed', async () => {
     const key = '/registry/secrets/default/password'
     await write(key, 'hunter2')

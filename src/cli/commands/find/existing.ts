@@ -1,0 +1,62 @@
+// This module prints the keys of `find` that exist in the source.
+
+import type { Connection } from '../../../connection/connection.js'
+import { directoryRanges } from '../../../data/keyspace/key-directory.js'
+import { type FoundKey, sortResults } from '../../../data/keyspace/search/sort-results.js'
+import type { ReadDetail, Source } from '../../../data/keyspace/sources/source.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import type { CommandContext } from '../../framework/command.js'
+import { RemainingTtls } from '../../framework/sources/remaining-ttls.js'
+import { reportNoKeys } from '../../framework/sources/sources.js'
+import { printRowsWithHeader } from '../../framework/terminal/header-line.js'
+import { humanSize } from '../../output/numbers.js'
+import type { Listing } from './listing.js'
+
+interface ExistingListing extends Listing {
+  /** What the search and the simple format need of each key. */
+  readonly detail: ReadDetail
+  /** Whether the simple format prints values. */
+  readonly keepsValues: boolean
+  readonly currentCluster: Connection | undefined
+}
+
+export async function printKeys(
+  ctx: CommandContext,
+  source: Source,
+  listing: ExistingListing,
+): Promise<void> {
+  const { directory, matches, order, limit, isLong, currentCluster, writeKey } = listing
+  const ttls = new RemainingTtls()
+  const columns = [...listing.columns, ttls.column]
+  const selection = await ctx.selectRows<FoundKey>(columns)
+  const { uses } = selection
+  const needsSizes = listing.detail === 'keys' && ['size', 'lease', 'ttl'].some(uses)
+  const detail = uses('value') ? 'values' : needsSizes ? 'sizes' : listing.detail
+  let isEmpty = true
+  const isWanted = (kv: KeyValueView): boolean => {
+    isEmpty = false
+    return matches(kv)
+  }
+  async function* foundKeys(): AsyncGenerator<Iterable<KeyValueView>> {
+    for (const range of directoryRanges(directory)) {
+      const options = { detail, isWanted }
+      // Rows are held while their TTLs are fetched, so each must be an object of its own.
+      const transient = uses('ttl') ? undefined : source.transientKeyValues?.(range, options)
+      yield* transient ?? source.keyValues(range, options)
+    }
+  }
+  const matching = ttls.select<FoundKey>(ctx, { selection, currentCluster }, foundKeys())
+  const withValues = listing.keepsValues || selection.prints('value')
+  const rows = order === undefined ? matching : [await sortResults(matching, { order, withValues })]
+  const showsVersion = isLong && order === 'version'
+  const header = isLong ? `${showsVersion ? ' VERSION ' : ''}    SIZE   REVISION  KEY` : undefined
+  await printRowsWithHeader(ctx, { columns, header, limit, isFiltered: true }, rows, (out, kv) => {
+    if (showsVersion) out.text(`${String(kv.version).padStart(8)} `)
+    if (isLong) out.text(formatSizeAndRevision(kv))
+    writeKey(out, kv)
+  })
+  if (isEmpty) await reportNoKeys(ctx, source, directory)
+}
+
+const formatSizeAndRevision = ({ valueSize, modRevision }: FoundKey): string =>
+  `${humanSize(valueSize).padStart(8)} ${String(modRevision || '').padStart(10)}  `

@@ -1,0 +1,27 @@
+// This module implements `get --raw --columns value.PATH`, which prints one field without escapes.
+
+import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
+import { type CommandContext, CommandError, goQuote } from '../../framework/command.js'
+import { decodeValue } from '../../output/decode.js'
+import { toKeyValueRow, valueColumn } from '../../output/key-value-columns.js'
+import { fieldText } from '../../output/selection/field-text.js'
+import { FieldReader } from '../../output/selection/value-fields.js'
+
+export async function printRawField(
+  ctx: CommandContext,
+  kv: KeyValue,
+  { exitCode }: { exitCode: boolean },
+): Promise<void> {
+  const [name = ''] = ctx.globals.columns
+  let problem = `${goQuote(String(kv.key))} has no field ${name}`
+  const fields = new FieldReader({
+    decode: (await ctx.loadDecoder())?.decode ?? decodeValue,
+    onWarning(text) {
+      problem = text
+    },
+  })
+  const field = fields.findColumn([valueColumn({})], name)?.value(toKeyValueRow(kv))
+  if (field !== undefined) return ctx.write(fieldText(field))
+  // With --exit-code, the caller expects that the field may be missing.
+  throw new CommandError(exitCode ? '' : problem, { code: 'conditionNotMet' })
+}

@@ -1,0 +1,133 @@
+// This module reads the range of `get` from a server or another source, as encoded RangeResponses.
+
+import type { CallOptions } from '../../../connection/calls.js'
+import type { Connection } from '../../../connection/connect.js'
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
+import {
+  type DeepPartial,
+  type RangeRequest,
+  RangeResponse,
+} from '../../../protocol/etcd/gen/rpc.js'
+import { locateField, rangeTag } from '../../../protocol/etcd/wire.js'
+import type { CommandContext } from '../../framework/command.js'
+import { beginsWithHeader } from '../../output/result.js'
+
+export type Request = DeepPartial<RangeRequest>
+
+export interface ReadOptions {
+  request: Request
+  /** Whether to request the response in chunks (--stream). */
+  stream: boolean
+  /** The snapshot file or backup to read instead of a server. */
+  snapshot: string | undefined
+  /** The source to read instead of the server. */
+  from?: SourceSpec
+}
+
+export interface RangeReader {
+  /** It is set only if the current keys of a running cluster are read. */
+  readonly currentCluster: Connection | undefined
+  /** Yields the response as one or more messages. */
+  read(request: Request): AsyncIterable<Buffer>
+}
+
+/** Opens the source, and closes it after `use` has ended. */
+export async function withRangeReader<T>(
+  ctx: CommandContext,
+  options: ReadOptions,
+  use: (reader: RangeReader) => Promise<T>,
+): Promise<T> {
+  const { snapshot, from, stream } = options
+  if (snapshot !== undefined) {
+    return use({ currentCluster: undefined, read: (it) => readSnapshot(ctx, snapshot, it) })
+  }
+  if (from === undefined) {
+    const budget = ctx.startCommandTimeout()
+    const connection = await ctx.connect()
+    return use({
+      currentCluster: options.request.revision === '0' ? connection : undefined,
+      read: (request) => readFromServer(ctx, { connection, budget, stream }, request),
+    })
+  }
+  const { currentClusterOf, withSource } = await import('../../framework/sources/sources.js')
+  return withSource(ctx, from, async (source) => {
+    const connection = source.liveCluster?.connection
+    if (connection === undefined) {
+      const { serveRangeFromSource } = await import('../../../data/keyspace/sources/serve-range.js')
+      return use({ currentCluster: undefined, read: (it) => serveRangeFromSource(source, it) })
+    }
+    const server = { connection, budget: ctx.startCommandTimeout(), stream }
+    const revision = String(from.revision === undefined ? 0 : await source.revision())
+    return use({
+      currentCluster: currentClusterOf(source, from),
+      read: (request) => readFromServer(ctx, server, { ...request, revision }),
+    })
+  })
+}
+
+async function* readSnapshot(
+  ctx: CommandContext,
+  file: string,
+  request: Request,
+): AsyncGenerator<Buffer> {
+  const { parseBackupSpec } = await import('../../../data/keyspace/sources/save-source.js')
+  const { serveRangeFromRecords, snapshotRangeChunks } = await import(
+    '../../../data/snapshot/keys/range.js'
+  )
+  const backupSpec = await parseBackupSpec(file, ctx)
+  if (backupSpec === undefined)
+    return yield* snapshotRangeChunks(file, request, { files: ctx.files })
+  const { openMoment } = await import('../../../data/keyspace/backups/backup-moment.js')
+  const { records, notices } = await openMoment(ctx, backupSpec)
+  const { printNotices } = await import('../../framework/sources/sources.js')
+  printNotices(ctx, notices)
+  yield* serveRangeFromRecords(records, request)
+}
+
+interface Server {
+  readonly connection: Connection
+  readonly stream: boolean
+  budget(): CallOptions
+}
+
+async function* readFromServer(
+  ctx: CommandContext,
+  { connection, budget, stream }: Server,
+  request: Request,
+): AsyncGenerator<Buffer> {
+  if (!stream) yield await connection.rangeRaw(request, budget())
+  else if (!beginsWithHeader(ctx.outputFormat)) yield* connection.rangeStream(request, budget())
+  else yield* streamWithHeaderFirst(connection, request, budget())
+}
+
+/**
+ * Streams a range with the header first. RangeStream sends its header last, so this fetches a
+ * header beforehand and pins the stream to that header's revision.
+ */
+async function* streamWithHeaderFirst(
+  connection: Connection,
+  request: Request,
+  callOptions: CallOptions,
+): AsyncGenerator<Buffer> {
+  const { key = Buffer.alloc(0), serializable = false } = request
+  const { header } = await connection.kv.range({ key, serializable, count_only: true }, callOptions)
+  const isLatestRevision = request.revision === '0'
+  const pinnedRequest = isLatestRevision
+    ? { ...request, revision: header?.revision ?? '0' }
+    : request
+  let encodedHeader = Buffer.from(
+    RangeResponse.encode(RangeResponse.fromPartial({ header })).finish(),
+  )
+  for await (const chunk of connection.rangeStream(pinnedRequest, callOptions)) {
+    if (encodedHeader.length > 0) yield encodedHeader
+    encodedHeader = Buffer.alloc(0)
+    yield withoutHeader(chunk)
+  }
+}
+
+function withoutHeader(message: Buffer): Buffer {
+  if (message.length === 0) return message
+  const firstField = { tag: 0, from: 0, to: 0 }
+  locateField(message, 0, message.length, firstField)
+  return firstField.tag === rangeTag.header ? message.subarray(firstField.to) : message
+}

@@ -1,0 +1,125 @@
+// This module prints the keys of `get` as rows: in every format with columns, and with --where.
+
+import type { Connection } from '../../../connection/connection.js'
+import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import {
+  emptyRangeResponse,
+  mergeRangeMetadata,
+  summarizeRange,
+} from '../../../protocol/etcd/range-summary.js'
+import { type FieldSpan, locateField, rangeTag } from '../../../protocol/etcd/wire.js'
+import type { CommandContext, DeclaredRows } from '../../framework/command.js'
+import { pastTtlError, RemainingTtls } from '../../framework/sources/remaining-ttls.js'
+import type { Column } from '../../output/column.js'
+import {
+  type KeyValueRow,
+  type KeyValueSettings,
+  keyValueColumns,
+} from '../../output/key-value-columns.js'
+import { hasColumns } from '../../output/result.js'
+import type { Batches, SimpleRowWriter } from '../../output/row-list.js'
+import type { RowSelection } from '../../output/selection/select-rows.js'
+import type { RangeReader, ReadOptions } from './read.js'
+
+const keyColumns = (
+  settings: KeyValueSettings,
+  ttls = new RemainingTtls(),
+): readonly Column<KeyValueRow>[] => [...keyValueColumns(settings), ttls.column]
+
+const countColumns = (count?: number): readonly Column<unknown>[] => [
+  { name: 'count', value: () => count },
+]
+
+export const declareRows = ({ countOnly }: { countOnly: boolean }): DeclaredRows => ({
+  columns: countOnly ? countColumns() : keyColumns({}),
+  comparable: keyColumns({}),
+})
+
+interface RowOptions extends ReadOptions {
+  readonly countOnly: boolean
+  readonly valuesOnly: boolean
+  readonly hasConditions: boolean
+}
+
+/** Returns a function that prints the matching keys or their count, and returns that count. */
+export async function prepareRows(
+  ctx: CommandContext,
+  { request, countOnly, valuesOnly, hasConditions }: RowOptions,
+): Promise<(reader: RangeReader) => Promise<number>> {
+  const decode = (await ctx.loadDecoder())?.decode
+  const ttls = new RemainingTtls()
+  const columns = keyColumns({ decode, keysOnly: request.keys_only }, ttls)
+  // --keys-only limits what is printed, not what --where compares.
+  const comparable = keyColumns({ decode }, ttls)
+  const selection = await ctx.selectRows(countOnly ? countColumns() : columns, comparable)
+  if (selection.uses('ttl') && request.revision !== '0') throw pastTtlError()
+  const writeKey: SimpleRowWriter<KeyValueRow> = (out, row) => {
+    if (!valuesOnly) out.line(row.key)
+    if (request.keys_only) out.ascii('\n')
+    else out.valueLine(row)
+  }
+  return async ({ read, currentCluster }) => {
+    if (countOnly && !hasConditions) return printCount(ctx, await readCount(read(request)))
+    const printsValues = !request.keys_only && !countOnly
+    const keys_only = !printsValues && (await isKeysOnlyEnough(ctx, selection, currentCluster))
+    // The server would count the keys that --where excludes.
+    const limit = hasConditions ? '0' : (request.limit ?? '0')
+    const batches = readKeys(read({ ...request, keys_only, count_only: false, limit }))
+    const rows = ttls.select<KeyValueRow>(ctx, { selection, currentCluster }, batches)
+    if (countOnly) return printCount(ctx, await countRows(rows))
+    return ctx.printRows(columns, rows, writeKey, {
+      isFiltered: true,
+      limit: Number(request.limit),
+    })
+  }
+}
+
+/** Returns whether the response to a keys-only request has all that the columns need. */
+async function isKeysOnlyEnough(
+  ctx: CommandContext,
+  { uses, compares, columns }: RowSelection<KeyValueRow>,
+  cluster: Connection | undefined,
+): Promise<boolean> {
+  const printsFields = columns.some(({ name }) => name.startsWith('value.'))
+  if (printsFields || compares('value') || uses('size')) return false
+  const printsLease = hasColumns(ctx.outputFormat) && uses('lease')
+  if (!printsLease && !compares('lease') && !uses('ttl')) return true
+  // Since etcd 3.7, that response has no leases, so leased keys would look permanent.
+  const status = await cluster?.maintenance
+    .status(ctx.startCommandTimeout()())
+    .catch(() => undefined)
+  return /^3\.[0-6]\./.test(status?.version ?? '')
+}
+
+async function* readKeys(messages: AsyncIterable<Buffer>): AsyncGenerator<Iterable<KeyValueView>> {
+  for await (const message of messages) yield keysOf(message)
+}
+
+/** Reads the key-values in place. */
+function* keysOf(message: Buffer): Generator<KeyValueView> {
+  const field: FieldSpan = { tag: 0, from: 0, to: 0 }
+  for (let offset = 0; offset < message.length; offset = field.to) {
+    locateField(message, offset, message.length, field)
+    if (field.tag === rangeTag.kvs) yield new KeyValueView(message, field.from, field.to)
+  }
+}
+
+async function readCount(messages: AsyncIterable<Buffer>): Promise<number> {
+  let summary = emptyRangeResponse
+  for await (const message of messages) {
+    summary = mergeRangeMetadata(summary, summarizeRange(message).metadata)
+  }
+  return Number(summary.count)
+}
+
+async function countRows(batches: Batches<unknown>): Promise<number> {
+  let count = 0
+  for await (const batch of batches) for (const _row of batch) count++
+  return count
+}
+
+async function printCount(ctx: CommandContext, count: number): Promise<number> {
+  const writeCount: SimpleRowWriter<number> = (out) => out.ascii(`${count}\n`)
+  await ctx.printRows(countColumns(count), [[count]], writeCount, { isFiltered: true })
+  return count
+}

@@ -1,0 +1,41 @@
+// This module implements `status --wait`, which repeats the survey until the cluster is healthy.
+
+import type { ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
+import { isTransientFailure } from '../../../connection/failure-rules.js'
+import { pause } from '../../../connection/retry.js'
+import { surveyHealth } from '../../framework/cluster/member-survey.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import { scheduleWaitingNotice } from '../../framework/hints/waiting-notice.js'
+
+const pollIntervalMs = 500
+
+/**
+ * Returns the first healthy survey, or the last one after `waitMs`. Throws if no member has
+ * responded by then, and at once for a failure that waiting cannot cure, such as a wrong password.
+ */
+export async function waitForHealth(
+  ctx: CommandContext,
+  { waitMs, timeoutMs }: { waitMs: number; timeoutMs: number },
+): Promise<ClusterHealth> {
+  const endMs = ctx.clock.now() + waitMs
+  const remainingMs = (): number => Math.max(0, endMs - ctx.clock.now())
+  const cancelNotice = scheduleWaitingNotice(ctx, 'waiting for the cluster to become healthy')
+  try {
+    for (;;) {
+      const listTimeoutMs = Math.min(remainingMs(), ctx.globals.commandTimeoutMs)
+      try {
+        const health = await surveyHealth(ctx, { timeoutMs, listTimeoutMs })
+        if (health.verdict === 'healthy' || remainingMs() === 0) return health
+      } catch (error) {
+        if (!isTransientFailure(error)) throw error
+        if (remainingMs() === 0) {
+          const problem = `no member has responded within ${waitMs / 1000}s`
+          throw new CommandError(problem, { code: 'conditionNotMet', cause: error })
+        }
+      }
+      await pause(ctx, Math.min(pollIntervalMs, remainingMs()), { signal: ctx.signal })
+    }
+  } finally {
+    cancelNotice()
+  }
+}

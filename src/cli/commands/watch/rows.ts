@@ -1,0 +1,28 @@
+// This module declares the rows of `watch`, and applies --where to its events.
+import type { Event } from '../../../protocol/etcd/gen/kv.js'
+import type { CommandContext, DeclaredRows } from '../../framework/command.js'
+import { eventColumns, toEventRow, watchColumns } from '../../output/key-value-columns.js'
+
+interface RowFlags {
+  readonly prevKv: boolean
+  readonly diff: boolean
+  readonly interactive: boolean
+  readonly time: boolean | undefined
+}
+
+export function declareRows({ prevKv, diff, interactive, time }: RowFlags): DeclaredRows {
+  const withPrevious = prevKv || diff || interactive
+  return {
+    columns: watchColumns({ withPrevious, withTime: time }),
+    comparable: eventColumns({ withPrevious }),
+  }
+}
+
+/** The predicate of --where. Other events are not printed or counted, and run no command. */
+export type EventFilter = (event: Event) => boolean
+
+export async function loadEventFilter(ctx: CommandContext): Promise<EventFilter> {
+  const decode = (await ctx.loadDecoder())?.decode
+  const { matches } = await ctx.selectRows(watchColumns({ decode, withTime: true }))
+  return (event) => matches(toEventRow(event))
+}

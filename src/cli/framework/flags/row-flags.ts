@@ -1,0 +1,50 @@
+// This module checks --columns and --where against the rows that a command declares, before the
+// command sends any request.
+import type { Column } from '../../output/column.js'
+import type { FormatSettings } from '../../output/result.js'
+import { requireSelectableFormat, UnsupportedFormatError } from '../../output/result.js'
+import { selectRows } from '../../output/selection/select-rows.js'
+import type { DeclaredRows } from '../command.js'
+
+/** Returns the columns that --columns may name, and those that --where may compare. */
+export async function loadDeclaredColumns(
+  rows: DeclaredRows,
+): Promise<Record<'printable' | 'comparable', readonly Column<never>[]>> {
+  const printable =
+    'kind' in rows
+      ? (await import('../../output/result-tables.js')).resultColumns(rows.kind)
+      : rows.columns
+  return { printable, comparable: rows.comparable ?? printable }
+}
+
+/** Throws `UnsupportedFormatError` unless the command can honor the flags in this format. */
+export async function checkRowFlags(
+  rows: DeclaredRows,
+  formatName: string,
+  settings: FormatSettings,
+): Promise<void> {
+  const { printable, comparable } = await loadDeclaredColumns(rows)
+  if (printable.length > 0) requireSelectableFormat(formatName, settings)
+  const isIgnored =
+    'kind' in rows &&
+    formatName !== 'simple' &&
+    (await import('../../output/result-tables.js')).printsAllColumns(rows)
+  selectRows(printable, isIgnored ? { ...settings, columns: [] } : settings, comparable)
+  if (rows.isSimpleText && formatName === 'simple' && settings.query && !settings.columns?.length) {
+    throw new UnsupportedFormatError(
+      '--where selects rows, but this command prints text; add --columns, or use -w table',
+    )
+  }
+}
+
+/** See `CommandContext.namedColumns()`. */
+export async function findNamedColumns(
+  rows: DeclaredRows,
+  settings: FormatSettings,
+): Promise<ReadonlySet<string>> {
+  const { printable, comparable } = await loadDeclaredColumns(rows)
+  const { prints, compares } = selectRows(printable, settings, comparable)
+  const isNamed = (name: string): boolean =>
+    compares(name) || (Boolean(settings.columns?.length) && prints(name))
+  return new Set(printable.map(({ name }) => name).filter(isNamed))
+}

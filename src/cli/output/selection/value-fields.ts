@@ -1,0 +1,129 @@
+// This module implements the columns `value.PATH`, each of which is a field of a JSON value or of a
+// Kubernetes object.
+import { JsonText, parseIndex } from '../../../data/values/json-text.js'
+import { quoteGoString } from '../../../protocol/etcd/quote.js'
+import type { Column, StoredValue } from '../column.js'
+import { displayText } from '../display-text.js'
+import { UnsupportedFormatError } from '../result.js'
+import { type Decode, formatJson, isList, type Value } from '../value.js'
+import { isSameName } from './select-rows.js'
+
+type FieldPath = readonly string[]
+
+/** Reads the fields of values for one run of a command. It decodes each row's value once. */
+export class FieldReader {
+  readonly #decode: Decode
+  readonly #onWarning: (text: string) => void
+  /** The requested fields that no value has had yet, by column name. */
+  readonly #unseenPaths = new Map<string, FieldPath>()
+  readonly #requestedNames = new Set<string>()
+  #hasReadDocument = false
+  #hasReportedOtherValue = false
+  #lastRow: unknown
+  #lastDocument: Value
+
+  constructor({ decode, onWarning }: { decode: Decode; onWarning(text: string): void }) {
+    this.#decode = decode
+    this.#onWarning = onWarning
+  }
+
+  /** Returns the column for a name such as `value.host`, or undefined for any other name. */
+  findColumn<Row>(offered: readonly Column<Row>[], typedName: string): Column<Row> | undefined {
+    const [, head = '', pathText = ''] = /^([^.]*)\.(.*)$/s.exec(typedName) ?? []
+    const parent = offered.find(({ name }) => isSameName(name, head))
+    const fieldSource = parent?.fieldSource
+    if (parent === undefined || fieldSource === undefined) return undefined
+    const name = `${parent.name}.${pathText}`
+    const path = parseFieldPath(pathText)
+    if (path.includes('')) {
+      const rule = 'dots separate names, as in value.db.host, and \\. is a dot in a name'
+      throw new UnsupportedFormatError(`${quoteGoString(name)} has an empty name; ${rule}`)
+    }
+    if (!this.#requestedNames.has(name)) this.#unseenPaths.set(name, path)
+    this.#requestedNames.add(name)
+    const value = (row: Row): Value => {
+      if (row !== this.#lastRow) this.#lastDocument = this.#readDocument(fieldSource(row))
+      this.#lastRow = row
+      return toCellValue(fieldAt(this.#lastDocument, path))
+    }
+    return {
+      name,
+      // Names match exactly, so the title keeps their case.
+      title: displayText(Buffer.from(name)),
+      isLeftAligned: true,
+      isStoredValue: true,
+      fit: { narrowing: 'end' },
+      value,
+      cell(row) {
+        const field = value(row)
+        return typeof field === 'string' ? Buffer.from(field) : field
+      },
+    }
+  }
+
+  /** Forgets the last row, because its producer may have reused the object for the next one. */
+  startRow(): void {
+    this.#lastRow = undefined
+  }
+
+  /** Warns of the fields that no value has had, which are probably misspelled. */
+  reportUnseenFields(): void {
+    const names = this.#hasReadDocument ? [...this.#unseenPaths.keys()] : []
+    if (names.length === 0) return
+    const rule = names.some((name) => /[[*]/.test(name))
+      ? 'a path has no wildcards, and an index is written as in value.ports.0'
+      : 'names must match exactly'
+    this.#onWarning(`no value has the field ${names.join(' or ')}; ${rule}`)
+    this.#unseenPaths.clear()
+  }
+
+  #readDocument(stored: StoredValue | undefined): Value {
+    if (stored === undefined) return undefined
+    const document = this.#decode(stored.value, stored.key)
+    if (typeof document !== 'object') {
+      this.#reportOtherValue(stored.key, document === undefined ? 'not JSON' : String(document))
+      return undefined
+    }
+    this.#hasReadDocument = true
+    for (const [name, path] of this.#unseenPaths) {
+      if (fieldAt(document, path) !== undefined) this.#unseenPaths.delete(name)
+    }
+    return document
+  }
+
+  #reportOtherValue(key: Uint8Array, description: string): void {
+    if (this.#hasReportedOtherValue) return
+    this.#hasReportedOtherValue = true
+    const problem = `the value of ${displayText(key)} is ${description}`
+    this.#onWarning(`${problem}; the fields of such values are empty`)
+  }
+}
+
+/** Splits a path at its dots. `\.` is a dot in a name, and `\\` is a backslash. */
+function parseFieldPath(text: string): FieldPath {
+  const names = ['']
+  for (const [token, escaped] of text.matchAll(/\\([.\\])|./gs)) {
+    names.push(token === '.' ? '' : `${names.pop()}${escaped ?? token}`)
+  }
+  return names
+}
+
+function fieldAt(document: Value, path: FieldPath): Value {
+  let field = document
+  for (const name of path) field = childOf(field, name)
+  return field
+}
+
+function childOf(parent: Value, name: string): Value {
+  if (parent instanceof JsonText) return parent.child(name)
+  if (typeof parent !== 'object' || parent === null || parent instanceof Uint8Array)
+    return undefined
+  if (isList(parent)) return parent[parseIndex(name)]
+  return Object.hasOwn(parent, name) ? parent[name] : undefined
+}
+
+/** Returns an object or an array as `JsonText`, because a list would be joined with commas. */
+function toCellValue(field: Value): Value {
+  if (field instanceof JsonText) return field.toPrimitive()
+  return typeof field === 'object' && field !== null ? new JsonText(formatJson(field)) : field
+}

@@ -1,0 +1,248 @@
+// Takes every command with rows through all of its columns, in every format with columns. A command
+// that declares rows fails the first test until it is listed here.
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { parse as parseYaml } from 'yaml'
+import { table } from '../../../../src/cli/commands/table.js'
+import {
+  defaultFlagValues,
+  parseCommandLine,
+} from '../../../../src/cli/framework/arguments/parse.js'
+import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
+import { loadDeclaredColumns } from '../../../../src/cli/framework/flags/row-flags.js'
+import { columnTitle } from '../../../../src/cli/output/column.js'
+import { loadFormat } from '../../../../src/cli/output/format.js'
+import { resultColumns } from '../../../../src/cli/output/result-tables.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
+import { lastLine, run } from '../../framework/run.js'
+import { samples } from '../samples.js'
+
+/** Each of these reads prints at least one row. DIR is a temporary folder. */
+const reads = [
+  ...['get /app/ --prefix', 'get /app/ --prefix --count-only', 'find /app', 'find /gone --deleted'],
+  ...['ls /app -l', 'du /app --from DIR/now.db', 'diff /app --from 2', 'status --timeout 60s'],
+  'watch /app/ --prefix --rev 2 --count 2 --prev-kv --time',
+  'history /app/ --diff --who --from DIR/backup',
+  ...['member list', 'endpoint health', 'endpoint status', 'endpoint hashkv'],
+  ...['lease list', 'lease timetolive LEASE', 'role list', 'role get app', 'user list'],
+  ...['user get ann', 'user get ann --detail', 'auth export', 'auth can-i read /app/a'],
+  ...['auth who-can read /app/a', 'context list', 'context show dev'],
+  ...['snapshot status DIR/now.db', 'snapshot hashkv DIR/now.db', 'snapshot verify DIR/now.db'],
+  ...['backup status DIR/backup', 'backup status DIR/backup --ranges', 'backup verify DIR/backup'],
+  ...['top --from DIR/backup', 'doctor --from DIR/backup', 'mirror status --to URL'],
+]
+
+/** These apply --columns in every format too, but have no --where. */
+const previews = [
+  ...['del /app --prefix --dry-run', 'copy /app /new --dry-run --diff'],
+  ...['import DIR/keys.json --dry-run', 'rollback /app --from 2 --dry-run'],
+  ...['mirror reset /app /new --to URL --dry-run', 'auth import DIR/access.yaml --dry-run'],
+]
+
+/** These run in this order, and apply --columns only in the simple format. */
+const writes = [
+  ...['put /w 1 --prev-kv', 'txn --then get\\ /w', 'del /w --prev-kv', 'lease grant 600'],
+  ...['lease keep-alive --once LEASE', 'role add r', 'role grant-permission r read a b'],
+  ...['user add u:p', 'user passwd u --interactive=false', 'user grant-role u r'],
+  ...['user revoke-role u r', 'role revoke-permission r a b', 'role delete r', 'user delete u'],
+  ...['move-leader default', 'member update default --peer-urls http://127.0.0.1:7'],
+  ...['member add l --learner --peer-urls http://127.0.0.1:8', 'member remove http://127.0.0.1:8'],
+  ...['auth status', 'lease revoke LEASE'],
+]
+
+/** These need a state that one member lacks, or run until they are stopped. */
+const sampledKinds = {
+  'alarm list': 'alarm',
+  'alarm disarm': 'alarm',
+  'member promote l': 'memberPromote',
+  'member replace l': 'memberAdd',
+  'downgrade validate 3.6': 'downgrade',
+  'downgrade enable 3.6': 'downgrade',
+  'downgrade cancel': 'downgrade',
+  'lock l': 'get',
+  'elect e p': 'get',
+} as const
+
+/** `wait` only compares columns, and a young backup has no file to prune. */
+const withoutRows = ['wait k', 'backup prune DIR/backup --keep-for 1d --dry-run']
+
+let server: EmbeddedServer
+let lease = ''
+const folder = mkdtempSync(path.join(tmpdir(), 'tsctl-columns-'))
+
+const argsOf = (line: string): string[] =>
+  line
+    .split(/(?<!\\) /)
+    .map((arg) =>
+      arg
+        .replace('\\ ', ' ')
+        .replace('URL', `http://${server.endpoint}`)
+        .replace('LEASE', lease)
+        .replace('DIR', folder),
+    )
+
+async function tsctl(line: string, ...flags: string[]) {
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint, XDG_CONFIG_HOME: folder }
+  const result = await run([...argsOf(line), ...flags], { connection: 'real', env, stdin: 'p\n' })
+  return { ...result, text: `${result.stdout}` }
+}
+
+async function outputOf(line: string, ...flags: string[]): Promise<string> {
+  const { code, text, stderr } = await tsctl(line, ...flags)
+  expect(code, `${line} ${flags.join(' ')}: ${stderr}`).toBe(0)
+  return text
+}
+
+beforeAll(async () => {
+  // The server needs a peer port, and therefore a disk, so that a member can be added.
+  const config = { listenPeerUrls: ['http://127.0.0.1:0'], unsafeNoFsync: true }
+  server = await startEmbedded({ config })
+  mkdirSync(path.join(folder, 'backup'))
+  await outputOf('put /app/a 1')
+  const backup = await startSyntheticBackup(path.join(folder, 'backup'), server.endpoint)
+  lease = (await outputOf('lease grant 6000 --columns id')).trim()
+  for (const line of ['put /app/a 2', 'put /app/b 3 --lease LEASE', 'put /gone 4', 'del /gone']) {
+    await outputOf(line)
+  }
+  await backup.follow((revision) => Date.now() - 60_000 + revision * 2000)
+  for (const line of [
+    ...['mirror reset /app /mirrored --to URL', 'role add app', 'user add ann:secret'],
+    ...['role grant-permission app read /app/a', 'user grant-role ann app'],
+    ...['context set dev --endpoints 127.0.0.1:1', 'snapshot save DIR/now.db'],
+  ]) {
+    await outputOf(line)
+  }
+  writeFileSync(path.join(folder, 'keys.json'), '{"/app/c":"1"}')
+  writeFileSync(path.join(folder, 'access.yaml'), 'roles:\n  reader: []\n')
+})
+afterAll(async () => {
+  await server[Symbol.asyncDispose]()
+  rmSync(folder, { recursive: true })
+})
+
+async function declarationOf(args: readonly string[]) {
+  const { node, remainingArgs, flags, declaredFlags } = await resolveCommand(args, table)
+  const values = {
+    ...defaultFlagValues(declaredFlags),
+    ...parseCommandLine(remainingArgs, flags).values,
+  }
+  return node?.kind === 'command' ? node.loadRows(values) : undefined
+}
+
+/** Returns the columns in reverse, so that a format must follow the order of --columns. */
+async function columnsOf(line: string) {
+  const rows = await declarationOf(argsOf(line))
+  if (rows === undefined) throw new Error(`${line} declares no rows`)
+  return (await loadDeclaredColumns(rows)).printable.toReversed()
+}
+
+const allLines = [...reads, ...previews, ...writes, ...Object.keys(sampledKinds), ...withoutRows]
+
+test('every command that declares rows is listed', async () => {
+  const missing: string[] = []
+  for (const { name, load } of table) {
+    const node = await load()
+    const subcommands = node.kind === 'group' ? Object.keys(node.commands) : ['']
+    for (const command of subcommands.map((it) => `${name} ${it}`.trim())) {
+      const isListed = allLines.some((line) => `${line} `.startsWith(`${command} `))
+      if (!isListed && (await declarationOf(command.split(' ')))) missing.push(command)
+    }
+  }
+  expect(missing).toEqual([])
+})
+
+/** These columns differ from one run to the next. */
+const varyingPattern = /^(ttl|time|tookMs|roundTripMs|lagSeconds|verified|seen|message)$/
+
+function toCell(field: unknown): string {
+  if (field === undefined) return ''
+  if (typeof field === 'string') return JSON.stringify(field).slice(1, -1).replaceAll('\\"', '"')
+  const isList = Array.isArray(field) && field.every((item) => typeof item !== 'object')
+  return isList ? field.join(',') : JSON.stringify(field)
+}
+
+const linesOf = (text: string): string[] => text.split('\n').slice(0, -1)
+
+test.each([...reads, ...previews])('`%s` prints each column in each format', async (line) => {
+  const columns = await columnsOf(line)
+  const names = columns.map(({ name }) => name)
+  const print = (format: string) => outputOf(line, '-w', format, '--columns', names.join())
+  const stableNames = names.filter((name) => !varyingPattern.test(name))
+  const stableCells = (row: Record<string, unknown>) => stableNames.map((name) => toCell(row[name]))
+  const rows = linesOf(await print('jsonl')).map((text) => JSON.parse(text))
+  expect(rows.length).toBeGreaterThan(0)
+  expect(parseYaml(await print('yaml')).map(stableCells)).toEqual(rows.map(stableCells))
+
+  const cells = linesOf(await print('simple')).map((text) => text.split('\t'))
+  expect(cells.map(({ length }) => length)).toEqual(rows.map(() => names.length))
+  const printed = cells.map((row) => stableNames.map((name) => row[names.indexOf(name)]))
+  expect(printed).toEqual(rows.map(stableCells))
+
+  expect(linesOf(await print('csv'))[0]).toBe(names.join())
+  const header = `| ${columns.map(columnTitle).join(' | ')} |`
+  expect(linesOf(await print('markdown'))[0]).toBe(header)
+  expect(linesOf(await print('table'))[1]?.replace(/ +/g, ' ')).toBe(header)
+})
+
+test.each(reads.filter((line) => !line.includes('--count')))(
+  '`%s` compares each column with --where',
+  async (line) => {
+    const names = (await columnsOf(line)).map(({ name }) => name)
+    const stableNames = names.filter((name) => !varyingPattern.test(name))
+    const print = (...flags: string[]) => outputOf(line, '--columns', stableNames.join(), ...flags)
+    const [first = ''] = linesOf(await print())
+    const conditions = first
+      .split('\t')
+      .flatMap((cell, index) =>
+        cell.includes('\\') ? [] : `--where=${stableNames[index]}=${cell}`,
+      )
+    expect(new Set(linesOf(await print(...conditions)))).toEqual(new Set([first]))
+    const [condition = ''] = conditions
+    expect(linesOf(await print(condition.replace(/(?<==\w+)=/, '!=')))).not.toContain(first)
+
+    // Without --columns, the simple format omits the rows too, or refuses the flag.
+    const unfiltered = await outputOf(line)
+    const { code, text, stderr } = await tsctl(line, `--where=${stableNames[0]}=nothing`)
+    if ((await declarationOf(argsOf(line)))?.isSimpleText) expect(stderr).toContain('add --columns')
+    else expect([code, linesOf(text).length < linesOf(unfiltered).length]).toEqual([0, true])
+  },
+)
+
+test.each(allLines)('`%s` refuses an unknown column before any request', async (line) => {
+  const result = await tsctl(line, '--columns=nothing')
+  expect([result.code, result.text, result.dialled]).toEqual([4, '', []])
+  for (const { name } of await columnsOf(line)) expect(lastLine(result)).toContain(name)
+})
+
+test.each([...previews, ...writes.filter((line) => line !== 'auth status')])(
+  '`%s` refuses --where',
+  async (line) => {
+    const { code, stderr, dialled } = await tsctl(line, '--where=key=/app/a')
+    expect([code, dialled]).toEqual([1, []])
+    expect(stderr).toContain('--where only selects rows to print')
+  },
+)
+
+test.each(Object.entries(sampledKinds))(
+  '`%s` prints each column of a sample',
+  async (line, kind) => {
+    expect(await declarationOf(argsOf(line))).toMatchObject({ kind })
+    const columns = resultColumns(kind).map(({ name }) => name)
+    const settings = { hex: false, tableStyle: 'ascii', color: false, columns } as const
+    const { print } = await loadFormat('simple', settings)
+    const rows = Object.values(samples[kind]).flatMap((result) =>
+      linesOf(`${print(result).stdout}`),
+    )
+    expect(new Set(rows.map((row) => row.split('\t').length))).toEqual(new Set([columns.length]))
+  },
+)
+
+test.each(writes)('`%s` prints its columns on one line', async (line) => {
+  const names = (await columnsOf(line)).map(({ name }) => name)
+  const rows = linesOf(await outputOf(line, '--columns', names.join()))
+  expect(rows.map((row) => row.split('\t').length)).toEqual([names.length])
+  expect(rows[0]?.split('\t').at(-1)).not.toBe('')
+})
