@@ -57,6 +57,8 @@ export interface Methods {
     params: { key: string; at: Moment; isRevealed?: boolean }
     result: ValueDetails | undefined
   }
+  /** Returns the time that a lease has left. Only the present state of a cluster has one. */
+  ttl: { params: { lease: string }; result: { seconds: number | undefined } }
   history: { params: { key: string }; result: KeyHistory }
   /** Compares the values of a key at two moments. */
   difference: { params: { key: string; from: string; to: Moment }; result: ValueComparison }
@@ -315,8 +317,7 @@ export interface ValueDetails {
   /** The revision of the key's last change. */
   revision: number
   version: number
-  /** The key's lease. `secondsLeft` is known only for the present state of a cluster. */
-  lease: { id: string; secondsLeft: number | undefined } | undefined
+  lease: { id: string } | undefined
   /**
    * The decoded, multi-line form of a structured value, or undefined if it would add nothing to
    * `stored`.

@@ -113,10 +113,13 @@ function selectionQueries(state: State): Query[] {
   if (entry === undefined) return []
   const { path: key, isDirectory } = entry
   if (isDirectory) return [{ method: 'names', params: { prefix: key, after: undefined, at } }]
+  const valueParams = { key, at, isRevealed: revealedKey === key }
   const queries: Query[] = [
-    { method: 'value', params: { key, at, isRevealed: revealedKey === key } },
+    { method: 'value', params: valueParams },
     { method: 'history', params: { key } },
   ]
+  const lease = at === undefined && cachedResult(state, 'value', valueParams).result?.lease
+  if (lease) queries.push({ method: 'ttl', params: { lease: lease.id } })
   const changeBounds = selectedChangeBounds(state)
   if (changeBounds !== undefined)
     queries.push({ method: 'difference', params: { key, ...changeBounds } })

@@ -273,11 +273,16 @@ function insertionIndex(entries: readonly DirectoryEntry[], path: string): numbe
   return low
 }
 
-const polledMethods: ReadonlySet<Query['method']> = new Set(['cluster', 'backup', 'timeline'])
+const polledMethods: ReadonlySet<Query['method']> = new Set([
+  'cluster',
+  'backup',
+  'timeline',
+  'ttl',
+])
 
 /**
- * Updates the current time. It also marks transient failures and the health of the members and of
- * the backup as stale, because no live update causes those to be reloaded.
+ * Updates the current time. It also marks transient failures, TTLs and the health of the members
+ * and of the backup as stale, because no live update causes those to be reloaded.
  */
 export const withTick = (state: State, now: number): State => ({
   ...markStaleWhere(

@@ -125,7 +125,7 @@ export interface Prompt {
  * are not cached, and are called once for each user action.
  */
 export type QueryMethod =
-  | ('names' | 'counts' | 'previews' | 'value' | 'history' | 'difference')
+  | ('names' | 'counts' | 'previews' | 'value' | 'ttl' | 'history' | 'difference')
   | ('deleted' | 'changedRows' | 'backup' | 'timeline')
   | ('space' | 'cluster' | 'findings' | 'access' | 'sources')
 

@@ -67,6 +67,8 @@ function renderKey(state: State, key: string, { columns, height }: PaneSize): St
   const params = { key, at, isRevealed: revealedKey === key }
   const { result: value, problem } = cachedResult(state, 'value', params)
   const { result: history } = cachedResult(state, 'history', { key })
+  const lease = at === undefined ? value?.lease?.id : undefined
+  const ttlSeconds = lease ? cachedResult(state, 'ttl', { lease }).result?.seconds : undefined
   const isHistoryFocused = focus === 'history'
   const historyRows = historyHeight(height, history?.changes.length ?? 0, isHistoryFocused)
   const availableRows = Math.max(0, height - historyRows - 2)
@@ -82,7 +84,7 @@ function renderKey(state: State, key: string, { columns, height }: PaneSize): St
   const top = Math.max(0, Math.min(state.scrollOffset, lines.length - availableRows))
   const visibleLines = lines.slice(top, top + availableRows)
   return [
-    renderKeyHeader(key, value, columns),
+    renderKeyHeader(key, { value, ttlSeconds }, columns),
     ...visibleLines,
     ...Array.from({ length: availableRows - visibleLines.length }, (): StyledLine => []),
     [],
@@ -92,7 +94,7 @@ function renderKey(state: State, key: string, { columns, height }: PaneSize): St
 
 function renderKeyHeader(
   key: string,
-  value: ValueDetails | undefined,
+  { value, ttlSeconds }: { value: ValueDetails | undefined; ttlSeconds: number | undefined },
   columns: number,
 ): StyledLine {
   const fields = value && {
@@ -100,7 +102,7 @@ function renderKeyHeader(
     size: formatSize(value.size),
     revision: `revision ${value.revision}`,
     ...(value.lease && { lease: `lease ${value.lease.id}` }),
-    ...(value.lease?.secondsLeft !== undefined && { ttl: `TTL ${value.lease.secondsLeft}s` }),
+    ...(ttlSeconds !== undefined && { ttl: `TTL ${ttlSeconds}s` }),
   }
   const demands = [
     { name: 'key', text: key, width: lineWidth([key]), minWidth: 8 },

@@ -16,7 +16,7 @@ import { DiffView, UnifiedDiff } from './diff-view.js'
 import { DirectorySummary } from './directory-summary.js'
 import { Editor } from './editor.js'
 import { highlightSyntax } from './highlight.js'
-import { isJsonEqual, useApp, useQuery } from './hooks.js'
+import { isJsonEqual, useApp, useQuery, useRemainingTtl } from './hooks.js'
 import { PlanView } from './plan.js'
 import { momentToRestore } from './route.js'
 
@@ -71,7 +71,8 @@ function KeyHeader({
   name: string
   value: ValueDetails | undefined
 }): JSX.Element {
-  const { sessionInfo, navigate, timeline } = useApp()
+  const { sessionInfo, navigate, timeline, route } = useApp()
+  const ttlSeconds = useRemainingTtl(route.at === undefined ? value?.lease?.id : undefined)
   const [directory, baseName] = splitKey(name)
   const facts = value && [
     value.kind,
@@ -79,7 +80,7 @@ function KeyHeader({
     `revision ${value.revision}`,
     timeline && formatRevisionAge(timeline.observations, value.revision, Date.now()),
     value.lease && `lease ${value.lease.id}`,
-    value.lease?.secondsLeft === undefined ? undefined : `TTL ${value.lease.secondsLeft}s`,
+    ttlSeconds === undefined ? undefined : `TTL ${ttlSeconds}s`,
   ]
   return (
     <>

@@ -96,6 +96,12 @@ test('shows writes of other clients and keeps the cursor on its key', async () =
   await screen.waitForScreen(/ a +new.*\n▸ d +changed/)
 })
 
+test('shows the remaining TTL of a key, and keeps it up to date', async () => {
+  await run('put', 'k', 'v', '--ttl', '6000s')
+  const screen = startBrowse([], { columns: 160, rows: 24 })
+  await screen.waitForScreen(/TTL 5(?!999)\d{3}s/)
+})
+
 test('edits a value without changing its formatting, and creates a key', async () => {
   await run('put', 'j', '{"a":1,"b":[2]}')
   const screen = startBrowse([], defaultSize, { EDITOR: 'sed -i.old s/1/7/' })

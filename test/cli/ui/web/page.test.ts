@@ -65,6 +65,14 @@ describeWithBrowser('the web UI', () => {
     await row(/mode.*back.*deleted/).waitFor()
   })
 
+  test('shows the remaining TTL of a key, and keeps it up to date', async () => {
+    const { page, run, row } = web
+    await run('put', '/app/session', 'v', '--ttl', '6000s')
+    await page.getByRole('searchbox').fill('session')
+    await row(/session/).click()
+    await page.getByText(/TTL 5(?!999)\d{3}s/).waitFor()
+  })
+
   test('compares the matches of a search at a past revision with now', async () => {
     const { page, run, row } = web
     const { revision } = JSON.parse(await run('get', 'nothing', '-w', 'json')).header

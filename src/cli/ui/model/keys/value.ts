@@ -7,6 +7,7 @@ import { isSecret } from '../../../../data/kubernetes/recognize.js'
 import { classifyValue, textOf } from '../../../../data/values/value-kind.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
+import { parseHex } from '../../../framework/command.js'
 import { mapPair } from '../../../output/changes/pair.js'
 import type { ValueDecoder } from '../../../output/decode.js'
 import { hexId } from '../../../output/numbers.js'
@@ -33,16 +34,9 @@ const maxDisplayedBytes = 256 * 1024
  */
 const maxCompleteBytes = 1.5 * 1024 * 1024
 
-interface ValueOptions {
-  readonly decoder: ValueDecoder
-  readonly isRevealed: boolean
-  /** It is undefined for a past state, in which a key has no remaining TTL. */
-  readonly currentCluster: Connection | undefined
-}
-
 export async function loadValueDetails(
   kv: KeyValueView,
-  { decoder, isRevealed, currentCluster }: ValueOptions,
+  { decoder, isRevealed }: { decoder: ValueDecoder; isRevealed: boolean },
 ): Promise<ValueDetails> {
   const { hexDump, kubectlEditHint } = await import('../../../output/decode.js')
   const { key, value } = kv
@@ -54,7 +48,7 @@ export async function loadValueDetails(
     createRevision: kv.createRevision,
     revision: kv.modRevision,
     version: kv.version,
-    lease: await loadLease(kv, currentCluster),
+    lease: kv.lease === 0n ? undefined : { id: hexId(String(kv.lease)) },
     kubectlHint: kubectlEditHint({ key, value: plaintext }),
     isMasked,
   }
@@ -82,19 +76,19 @@ export async function loadValueDetails(
   }
 }
 
-async function loadLease(
-  { lease }: KeyValueView,
-  connection: Connection | undefined,
-): Promise<ValueDetails['lease']> {
-  if (lease === 0n) return undefined
-  const ID = String(lease)
-  const state = await connection?.lease
+/** Returns the seconds that a lease has left, or undefined if the cluster does not report them. */
+export async function loadRemainingTtl(
+  { lease }: Connection,
+  hexLeaseId: string,
+): Promise<number | undefined> {
+  const ID = String(BigInt.asIntN(64, parseHex(hexLeaseId)))
+  const state = await lease
     .leaseTimeToLive({ ID }, { deadlineMs: leaseTimeoutMs })
     .catch(() => undefined)
-  return { id: hexId(ID), secondsLeft: state && Math.max(0, Number(state.TTL)) }
+  return state && Math.max(0, Number(state.TTL))
 }
 
-/** The value is shown without its TTL after this time. */
+/** The UIs repeat the request after this time anyway. */
 const leaseTimeoutMs = 2000
 
 /** The maximum number of changes in the history of a key. `tsctl history` shows older ones. */

@@ -32,7 +32,12 @@ import { TimelineLoader } from '../history/timeline-loader.js'
 import { listEntries, listSubdirectories } from '../keys/directory-entries.js'
 import { listRows, streamChangedRows, toRow } from '../keys/rows.js'
 import { searchKeys } from '../keys/search.js'
-import { compareVersions, loadKeyHistory, loadValueDetails } from '../keys/value.js'
+import {
+  compareVersions,
+  loadKeyHistory,
+  loadRemainingTtl,
+  loadValueDetails,
+} from '../keys/value.js'
 import type {
   ClusterActivity,
   Finding,
@@ -277,9 +282,11 @@ function keyHandlers(
     async value({ key, at, isRevealed = false }) {
       const source = await cache.at(at)
       const [kv] = await source.get([argToBytes(key)])
-      if (kv === undefined) return undefined
-      const currentCluster = at === undefined ? currentClusterOf(source, file) : undefined
-      return loadValueDetails(kv, { decoder: await loadDecoder(), isRevealed, currentCluster })
+      return kv && loadValueDetails(kv, { decoder: await loadDecoder(), isRevealed })
+    },
+    async ttl({ lease }) {
+      const cluster = currentClusterOf(await cache.at(undefined), file)
+      return { seconds: cluster && (await loadRemainingTtl(cluster, lease)) }
     },
     async history({ key }) {
       const source = await openLatest()

@@ -147,13 +147,11 @@ describe('keys', () => {
     expect([then.skipped, then.rows.map(({ key }) => key)]).toEqual([1400, keys.slice(1400)])
   })
 
-  test('has the remaining TTL of a key only for the present', async () => {
-    await run('put', 'k', 'v', '--ttl', '6000s')
-    const leaseAt = async (at: string | typeof now) =>
-      (await page.call('value', { key: 'k', at }))?.lease
-    await rowsAt('')
-    expect((await leaseAt(now))?.secondsLeft).toBeGreaterThan(5000)
-    expect(await leaseAt(String(await revision()))).toEqual({ id: expect.any(String) })
+  test('has the remaining TTL of the lease of a key', async () => {
+    const id = (await run('lease', 'grant', '6000', '--columns=id')).trim()
+    expect((await page.call('ttl', { lease: id })).seconds).toBeGreaterThan(5000)
+    await run('lease', 'revoke', id)
+    expect(await page.call('ttl', { lease: id })).toEqual({ seconds: 0 })
   })
 
   test('masks a Kubernetes secret until it is explicitly revealed', async () => {
