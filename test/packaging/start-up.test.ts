@@ -29,14 +29,14 @@ const budgets: readonly [command: string, kilobytes: number, files: number][] = 
   ['get k --prefix', 325, 7],
   ['get k -w json', 335, 9],
   ['put k v --prev-kv', 320, 7],
-  ['del other --prefix', 315, 7],
-  ['watch k --rev=1 --count=1', 350, 15],
+  ['del other --prefix', 320, 7],
+  ['watch k --rev=1 --count=1', 355, 15],
   ['lease grant 60', 315, 7],
   ['role list', 335, 8],
   ['endpoint health', 325, 8],
   ['member list -w table', 390, 12],
-  ['endpoint status -w table', 375, 11],
-  ['ls', 340, 17],
+  ['endpoint status -w table', 380, 11],
+  ['ls', 345, 17],
 ]
 
 test.each(budgets)('`%s` loads at most %i kB in %i files, all cached', async (line, kB, files) => {

@@ -92,4 +92,4 @@ export const withAsciiBorders = (text: string): string =>
 
 /** Matches the commands for which tsctl supports the table format and etcdctl does not. */
 export const extraTableCommands =
-  /^(get|put|del|txn|watch|lease|user|role|alarm|member|move-leader|downgrade|auth status)\b/
+  /^(get|put|del|txn|watch|lease|user|role|alarm|member(?! list)|move-leader|downgrade|auth status)\b/

@@ -245,10 +245,8 @@ export const endpointCommand = defineGroup(
           subject: 'status',
           send: ({ maintenance }, budget) => maintenance.status(budget()),
         })
-        // Only these formats are read by position, and a flag may name any column.
-        const isPositional =
-          /^(simple|table)$/.test(ctx.outputFormat) && (await ctx.namedColumns()).size === 0
-        const hasLegacyColumns = options.isLegacy && isPositional
+        // Only these formats are read by position.
+        const hasLegacyColumns = options.isLegacy && /^(simple|table)$/.test(ctx.outputFormat)
         await ctx.print({ kind: 'endpointStatus', rows, hasLegacyColumns })
         if (failures.length === 0) return
         throw new CommandExit(ExitCode.failure, { cause: new AggregateError(failures) })

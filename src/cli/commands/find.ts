@@ -31,6 +31,7 @@ import {
   parseSeparator,
   withSource,
 } from '../framework/sources/sources.js'
+import { tabSeparated } from '../output/result.js'
 import type { SimpleRowWriter } from '../output/row-list.js'
 import { printKeys } from './find/existing.js'
 import { foundColumns } from './find/listing.js'
@@ -116,6 +117,9 @@ export const findCommand = defineCommand({
   },
   async run(ctx, options) {
     const { directory, endsWithNul, isLong, order, limit } = options
+    if (endsWithNul && ctx.outputFormat === tabSeparated) {
+      throw new UsageError('-0 prints only keys, so it cannot be used with --columns')
+    }
     const decoding = await ctx.loadDecoder()
     let unreadableCount = 0
     const onUnreadable = (): number => unreadableCount++

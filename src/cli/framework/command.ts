@@ -362,7 +362,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
 
 const whereFlag = [
   '--where <condition>',
-  'only rows with FIELD=TEXT or FIELD!=TEXT; repeat it for several conditions',
+  'select by FIELD=TEXT or FIELD!=TEXT; repeat it for several conditions',
   (text: string, previous: readonly string[] = []): readonly string[] => [...previous, text],
 ] as const
 

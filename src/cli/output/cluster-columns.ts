@@ -93,7 +93,11 @@ const newerStatusNames = [
 export const statusColumnsOf = ({
   hasLegacyColumns,
 }: Partial<ResultOf<'endpointStatus'>>): readonly Column<StatusRow>[] =>
-  statusColumns.filter(({ name }) => !(hasLegacyColumns && newerStatusNames.includes(name)))
+  statusColumns.map((column) =>
+    hasLegacyColumns && newerStatusNames.includes(column.name)
+      ? { ...column, isNamedOnly: true }
+      : column,
+  )
 
 /** The columns of `endpoint hashkv`. */
 export const hashKvColumns: readonly Column<ResultOf<'endpointHashKv'>['rows'][number]>[] = [

@@ -31,7 +31,8 @@ export function checkRawFlags({ explicitFlags, values }: CommandLine, args: read
   )
   if (flag === undefined && args.length === 1) return
   const conflict = flag === undefined ? 'a range' : `--${flag}`
-  const exception = flag === 'columns' ? ', unless that names one field, such as value.host' : ''
+  const exception =
+    flag === 'columns' ? ', unless that names one field of it, such as value.host' : ''
   throw new UsageError(
     '--raw prints the exact bytes of one value, ' +
       `and cannot be combined with ${conflict}${exception}`,

@@ -22,13 +22,15 @@ export async function waitForHealth(
   const cancelNotice = scheduleWaitingNotice(ctx, 'waiting for the cluster to become healthy')
   try {
     for (;;) {
+      // The last survey begins at the limit, so that the reported cause is the current one.
+      const isLast = remainingMs() === 0
       const listTimeoutMs = Math.min(remainingMs(), ctx.globals.commandTimeoutMs)
       try {
         const health = await surveyHealth(ctx, { timeoutMs, listTimeoutMs })
-        if (health.verdict === 'healthy' || remainingMs() === 0) return health
+        if (health.verdict === 'healthy' || isLast) return health
       } catch (error) {
         if (!isTransientFailure(error)) throw error
-        if (remainingMs() === 0) {
+        if (isLast) {
           const problem = `no member has responded within ${waitMs / 1000}s`
           throw new CommandError(problem, { code: 'conditionNotMet', cause: error })
         }

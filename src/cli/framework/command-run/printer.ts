@@ -131,7 +131,8 @@ export function createResultPrinter(
       await checkRowFlags(rows, globals().writeOut, await formatSettings())
     },
     reportOnRows() {
-      query?.finish()
+      // After `| head`, a field may be in the rows that were not read.
+      if (!writer.isReaderGone()) query?.finish()
       printNotices()
     },
     async namedColumns() {

@@ -21,15 +21,27 @@ interface RowQueryOptions {
 
 export function createRowQuery({ conditions, decode, onWarning }: RowQueryOptions): RowQuery {
   const fields = new FieldReader({ decode: decode ?? decodeValue, onWarning })
+  /** Whether a row had the text, for each condition that has been compared with a row. */
+  const hasEqualRow = new Map<Buffer, boolean>()
+  const parse = <Row>(argument: Buffer, columns: readonly Column<Row>[]): Condition<Row> =>
+    parseCondition(argument, columns, {
+      fields,
+      onCompared: (isEqual) => hasEqualRow.set(argument, isEqual || !!hasEqualRow.get(argument)),
+    })
   return {
     hasConditions: conditions.length > 0,
     findField: (offered, name) => fields.findColumn(offered, name),
     createFilter: (comparable) =>
-      toFilter(
-        comparable === 'none' ? [] : conditions.map((it) => parseCondition(it, comparable, fields)),
-        fields,
-      ),
-    finish: () => fields.reportUnseenFields(),
+      toFilter(comparable === 'none' ? [] : conditions.map((it) => parse(it, comparable)), fields),
+    finish() {
+      fields.reportUnseenFields()
+      for (const argument of conditions.filter((it) => hasEqualRow.get(it) === false)) {
+        const text = `${argument}`.replace(conditionPattern, '')
+        const mistake = foreignSyntax.find(({ pattern }) => pattern.test(text))
+        if (mistake)
+          onWarning(`no row has the text ${displayText(Buffer.from(text))}; ${mistake.rule}`)
+      }
+    },
   }
 }
 
@@ -42,12 +54,19 @@ interface Condition<Row> {
  * Matches the field and the operator. A field that ends with a space or with part of another
  * operator, as in `value.n>=5`, is a mistake and not a name.
  */
-const conditionPattern = /^([^=]*[^=!<>~ \t])(!=|==?)/
+const conditionPattern = /^([^=]*[^=!<>~ \t])(!?==?)/
+
+/** The syntax of other tools is a valid text, so it is a mistake only if no row has that text. */
+const foreignSyntax = [
+  { pattern: /^(["']).*\1$/s, rule: '--where compares quotes too' },
+  { pattern: /(,|&&) ?[\w.]+ ?!?=/, rule: 'repeat --where for several conditions' },
+  { pattern: /^~|\*$/, rule: '--where has no patterns' },
+]
 
 function parseCondition<Row>(
   argument: Buffer,
   columns: readonly Column<Row>[],
-  fields: FieldReader,
+  { fields, onCompared }: { fields: FieldReader; onCompared(isEqual: boolean): void },
 ): Condition<Row> {
   const [start, field, operator] = conditionPattern.exec(argument.toString()) ?? []
   if (start === undefined || field === undefined) {
@@ -59,10 +78,16 @@ function parseCondition<Row>(
   const column = fields.findColumn(columns, field) ?? findColumn(columns, field)
   const bytes = argument.subarray(Buffer.byteLength(start))
   const text = bytes.toString()
-  const isEqual = (actual: string | Buffer): boolean =>
-    typeof actual === 'string' ? actual === text : actual.equals(bytes)
-  const wantsEqual = operator !== '!='
-  return { column, holds: (row) => isEqual(fieldText(column.value(row))) === wantsEqual }
+  const wantsEqual = !operator?.startsWith('!')
+  return {
+    column,
+    holds(row) {
+      const actual = fieldText(column.value(row))
+      const isEqual = typeof actual === 'string' ? actual === text : actual.equals(bytes)
+      onCompared(isEqual)
+      return isEqual === wantsEqual
+    },
+  }
 }
 
 function toFilter<Row>(conditions: readonly Condition<Row>[], fields: FieldReader): RowFilter<Row> {

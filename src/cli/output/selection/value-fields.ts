@@ -72,7 +72,7 @@ export class FieldReader {
     if (names.length === 0) return
     const rule = names.some((name) => /[[*]/.test(name))
       ? 'a path has no wildcards, and an index is written as in value.ports.0'
-      : 'names must match exactly'
+      : 'names must match exactly, and \\. is a dot in a name'
     this.#onWarning(`no value has the field ${names.join(' or ')}; ${rule}`)
     this.#unseenPaths.clear()
   }

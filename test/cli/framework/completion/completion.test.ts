@@ -103,7 +103,7 @@ const completionCases: readonly (readonly [line: string, offered: readonly strin
   ['tsctl help mem', ['member']],
   ['tsctl completion ', [...shellNames].sort()],
   ['tsctl get --pr', ['--prefix', '--print-value-only', '--proxy-url']],
-  ['tsctl get --w', ['--write-out']],
+  ['tsctl get --wr', ['--write-out']],
   ['tsctl endpoint hashkv --re', ['--rev']],
   ['tsctl endpoint hashkv --clu', ['--cluster']],
   ['tsctl put --print', []],

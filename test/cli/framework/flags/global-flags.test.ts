@@ -21,7 +21,6 @@ test('flags without a default are empty, or undefined if they name a file', () =
     discoverySrv: '',
     discoverySrvName: '',
     columns: [],
-    width: 0,
     s3Endpoint: '',
     s3Sse: '',
     tlsServerName: '',

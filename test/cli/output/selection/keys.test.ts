@@ -59,7 +59,7 @@ test.each([
   [`get /j/1 ${done} --exit-code --count-only`, '7 | 0'],
   [
     'get /j/1 --where value.stat=done --exit-code',
-    '7 | no value has the field value.stat; names must match exactly',
+    '7 | no value has the field value.stat; names must match exactly, and \\. is a dot in a name',
   ],
   ['get /j/2 --columns value.log', '0 | a\\nb\\\\'],
   ['get /j/2 --raw --columns value.log', '0 | a\nb\\'],
@@ -67,6 +67,10 @@ test.each([
   ['get /j/1 --raw --columns value.log --exit-code', '7'],
   [`find /j ${done}`, '0 | /j/2\n/j/3'],
   [`find /j ${done} --sort-by revision --limit 1 --columns key,value.n`, '0 | /j/3\t1.50'],
+  [
+    'find /j -0 --columns key',
+    '128 | Error: -0 prints only keys, so it cannot be used with --columns',
+  ],
   ['find /j --limit 2', '0 | /j/1\n/j/2'],
   ['find /j --where lease= --columns key,size', '0 | /j/1\t18'],
   [`find /j --deleted ${done} --columns key,value.state`, '0 | /j/4\tdone'],

@@ -136,7 +136,7 @@ test('other values, and the paths that no value has, each cause one warning', as
     text: '\t\t\n1\t\t\n\t\t\n\t\t\n',
     warnings: [
       'the value of k0 is not JSON; the fields of such values are empty',
-      'no value has the field value.B or value.c; names must match exactly',
+      'no value has the field value.B or value.c; names must match exactly, and \\. is a dot in a name',
     ],
   })
   // Only an excluded row has the field, which shows that its name is right.
@@ -153,6 +153,18 @@ test.each(['key', '=a', 'value.n>=5', 'value.n<=5', 'value.a = b', 'key~=a'])(
     )
   },
 )
+
+test.each([
+  ['value.s!==a', 'k1\n', []],
+  ['value.s=x,y=1', 'k1\n', []],
+  ['value.s="a"', '', ['--where compares quotes too']],
+  ['value.s=a,version=1', '', ['repeat --where for several conditions']],
+  ['value.s=~a', '', ['--where has no patterns']],
+])('the condition %s is understood or explained', async (condition, expected, rules) => {
+  const values = ['{"s": "a"}', '{"s": "x,y=1"}']
+  const { text, warnings } = await print(values, 'simple', ['key'], condition)
+  expect([text, warnings.map((warning) => warning.split('; ')[1])]).toEqual([expected, rules])
+})
 
 test.each(['value.', 'value.a..b'])('the path %s is refused', async (column) => {
   await expect(print([], 'simple', [column])).rejects.toThrow('has an empty name')

@@ -51,6 +51,7 @@ export const reportScenarios: readonly Scenario[] = [
     async run(trial) {
       const { stdout } = await trial.tsctl(statusLine)
       expect(stdout.match(/"healthy"/g)).toHaveLength(3)
+      await trial.tsctl('status --wait 1m --timeout 1m --where role=leader --columns name')
     },
     refusal: {
       on: withoutMembers,
