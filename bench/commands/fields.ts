@@ -16,7 +16,7 @@ import {
 import { bundledServer, startServer } from '../harness/servers.js'
 
 const count = 300_000
-const rounds = 5
+const rounds = 9
 const [allPrefix, tenthPrefix] = ['bench/all/', 'bench/tenth/'] as const
 
 /** Returns a registration of a service, of about 200 bytes. */

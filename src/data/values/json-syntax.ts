@@ -1,6 +1,6 @@
 // This module checks the syntax of a JSON object or array and locates its children, in one pass and
 // without building values. A report reads a few fields of each of 300,000 values, for which
-// `JSON.parse()` and a second pass for the text of numbers would take three times as long.
+// `JSON.parse()` and a second pass for the text of numbers take about twice as long.
 
 /** The offsets of a child in the text. The name includes its quotes, and is empty in an array. */
 export interface ChildSpan {
@@ -20,9 +20,20 @@ export function locateChildren(text: string, depthMax: number): readonly ChildSp
   return end !== invalid && skipSpace(text, end) === text.length ? children : undefined
 }
 
+/** Returns the children of the value at `start` in valid JSON. A scalar has none. */
+export function locateChildrenAt(text: string, start: number): readonly ChildSpan[] {
+  const children: ChildSpan[] = []
+  containerEnd(text, skipSpace(text, start), unlimitedDepth, children)
+  return children
+}
+
 /** Each function below returns the offset after what it has read, or this. */
 const invalid = -1
 
+/** Unlike Infinity, a small integer keeps the scanner's arithmetic fast. */
+const unlimitedDepth = 2 ** 29
+
+const space = 0x20
 const quote = 0x22
 const comma = 0x2c
 const colon = 0x3a
@@ -69,10 +80,12 @@ function valueEnd(text: string, start: number, depthMax: number): number {
 
 export function stringEnd(text: string, start: number): number {
   if (text.charCodeAt(start) !== quote) return invalid
-  for (let offset = start + 1; offset !== invalid && offset < text.length; ) {
-    const code = text.charCodeAt(offset)
+  for (let offset = start + 1; offset !== invalid; ) {
+    let code = text.charCodeAt(offset)
+    // Most characters come after the quote, and the end of the text gives NaN.
+    while (code > quote && code !== backslash) code = text.charCodeAt(++offset)
     if (code === quote) return offset + 1
-    if (code < 0x20) return invalid
+    if (!(code >= space)) return invalid
     offset = code === backslash ? matchEnd(escapePattern, text, offset) : offset + 1
   }
   return invalid
@@ -90,4 +103,4 @@ export function skipSpace(text: string, start: number): number {
 }
 
 const isSpace = (code: number): boolean =>
-  code <= 0x20 && (code === 0x20 || code === 0x0a || code === 0x0d || code === 0x09)
+  code <= space && (code === space || code === 0x0a || code === 0x0d || code === 0x09)

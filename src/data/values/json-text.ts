@@ -1,7 +1,13 @@
 // `JsonText` reads and formats JSON that is shown to a user. It keeps the text of every token and
 // their order, whereas `JSON.parse()` would turn `1.10` into `1.1`, round long numbers and sort
 // numeric names. The module uses no Node APIs, because the web UI also runs it in the browser.
-import { type ChildSpan, locateChildren, skipSpace, stringEnd } from './json-syntax.js'
+import {
+  type ChildSpan,
+  locateChildren,
+  locateChildrenAt,
+  skipSpace,
+  stringEnd,
+} from './json-syntax.js'
 
 /** What follows each comma and each colon in JSON on one line. */
 export interface JsonSpacing {
@@ -48,16 +54,20 @@ export class JsonText {
    */
   children(): Map<string, JsonText> {
     const entries = this.#childSpans().map(
-      (span, index) => [this.#nameOf(span) ?? String(index), this.#valueOf(span)] as const,
+      (span, index) => [nameOf(this.text, span) ?? String(index), this.#valueOf(span)] as const,
     )
     return new Map(entries)
   }
 
-  /** Like `children().get(name)`. */
-  child(name: string): JsonText | undefined {
-    const span =
-      this.type === 'array' ? this.#childSpans()[parseIndex(name)] : this.#findMember(name)
-    return span && this.#valueOf(span)
+  /** Returns the value at a path, each of whose names selects one of the `children()`. */
+  at(path: readonly string[]): JsonText | undefined {
+    const { text } = this
+    let span: ChildSpan | undefined
+    for (const name of path) {
+      span = findChild(text, span ? locateChildrenAt(text, span.start) : this.#childSpans(), name)
+      if (span === undefined) return undefined
+    }
+    return span ? this.#valueOf(span) : this
   }
 
   /**
@@ -78,7 +88,7 @@ export class JsonText {
     const members = this.#childSpans().flatMap((span) => {
       const quotedName = this.text.slice(span.nameStart, span.nameEnd)
       const value = this.#valueOf(span)
-      if (this.#nameOf(span) !== name) return `${quotedName}:${value.text}`
+      if (nameOf(this.text, span) !== name) return `${quotedName}:${value.text}`
       return rest.length > 0 ? `${quotedName}:${value.without(rest).text}` : []
     })
     return new JsonText(`{${members.join(',')}}`)
@@ -123,31 +133,30 @@ export class JsonText {
   }
 
   #childSpans(): readonly ChildSpan[] {
-    this.#spans ??= locateChildren(this.text, Number.POSITIVE_INFINITY) ?? []
+    this.#spans ??= locateChildrenAt(this.text, 0)
     return this.#spans
-  }
-
-  /** Returns undefined for an item of an array. */
-  #nameOf({ nameStart, nameEnd }: ChildSpan): string | undefined {
-    return nameStart === nameEnd ? undefined : decodeString(this.text.slice(nameStart, nameEnd))
-  }
-
-  #findMember(name: string): ChildSpan | undefined {
-    const { text } = this
-    const spans = this.#childSpans()
-    if (text.includes('\\')) return spans.findLast((span) => this.#nameOf(span) === name)
-    // Without escapes, the names can be compared in place.
-    for (let index = spans.length - 1; index >= 0; index--) {
-      const span = spans[index]
-      const hasLength = span !== undefined && span.nameEnd - span.nameStart === name.length + 2
-      if (hasLength && text.startsWith(name, span.nameStart + 1)) return span
-    }
-    return undefined
   }
 
   #valueOf({ start, end }: ChildSpan): JsonText {
     return new JsonText(this.text.slice(start, end))
   }
+}
+
+/** Returns undefined for an item of an array. */
+const nameOf = (text: string, { nameStart, nameEnd }: ChildSpan): string | undefined =>
+  nameStart === nameEnd ? undefined : decodeString(text.slice(nameStart, nameEnd))
+
+function findChild(text: string, spans: readonly ChildSpan[], name: string): ChildSpan | undefined {
+  const first = spans[0]
+  if (first === undefined || first.nameStart === first.nameEnd) return spans[parseIndex(name)]
+  if (text.includes('\\')) return spans.findLast((span) => nameOf(text, span) === name)
+  // Without escapes, the names can be compared in place.
+  for (let index = spans.length - 1; index >= 0; index--) {
+    const span = spans[index] ?? first
+    const hasLength = span.nameEnd - span.nameStart === name.length + 2
+    if (hasLength && text.startsWith(name, span.nameStart + 1)) return span
+  }
+  return undefined
 }
 
 /** Returns the index that a name of digits stands for, or -1. */

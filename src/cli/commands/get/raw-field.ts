@@ -2,7 +2,6 @@
 
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import { type CommandContext, CommandError, goQuote } from '../../framework/command.js'
-import { decodeValue } from '../../output/decode.js'
 import { toKeyValueRow, valueColumn } from '../../output/key-value-columns.js'
 import { fieldText } from '../../output/selection/field-text.js'
 import { FieldReader } from '../../output/selection/value-fields.js'
@@ -15,7 +14,7 @@ export async function printRawField(
   const [name = ''] = ctx.globals.columns
   let problem = `${goQuote(String(kv.key))} has no field ${name}`
   const fields = new FieldReader({
-    decode: (await ctx.loadDecoder())?.decode ?? decodeValue,
+    decode: (await ctx.loadDecoder())?.decode,
     onWarning(text) {
       problem = text
     },

@@ -2,25 +2,20 @@
 // and --columns may name. It is loaded only for a command line that has either.
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column, RowFilter, RowQuery } from '../column.js'
-import { decodeValue } from '../decode.js'
 import { displayText } from '../display-text.js'
 import { UnsupportedFormatError } from '../result.js'
-import type { Decode } from '../value.js'
 import { previewValue } from '../value-text.js'
 import { fieldText } from './field-text.js'
 import { findColumn, validNames } from './select-rows.js'
-import { FieldReader } from './value-fields.js'
+import { FieldReader, type FieldReaderOptions } from './value-fields.js'
 
-interface RowQueryOptions {
+interface RowQueryOptions extends FieldReaderOptions {
   /** The arguments of --where. They are bytes, because a key need not be text. */
   readonly conditions: readonly Buffer[]
-  /** The default decodes JSON, and Kubernetes objects that are not encrypted. */
-  readonly decode: Decode | undefined
-  onWarning(text: string): void
 }
 
 export function createRowQuery({ conditions, decode, onWarning }: RowQueryOptions): RowQuery {
-  const fields = new FieldReader({ decode: decode ?? decodeValue, onWarning })
+  const fields = new FieldReader({ decode, onWarning })
   /** Whether a row had the text, for each condition that has been compared with a row. */
   const hasEqualRow = new Map<Buffer, boolean>()
   const parse = <Row>(argument: Buffer, columns: readonly Column<Row>[]): Condition<Row> =>

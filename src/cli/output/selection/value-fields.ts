@@ -3,6 +3,7 @@
 import { JsonText, parseIndex } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column, StoredValue } from '../column.js'
+import { decodeValue } from '../decode.js'
 import { displayText } from '../display-text.js'
 import { UnsupportedFormatError } from '../result.js'
 import { type Decode, formatJson, isList, type Value } from '../value.js'
@@ -10,9 +11,15 @@ import { isSameName } from './select-rows.js'
 
 type FieldPath = readonly string[]
 
+export interface FieldReaderOptions {
+  /** The default decodes JSON, and Kubernetes objects that are not encrypted. */
+  readonly decode: Decode | undefined
+  onWarning(text: string): void
+}
+
 /** Reads the fields of values for one run of a command. It decodes each row's value once. */
 export class FieldReader {
-  readonly #decode: Decode
+  readonly #decode: Decode | undefined
   readonly #onWarning: (text: string) => void
   /** The requested fields that no value has had yet, by column name. */
   readonly #unseenPaths = new Map<string, FieldPath>()
@@ -22,7 +29,7 @@ export class FieldReader {
   #lastRow: unknown
   #lastDocument: Value
 
-  constructor({ decode, onWarning }: { decode: Decode; onWarning(text: string): void }) {
+  constructor({ decode, onWarning }: FieldReaderOptions) {
     this.#decode = decode
     this.#onWarning = onWarning
   }
@@ -79,12 +86,14 @@ export class FieldReader {
 
   #readDocument(stored: StoredValue | undefined): Value {
     if (stored === undefined) return undefined
-    const document = this.#decode(stored.value, stored.key)
+    const { value } = stored
+    const document = this.#decode ? this.#decode(value, stored.key) : decodeValue(value)
     if (typeof document !== 'object') {
       this.#reportOtherValue(stored.key, document === undefined ? 'not JSON' : String(document))
       return undefined
     }
     this.#hasReadDocument = true
+    if (this.#unseenPaths.size === 0) return document
     for (const [name, path] of this.#unseenPaths) {
       if (fieldAt(document, path) !== undefined) this.#unseenPaths.delete(name)
     }
@@ -109,17 +118,13 @@ function parseFieldPath(text: string): FieldPath {
 }
 
 function fieldAt(document: Value, path: FieldPath): Value {
-  let field = document
-  for (const name of path) field = childOf(field, name)
-  return field
-}
-
-function childOf(parent: Value, name: string): Value {
-  if (parent instanceof JsonText) return parent.child(name)
-  if (typeof parent !== 'object' || parent === null || parent instanceof Uint8Array)
+  if (path.length === 0) return document
+  if (document instanceof JsonText) return document.at(path)
+  if (typeof document !== 'object' || document === null || document instanceof Uint8Array)
     return undefined
-  if (isList(parent)) return parent[parseIndex(name)]
-  return Object.hasOwn(parent, name) ? parent[name] : undefined
+  const [name = '', ...rest] = path
+  if (isList(document)) return fieldAt(document[parseIndex(name)], rest)
+  return Object.hasOwn(document, name) ? fieldAt(document[name], rest) : undefined
 }
 
 /** Returns an object or an array as `JsonText`, because a list would be joined with commas. */
