@@ -50,7 +50,8 @@ const isJsonText = (value: object): value is JsonText =>
 /** Returns whether a value is a number, which may be one that has kept its text from JSON. */
 export function isNumber(value: Value): boolean {
   if (typeof value !== 'object') return typeof value === 'number' || typeof value === 'bigint'
-  return value !== null && isJsonText(value) && /^[-\d]/.test(value.text)
+  if (value === null || value instanceof Uint8Array) return false
+  return isJsonText(value) && /^[-\d]/.test(value.text)
 }
 
 /**
