@@ -21,8 +21,8 @@ beforeAll(async () => {
 
 afterAll(() => server[Symbol.asyncDispose]())
 
-/** Starts a command whose first login fails, and is retried after the dial timeout. */
-function startWithLateLogin(line: string, password = 'pw') {
+/** Starts a command whose first attempts to log in fail. The dial timeout ends before a retry. */
+function startWithLateLogin(line: string, { password = 'pw', failureCount = 1 } = {}) {
   const args = line.replace('URL', server.endpoint).split(' ')
   const env = {
     ETCDCTL_ENDPOINTS: server.endpoint,
@@ -31,15 +31,14 @@ function startWithLateLogin(line: string, password = 'pw') {
   }
   return liveRun(args, env, {
     connect(options, deps) {
-      let isFirst = true
+      let attemptCount = 0
       return connect(options, {
         ...deps,
         wrapChannel: (channel) =>
           replaceCalls(channel, {
             stream: (...args) => channel.stream(...args),
             async unary(...args) {
-              if (!isFirst) return channel.unary(...args)
-              isFirst = false
+              if (++attemptCount > failureCount) return channel.unary(...args)
               throw new RpcError(Status.unavailable, 'refused', { unprocessed: true })
             },
           }),
@@ -69,7 +68,7 @@ test.each(waitingCommands)('%s waits for its login', async (line, started) => {
 
 test.each(waitingCommands)('%s fails at once with a wrong password', async (line) => {
   using scratch = await withContexts()
-  const command = startWithLateLogin(line.replace('DIR', scratch.folder), 'wrong')
+  const command = startWithLateLogin(line.replace('DIR', scratch.folder), { password: 'wrong' })
   expect(await command.code).toBe(2)
   expect(command.stderr()).toContain('authentication failed')
 })
@@ -77,7 +76,9 @@ test.each(waitingCommands)('%s fails at once with a wrong password', async (line
 test.each(['lock /lock', 'watch /a/k', 'elect /e p'])(
   '%s has only the dial timeout',
   async (line) => {
-    expect(await startWithLateLogin(line).code).toBe(2)
+    // A timer can fire just before the deadline, and a retry could then succeed.
+    const command = startWithLateLogin(line, { failureCount: Number.POSITIVE_INFINITY })
+    expect(await command.code).toBe(2)
   },
 )
 
