@@ -9,8 +9,8 @@ import { run } from '../../cli/framework/run.js'
 import { eventually } from '../../support/cluster.js'
 import { createWebUiCaller } from '../../support/web-ui-server.js'
 
-/** The TTL of the workers' leases. It outlasts a restart on a busy machine. */
-export const leaseTtlSeconds = 30
+/** The TTL of the workers' leases. It outlasts two restarts in a row on a busy machine. */
+export const leaseTtlSeconds = 60
 
 export interface WorkerDeps {
   /** A name that is unique in the test, for keys and folders. */
