@@ -321,6 +321,15 @@ describe('--wait and --where', () => {
     expect([code, stderr]).toEqual([7, expect.stringMatching(/not healthy after 10s: .*no quorum/)])
   })
 
+  test('--wait reports the last cause, not that of an earlier survey', async () => {
+    let listCount = 0
+    const onMemberList = () => {
+      if (++listCount > 10) throw new ContextError('deadlineExceeded')
+    }
+    const { code, stderr } = await runStatus(['--wait=1m'], leaderless, { onMemberList })
+    expect([code, stderr]).toEqual([7, expect.stringContaining('no member has responded within')])
+  })
+
   test('--wait exits with 7 if nothing listens', async () => {
     const args = ['status', '--wait=10ms', '--timeout=10ms', '--endpoints=127.0.0.1:1']
     const { code, stderr } = await run(args, { connection: 'real' })

@@ -58,7 +58,8 @@ export async function printDeletedKeys(
     const keys = formatCount(leasedCount, 'key had a lease and is', 'keys had a lease and are')
     ctx.warning(`${keys} left out; --include-leased lists such keys`)
   }
-  reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount })
+  const isPartial = order === undefined && limit > 0 && keyCount >= limit
+  reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount, isPartial })
 }
 
 /** Sorts by size, by version, or by the revision of the deletion. */

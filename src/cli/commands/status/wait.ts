@@ -11,7 +11,7 @@ const pollIntervalMs = 500
 
 /**
  * Returns the first healthy survey, or the last one after `waitMs`. Throws if no member has
- * responded by then, and at once for a failure that waiting cannot cure, such as a wrong password.
+ * responded by then, and at once for a failure that waiting cannot cure.
  */
 export async function waitForHealth(
   ctx: CommandContext,

@@ -114,7 +114,7 @@ function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirecto
 export function reportSearch(
   ctx: CommandContext,
   { afterRevision, fromTime }: DeletedKeys,
-  { prefix, keyCount }: { prefix: Buffer; keyCount: number },
+  { prefix, keyCount, isPartial }: { prefix: Buffer; keyCount: number; isPartial?: boolean },
 ): void {
   // A list that covers the whole history needs no comment.
   if (!ctx.stderr.isTTY || (keyCount > 0 && afterRevision <= 1)) return
@@ -124,7 +124,8 @@ export function reportSearch(
     fromTime === undefined || keyCount === 0
       ? ''
       : `; deletions before ${formatLocalTime(fromTime)} have no timestamp`
-  ctx.hint(`${keys}${location}; searched back to revision ${afterRevision + 1}${time}`)
+  const found = `${isPartial ? 'at least ' : ''}${keys}${location}`
+  ctx.hint(`${found}; searched back to revision ${afterRevision + 1}${time}`)
 }
 
 /** Formats the revision of a deletion. In a gap, only a lower bound is known. */

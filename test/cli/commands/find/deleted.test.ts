@@ -84,3 +84,10 @@ test('the user is pointed to --from if a compacted cluster has no deletions left
   expect(await onScreen('find /none --deleted')).not.toContain(hint)
   expect((await cli('find /none --deleted', onTerminal())).stderr).not.toContain('timestamp')
 })
+
+test('with --limit, the hint does not claim to have counted all deleted keys', async () => {
+  await cli('put /recent 1')
+  await cli('del /recent')
+  const { stderr } = await cli(`find --deleted --limit 1 --from ${cluster.endpoint}`, onTerminal())
+  expect(stderr).toMatch(/at least 1 deleted key; searched back/)
+})
