@@ -47,6 +47,7 @@ export const costlyFiles = [
   'cli/commands/doctor/certificates.test.ts',
   'cli/commands/user/offline-passwd.test.ts',
   'cli/framework/completion/completion.test.ts',
+  'cli/framework/completion/typing.test.ts',
   'cli/framework/hints/shell-quote.test.ts',
   'cli/ui/terminal/tmux.test.ts',
   'cli/ui/web/page.test.ts',

@@ -1,29 +1,34 @@
 // `completion bash|zsh|fish|powershell` prints a shell completion script. To get its candidates,
-// the script calls the hidden subcommand `completion offers` with the arguments typed so far, for
-// example `completion offers -- get --context prod '/ap*'`.
+// the script calls the hidden subcommand `completion offers`; see `completion-scripts.ts`.
 
 import { ParseError } from '../framework/arguments/parse.js'
 import type { CommandEntry } from '../framework/arguments/resolve-command.js'
 import { defineCommand, goQuote } from '../framework/command.js'
-import { shellNames } from '../framework/completion/completion-candidates.js'
 import { bash, fish, powershell, zsh } from '../framework/completion/completion-scripts.js'
+import { shellNames } from '../framework/completion/typed-line.js'
 
 const scripts = { bash, zsh, fish, powershell }
+
+const findShell = (text: string | undefined) => shellNames.find((name) => name === text)
 
 export const createCompletionCommand = (table: readonly CommandEntry[]) =>
   defineCommand({
     declareArgs: (command) => command.argument('<bash|zsh|fish|powershell>'),
-    options(_flags: unknown, args, { program }) {
+    options(_flags: unknown, args, { program, positionalsBeforeSeparator }) {
       const [firstArg = '', ...typedArgs] = args
-      if (firstArg === 'offers' && typedArgs.length > 0) return { typedArgs }
+      if (firstArg === 'offers' && typedArgs.length > 0) {
+        const [name, replacedText = ''] = typedArgs
+        const shell = positionalsBeforeSeparator === 1 ? undefined : findShell(name)
+        return { request: shell === undefined ? { typedArgs } : { shell, replacedText } }
+      }
       if (args.length !== 1) throw new ParseError(`accepts 1 arg(s), received ${args.length}`)
-      const shell = shellNames.find((name) => name === firstArg)
+      const shell = findShell(firstArg)
       if (shell !== undefined) return { shell }
       throw new ParseError(`invalid argument ${goQuote(firstArg)} for "${program} completion"`)
     },
     async run(ctx, options) {
       if ('shell' in options) return ctx.write(scripts[options.shell](ctx.program))
       const { printCandidates } = await import('./completion/candidates.js')
-      return printCandidates(ctx, table, options.typedArgs)
+      return printCandidates(ctx, table, options.request)
     },
   })

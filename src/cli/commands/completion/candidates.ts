@@ -1,82 +1,73 @@
-// This module implements the hidden subcommand `completion offers`, which the shell completion
-// scripts call to get candidates. Keys and members are fetched from the cluster that the flags
-// typed so far select. The subcommand prints nothing if the cluster does not respond quickly, and
-// it never prompts for a password or runs a password command.
+// This module implements the hidden subcommand `completion offers`, which prints the candidates for
+// a completion script. `completion-scripts.ts` describes the output.
 
-import { type Connection, connect } from '../../../connection/connect.js'
-import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
-import {
-  type FindSubdirectory,
-  ListingPlanner,
-} from '../../../data/keyspace/listing/listing-planner.js'
-import type { FirstKeys } from '../../../data/keyspace/sources/source.js'
-import type { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { parseGoDurationMs } from '../../framework/arguments/flag-values.js'
-import { parseCommandLine } from '../../framework/arguments/parse.js'
-import type { CommandEntry, ResolvedCommand } from '../../framework/arguments/resolve-command.js'
-import { resolveConnectOptions } from '../../framework/cluster/connect-options.js'
-import { contextConnectOptions } from '../../framework/cluster/other-cluster.js'
-import { argToBytes, type CommandContext, type Environment } from '../../framework/command.js'
+import type { CommandEntry } from '../../framework/arguments/resolve-command.js'
+import type { CommandContext } from '../../framework/command.js'
 import {
   type Candidate,
-  type CandidateLookup,
+  type Completions,
   findCompletions,
 } from '../../framework/completion/completion-candidates.js'
-import { loadCurrentContext } from '../../framework/contexts/current.js'
-import { readContexts } from '../../framework/contexts/file.js'
-import { locateContextsFile } from '../../framework/contexts/location.js'
-import { resolveSettings } from '../../framework/flags/settings.js'
+import {
+  createReplacer,
+  type ShellName,
+  splitTypedLine,
+} from '../../framework/completion/typed-line.js'
 
-/** The default lookup timeout, short enough to go unnoticed even with process startup added. */
-const timeoutMsDefault = 80
+type Table = readonly CommandEntry[]
 
-/**
- * Returns the lookup timeout from TSCTL_COMPLETION, which is a duration or `off`. For `off` it
- * returns 0, which disables lookups in the cluster.
- */
-function lookupTimeoutMs({ TSCTL_COMPLETION: setting }: Environment): number {
-  if (setting === 'off') return 0
-  return setting ? parseGoDurationMs(setting) : timeoutMsDefault
+interface ScriptRequest {
+  readonly shell: ShellName
+  readonly replacedText: string
 }
 
-/**
- * Matches candidates that need no quoting. Others are omitted, because each shell quotes
- * differently.
- */
-const shellSafePattern = /^[\p{L}\p{M}\p{N}_./:@%+,-]+$/u
-
-/**
- * Prints the candidates for the last of `args`. The arguments still contain their shell quotes, and
- * the last one may end with the `*` that the completion scripts append.
- */
 export async function printCandidates(
   ctx: CommandContext,
-  table: readonly CommandEntry[],
-  args: readonly string[],
+  table: Table,
+  request: ScriptRequest | { readonly typedArgs: readonly string[] },
 ): Promise<void> {
   try {
-    const joinedArgs = rejoinArgs(args)
-    const line = joinedArgs.map((arg) => arg.replace(/['"]/g, ''))
-    line.push((line.pop() ?? '').replace(/\*$/, ''))
-    const { flagPrefix, candidates, resolved } = await findCompletions(line, table, ctx.program)
-    const partial = (line.at(-1) ?? '').slice(flagPrefix.length)
-    const matches =
-      typeof candidates === 'string'
-        ? await lookUpCandidates(ctx, candidates, { partial, resolved })
-        : candidates
-    // If bash has split the argument at a colon, it replaces only the part after that.
-    const isSplit = joinedArgs.at(-1) !== args.at(-1)
-    const keptLength = isSplit ? (line.at(-1) ?? '').lastIndexOf(':') + 1 : 0
-    const lines = matches
-      .filter(({ value }) => value.startsWith(partial) && shellSafePattern.test(value))
-      .map(({ value, description }) => {
-        const replacement = (flagPrefix + value).slice(keptLength)
-        return `${replacement}${description === undefined ? '' : `\t${description}`}\n`
-      })
-    await ctx.write(lines.join('') + (candidates === 'sources' ? '*\n' : ''))
+    const lines = await ('shell' in request
+      ? formatForScript(ctx, table, request)
+      : formatForOldScript(ctx, table, request.typedArgs))
+    await ctx.write(lines.map((line) => `${line}\n`).join(''))
   } catch {
     // Completion must never print errors.
   }
+}
+
+async function formatForScript(
+  ctx: CommandContext,
+  table: Table,
+  { shell, replacedText }: ScriptRequest,
+): Promise<string[]> {
+  const line = ctx.env.COMP_LINE ?? ''
+  const { args, isRedirected } = splitTypedLine(line, shell, ctx.env)
+  if (isRedirected) return ['files']
+  const { matches, allowsFiles, mayContinue } = await findMatches(ctx, table, args.slice(1))
+  const replace = createReplacer(shell, { line, replacedText })
+  // A line cannot hold a control character or invalid UTF-8.
+  const printable = matches.filter(({ value }) => !/[\p{Cc}\p{Cs}]/u.test(value))
+  const options = [allowsFiles && 'files', mayContinue && 'nospace'].filter(Boolean)
+  return [options.join(' '), ...printable.map((it) => formatCandidate(it, replace))]
+}
+
+/**
+ * Serves the scripts that earlier versions have installed. They pass the arguments with their
+ * quotes, append `*` to the last one, and insert a candidate without quoting it. A line with only
+ * `*` makes them add files.
+ */
+async function formatForOldScript(ctx: CommandContext, table: Table, typed: readonly string[]) {
+  const joined = rejoinArgs(typed)
+  const args = joined.map((arg) => arg.replace(/['"]/g, ''))
+  const last = (args.pop() ?? '').replace(/\*$/, '')
+  const { matches, allowsFiles, candidates } = await findMatches(ctx, table, [...args, last])
+  // If bash has split the argument at a colon, it replaces only the part after that.
+  const keptLength = joined.at(-1) === typed.at(-1) ? 0 : last.lastIndexOf(':') + 1
+  const lines = matches
+    .filter(({ value }) => /^(--[\w-]+=)?[\p{L}\p{M}\p{N}_./:@%+,-]+$/u.test(value))
+    .map((it) => formatCandidate(it, (value) => value.slice(keptLength)))
+  return allowsFiles && candidates === 'contexts' ? [...lines, '*'] : lines
 }
 
 /** Rejoins arguments that bash has split at `=` and `:`, such as the three parts of `--color=a`. */
@@ -89,110 +80,26 @@ function rejoinArgs(args: readonly string[]): string[] {
   return joinedArgs
 }
 
-async function lookUpCandidates(
+/** Returns the candidates that begin with the last of `args`, each as a whole argument. */
+async function findMatches(
   ctx: CommandContext,
-  kind: CandidateLookup,
-  { partial, resolved }: { partial: string; resolved: ResolvedCommand },
-): Promise<readonly Candidate[]> {
-  if (kind === 'contexts' || kind === 'sources') {
-    const { names } = await readContexts(locateContextsFile(ctx.env))
-    return names.map((value) => ({ value }))
-  }
-  const timeoutMs = lookupTimeoutMs(ctx.env)
-  if (timeoutMs === 0) return []
-  const timeout = new AbortController()
-  ctx.clock.after(timeoutMs, () => timeout.abort())
-  const { kv, cluster } = await connectWithoutPrompt(ctx, resolved, {
-    timeoutMs,
-    signal: timeout.signal,
-  })
-  if (kind === 'members') {
-    const { members } = await cluster.memberList({ linearizable: false })
-    return members.map(({ name, ID }) => ({ value: name || BigInt(ID).toString(16) }))
-  }
-  const names = await completeKey(argToBytes(partial), async (ranges, max) => {
-    const limits = { keys_only: true, limit: String(max), serializable: true }
-    const [first = {}, ...others] = ranges.map((range) => ({ ...range, ...limits }))
-    if (others.length === 0) return [toFirstKeys(await kv.range(first))]
-    const success = [first, ...others].map((range) => ({ request_range: range }))
-    const { responses } = await kv.txn({ success })
-    return responses.map(({ response_range: range }) => toFirstKeys(range))
-  })
-  return names.map((name) => ({ value: String(name) }))
+  table: Table,
+  args: readonly string[],
+): Promise<Completions & { matches: readonly Candidate[] }> {
+  const completions = await findCompletions(args, table, ctx.program)
+  const { flagPrefix, candidates, resolved } = completions
+  const partial = (args.at(-1) ?? '').slice(flagPrefix.length)
+  const all =
+    typeof candidates === 'string'
+      ? await import('./lookup.js')
+          .then(({ lookUpCandidates }) => lookUpCandidates(ctx, candidates, { partial, resolved }))
+          .catch(() => [])
+      : candidates
+  const matches = all
+    .filter(({ value }) => value.startsWith(partial))
+    .map((candidate) => ({ ...candidate, value: flagPrefix + candidate.value }))
+  return { ...completions, matches }
 }
 
-const toFirstKeys = (response: RangeResponse | undefined): FirstKeys => ({
-  keys: response?.kvs.map(({ key }) => key) ?? [],
-  hasMore: response?.more ?? false,
-})
-
-async function connectWithoutPrompt(
-  { env, program, clock, random, lookup }: CommandContext,
-  { remainingArgs, flags }: ResolvedCommand,
-  { timeoutMs, signal }: { timeoutMs: number; signal: AbortSignal },
-): Promise<Connection> {
-  const parsed = parseCommandLine(remainingArgs, flags)
-  const context = (await loadCurrentContext({ parsed, env, program }))()
-  const settings = resolveSettings({ parsed, env }, context)
-  // An empty password makes the connection skip authentication instead of prompting.
-  const deps = {
-    password: async () => '',
-    resolveSrv: async () => [],
-    warn: () => undefined,
-    warning: () => undefined,
-  }
-  const options =
-    context === undefined
-      ? await resolveConnectOptions(settings.options, deps)
-      : await contextConnectOptions({ ...settings, passwordCommand: undefined }, { ...deps, env })
-  return connect({ ...options, dialTimeoutMs: timeoutMs }, { clock, random, env, lookup, signal })
-}
-
-/** Fetches up to `max` keys from the start of each range. */
-type FetchFirstKeys = (ranges: readonly KeyRange[], max: number) => Promise<readonly FirstKeys[]>
-
-/** More candidates than this are not useful in a shell. */
-const candidatesMax = 100
-
-const separator = '/'.charCodeAt(0)
-
-/**
- * Returns the completions of a partial key, up to the next separator:
- *
- *     partial key   completions
- *     /ap           /app/              (not the million keys under it)
- *     /app/m        /app/mode  /app/more/
- *
- * `ListingPlanner` skips over prefixes with many keys and probes several ranges at once, so a
- * completion takes only a few small requests to one member, however many keys there are.
- */
-export async function completeKey(
-  partial: Buffer,
-  fetchFirstKeys: FetchFirstKeys,
-): Promise<Buffer[]> {
-  const names: Buffer[] = []
-  const findSubdirectory: FindSubdirectory = (key) => {
-    const nameTo = key.indexOf(separator, partial.length)
-    return nameTo < 0 ? undefined : { path: key.subarray(0, nameTo + 1), nameEnd: nameTo }
-  }
-  const planner = new ListingPlanner(prefixRange(partial), {
-    findSubdirectory,
-    canSplit: true,
-  })
-  while (names.length < candidatesMax) {
-    const query = planner.nextQuery()
-    if (query === undefined) break
-    const isRead = 'read' in query
-    const results = await (isRead
-      ? fetchFirstKeys([query.read], readKeysMax)
-      : fetchFirstKeys(query.ranges, query.keysMax))
-    for (const key of planner.addResults(results)) {
-      const name = findSubdirectory(key)?.path ?? key
-      if (names.at(-1)?.equals(name) !== true) names.push(name)
-    }
-  }
-  return names.slice(0, candidatesMax)
-}
-
-/** The key limit when reading a range that may be small enough to fetch whole. */
-const readKeysMax = 64
+const formatCandidate = ({ value, description }: Candidate, replace: (value: string) => string) =>
+  description === undefined ? replace(value) : `${replace(value)}\t${description}`

@@ -2,7 +2,7 @@
 // Commands and flags come from the same declarations that the parser and help use, so completion
 // never suggests one that does not exist.
 
-import { Command } from 'commander'
+import { Command, type Option } from 'commander'
 import { ownValue } from '../../../platform/own-value.js'
 import { formatNames } from '../../output/result.js'
 import { defaultFlagValues, type Flag, parseCommandLine } from '../arguments/parse.js'
@@ -15,16 +15,15 @@ import { globalFlags } from '../flags/global-flags.js'
 import { declareProgramFlags } from '../flags/program-flags.js'
 import { loadDeclaredColumns } from '../flags/row-flags.js'
 import type { ProgramName } from '../process/program.js'
+import { shellNames } from './typed-line.js'
 
 export interface Candidate {
   readonly value: string
   readonly description?: string
 }
 
-/**
- * A kind of candidate that must be looked up at run time. 'sources' means context names and files.
- */
-export type CandidateLookup = 'contexts' | 'keys' | 'members' | 'sources'
+/** A kind of candidate that must be looked up at run time. */
+export type CandidateLookup = 'contexts' | 'keys' | 'members'
 
 export interface Completions {
   /**
@@ -34,11 +33,13 @@ export interface Completions {
   readonly flagPrefix: string
   /** The candidates, or the kind of candidate that the caller has to look up. */
   readonly candidates: readonly Candidate[] | CandidateLookup
+  /** Whether a file name is valid too. */
+  readonly allowsFiles: boolean
+  /** Whether the argument may continue after a candidate, as a list of columns does. */
+  readonly mayContinue?: boolean
   /** The command that the preceding arguments resolve to. */
   readonly resolved: ResolvedCommand
 }
-
-export const shellNames = ['bash', 'zsh', 'fish', 'powershell'] as const
 
 /**
  * The possible values of each flag that takes one of a fixed set, by flag name. They apply to every
@@ -81,26 +82,51 @@ export async function findCompletions(
   const partial = args.at(-1) ?? ''
   const resolved = await resolveCommand(args.slice(0, -1), table, program)
   const { isAfterSeparator, pendingFlag, positionalCount } = scanArgs(resolved)
-  const flagPrefix = pendingFlag === undefined ? (/^--[^=]+=/.exec(partial)?.[0] ?? '') : ''
+  const isFlag = partial.startsWith('-') && !isAfterSeparator && pendingFlag === undefined
+  const flagPrefix = isFlag ? (/^--[^=]+=/.exec(partial)?.[0] ?? '') : ''
   const flag = pendingFlag ?? findFlag(flagPrefix.slice(0, -1), resolved)
-  if (isAfterSeparator) return { resolved, flagPrefix, candidates: [] }
+  const base = { resolved, flagPrefix, allowsFiles: false }
   if (flag?.name === 'columns' || flag?.name === 'where') {
-    const typed = partial.slice(flagPrefix.length)
-    return { resolved, flagPrefix, candidates: await columnCandidates(flag, resolved, typed) }
+    const candidates = await columnCandidates(flag, resolved, partial.slice(flagPrefix.length))
+    return { ...base, candidates, mayContinue: true }
   }
-  if (flag !== undefined)
-    return { resolved, flagPrefix, candidates: flagValueCandidates(flag.name, resolved) }
-  const candidates = partial.startsWith('-')
-    ? flagCandidates(resolved)
-    : positionalCandidates(resolved, positionalCount, table)
-  return { resolved, flagPrefix, candidates }
+  if (flag !== undefined) {
+    const syntax = declaredOptions(resolved).find(({ long }) => long === `--${flag.name}`)?.flags
+    const allowsFiles = fileFlagPattern.test(flag.name) || fileValuePattern.test(syntax ?? '')
+    return { ...base, candidates: flagValueCandidates(flag.name, resolved), allowsFiles }
+  }
+  if (isFlag) return { ...base, candidates: flagCandidates(resolved) }
+  if (isAfterSeparator && runsProgram(resolved))
+    return { ...base, candidates: [], allowsFiles: true }
+  const candidates = positionalCandidates(resolved, positionalCount, table)
+  return { ...base, candidates, allowsFiles: isFileArgument(resolved, positionalCount) }
 }
+
+/** Matches the flags of etcd and etcdctl that take a path. Their help calls it a string. */
+const fileFlagPattern = /^((dest|discovery)-)?(cacert|cert|key)$|-(file|dir)$|^log-outputs?$/
+
+/** Matches the syntax of a flag whose value may be a path. */
+const fileValuePattern = /<(file|dir|folder|source|backup|command|name=dir)>/
+
+const runsProgram = ({ path: [command = ''], remainingArgs }: ResolvedCommand): boolean =>
+  ['env', 'lock', 'run', 'watch'].includes(command) || remainingArgs.includes('--while')
+
+function isFileArgument({ node, path }: ResolvedCommand, index: number): boolean {
+  if (path[0] === 'run' || (path[0] === 'lock' && index > 0)) return true
+  const name = node?.declareArgs(new Command()).registeredArguments[index]?.name() ?? ''
+  return /^(file|filename|folder)$/.test(name)
+}
+
+const declaredOptions = ({ program, group, node }: ResolvedCommand): readonly Option[] =>
+  [declareProgramFlags(program), group?.declareArgs, node?.declareArgs].flatMap(
+    (declareArgs) => declareArgs?.(new Command()).options ?? [],
+  )
 
 const findFlag = (arg: string, { flags }: ResolvedCommand): Flag | undefined =>
   flags.find(({ name, short }) => arg === `--${name}` || arg === `-${short}`)
 
 interface ScanState {
-  /** Whether `--` was seen, after which the arguments belong to another program. */
+  /** Whether `--` was seen, after which there are no flags. */
   readonly isAfterSeparator: boolean
   /** The flag whose value is the next argument, if any. */
   readonly pendingFlag: Flag | undefined
@@ -110,12 +136,15 @@ interface ScanState {
 function scanArgs(resolved: ResolvedCommand): ScanState {
   let pendingFlag: Flag | undefined
   let positionalCount = 0
-  for (const arg of resolved.remainingArgs) {
+  for (const [index, arg] of resolved.remainingArgs.entries()) {
     if (pendingFlag !== undefined) {
       pendingFlag = undefined
       continue
     }
-    if (arg === '--') return { isAfterSeparator: true, pendingFlag, positionalCount }
+    if (arg === '--') {
+      positionalCount += resolved.remainingArgs.length - index - 1
+      return { isAfterSeparator: true, pendingFlag, positionalCount }
+    }
     const flag = findFlag(arg, resolved)
     if (flag?.isBoolean === false) pendingFlag = flag
     if (!arg.startsWith('-')) positionalCount++
@@ -130,8 +159,7 @@ function flagValueCandidates(
   flag: string,
   { path: [command = ''] }: ResolvedCommand,
 ): Completions['candidates'] {
-  if (flag === 'context') return 'contexts'
-  if (flag === 'from' || flag === 'to') return 'sources'
+  if (['context', 'from', 'to'].includes(flag)) return 'contexts'
   return toCandidates(
     ownValue(flagChoicesByCommand[command] ?? {}, flag) ?? ownValue(flagChoices, flag),
   )
@@ -157,15 +185,13 @@ async function columnCandidates(
   return toCandidates(names.map((name) => [...chosen, name].join(',')))
 }
 
-function flagCandidates({ program, group, node, flags }: ResolvedCommand): readonly Candidate[] {
-  const commonFlags = globalFlags.filter((flag) => flags.includes(flag))
-  const declaredOptions = [declareProgramFlags(program), group?.declareArgs, node?.declareArgs]
-    .flatMap((declareArgs) => declareArgs?.(new Command()).options ?? [])
-    .filter(({ hidden }) => !hidden)
+function flagCandidates(resolved: ResolvedCommand): readonly Candidate[] {
+  const commonFlags = globalFlags.filter((flag) => resolved.flags.includes(flag))
+  const options = declaredOptions(resolved).filter(({ hidden }) => !hidden)
   return [
     { value: '--help' },
     ...commonFlags.map(({ name, description }) => ({ value: `--${name}`, description })),
-    ...declaredOptions.map(({ long, description }) => ({ value: long ?? '', description })),
+    ...options.map(({ long, description }) => ({ value: long ?? '', description })),
   ]
 }
 

@@ -1,27 +1,29 @@
-// This module holds the completion script for each shell. A script passes the arguments typed so
-// far to the internal command `tsctl completion offers`. It appends `*` to the last argument, the
-// one being typed, because some shells would drop that argument if it were empty.
+// This module holds the completion script for each shell. A script calls the internal command
+// `tsctl completion offers SHELL`, with the line up to the cursor in the variable COMP_LINE. The
+// line may contain a password, which an argument would show in the process list.
 //
-// The command prints one candidate per line, optionally followed by a tab and a description. An
-// output line that contains only `*` makes the script complete file names as well.
+// The first line of the output has the words `files` if file names are valid too, and `nospace` if
+// the argument may continue after a candidate. Each further line has one candidate, optionally
+// followed by a tab and a description.
 import type { ProgramName } from '../process/program.js'
 
-/**
- * Returns the bash script. bash splits arguments at `=` and `:` and completes only the last part.
- */
+/** Returns the bash script. It also passes the text that bash will replace. */
 export const bash = (name: ProgramName): string =>
   `# bash completion for ${name}: source <(${name} completion bash)
 _${name}() {
-  local word about before=("\${COMP_WORDS[@]:1:COMP_CWORD-1}")
-  if [[ \${COMP_WORDS[COMP_CWORD]} =~ ^[=:]+$ ]]; then before+=("\${COMP_WORDS[COMP_CWORD]}"); fi
+  local line=\${COMP_LINE:0:COMP_POINT} options word about
   COMPREPLY=()
-  while IFS=$'\\t' read -r word about; do
-    if [[ $word == '*' ]]; then COMPREPLY+=($(compgen -f -- "$2"))
-    else COMPREPLY+=("\${word##*=}"); fi
-  done < <(${name} completion offers -- "\${before[@]}" "$2*" 2>/dev/null)
-  if [[ \${COMPREPLY[0]} == */ ]]; then compopt -o nospace 2>/dev/null; fi
+  {
+    read -r options
+    while IFS=$'\\t' read -r word about; do COMPREPLY+=("$word"); done
+  } < <(COMP_LINE="$line" ${name} completion offers bash -- "$2" 2>/dev/null)
+  if [[ $options == *nospace* || \${COMPREPLY[0]} == */ ]]; then compopt -o nospace 2>/dev/null; fi
+  if [[ $options == *files* ]]; then
+    compopt -o filenames 2>/dev/null
+    while IFS= read -r word; do COMPREPLY+=("$word"); done < <(compgen -f -- "$2")
+  fi
 }
-complete -o default -F _${name} ${name}
+complete -F _${name} ${name}
 `
 
 /**
@@ -32,15 +34,15 @@ export const zsh = (name: ProgramName): string =>
   `#compdef ${name}
 # zsh completion for ${name}: source <(${name} completion zsh)
 _${name}() {
-  local word about files width=0
+  local line="\${words[1,CURRENT-1]} $QIPREFIX$PREFIX" kinds word about width=0
   local -a levels found abouts shown
-  while IFS=$'\\t' read -r word about; do
-    case $word in
-      '*') files=1 ;;
-      */) levels+=("$word") ;;
-      *) found+=("$word") abouts+=("$about"); (( $#word > width )) && width=$#word ;;
-    esac
-  done < <(${name} completion offers -- "\${(@)words[2,CURRENT-1]}" "$PREFIX*" 2>/dev/null)
+  {
+    read -r kinds
+    while IFS=$'\\t' read -r word about; do
+      if [[ $word == */ || $kinds == *nospace* ]]; then levels+=("$word")
+      else found+=("$word") abouts+=("$about"); (( $#word > width )) && width=$#word; fi
+    done
+  } < <(COMP_LINE=$line ${name} completion offers zsh 2>/dev/null)
   for word about in "\${(@)found:^abouts}"; do
     about="\${(r:width:)word}\${about:+  -- $about}"
     shown+=("\${about[1,COLUMNS-1]}")
@@ -48,7 +50,8 @@ _${name}() {
   if (( $#levels )); then compadd -S '' -- $levels; fi
   if [[ -n \${(j::)abouts} ]]; then compadd -l -d shown -- $found
   elif (( $#found )); then compadd -- $found; fi
-  if [[ -n $files ]] || (( $#found + $#levels == 0 )); then _files; fi
+  if [[ $kinds == *files* ]]; then compset -P 1 '--*='; _files; fi
+  (( compstate[nmatches] ))
 }
 compdef _${name} ${name}
 if [[ $funcstack[1] == _${name} ]]; then _${name} "$@"; fi
@@ -58,38 +61,37 @@ if [[ $funcstack[1] == _${name} ]]; then _${name} "$@"; fi
 export const fish = (name: ProgramName): string =>
   `# fish completion for ${name}: ${name} completion fish | source
 function __${name}_offers
-  set -l before (commandline -opc)
-  set -l typed (commandline -ct)
-  set -l offers (${name} completion offers -- $before[2..] "$typed*" 2>/dev/null)
-  string match -v -- '\\*' $offers
-  if test (count $offers) = 0; or contains -- '*' $offers
-    __fish_complete_path "$typed"
+  set -lx COMP_LINE (commandline -pc | string collect)
+  set -l offers (${name} completion offers fish 2>/dev/null)
+  string join \\n -- $offers[2..]
+  if string match -q -- '*files*' $offers[1]
+    set -l typed (string match -r -- '^(--[^=]+=|)(.*)' (commandline -ct))
+    string join \\n -- "$typed[2]"(__fish_complete_path "$typed[3]")
   end
 end
 complete -c ${name} -f -a '(__${name}_offers)'
 `
 
 /**
- * Returns the PowerShell script. The script wraps the arguments in `@()`, because a single argument
- * would otherwise be a string instead of an array, and would be passed character by character.
- * On Windows, the output of a program is not read as UTF-8 unless the script asks for that.
+ * Returns the PowerShell script. PowerShell offers files if the script returns nothing at all. On
+ * Windows, the output of a program is not read as UTF-8 unless the script asks for that.
  */
 export const powershell = (name: ProgramName): string =>
   `# PowerShell completion for ${name}:
 # ${name} completion powershell | Out-String | Invoke-Expression
 Register-ArgumentCompleter -Native -CommandName ${name} -ScriptBlock {
   param($typed, $line, $cursor)
-  $before = @($line.CommandElements | Select-Object -Skip 1 |
-    Where-Object { $_.Extent.EndOffset -lt $cursor } | ForEach-Object { "$_" })
+  $length = $cursor - $line.Extent.StartOffset
   $encoding = [Console]::OutputEncoding
   try {
     [Console]::OutputEncoding = [Text.UTF8Encoding]::new()
-    $offers = @(${name} completion offers '--' @before "$typed*" 2>$null)
-  } finally { [Console]::OutputEncoding = $encoding }
-  $offers | ForEach-Object {
-    if ($_ -eq '*') {
-      return [System.Management.Automation.CompletionCompleters]::CompleteFilename($typed)
-    }
+    $env:COMP_LINE = $line.Extent.Text.PadRight($length).Substring(0, $length)
+    $options, $offers = @(${name} completion offers powershell 2>$null)
+  } finally { [Console]::OutputEncoding = $encoding; $env:COMP_LINE = $null }
+  if ($options -match 'files') {
+    [System.Management.Automation.CompletionCompleters]::CompleteFilename($typed)
+  } elseif (-not $offers) { return '' }
+  $offers | Where-Object { $_ } | ForEach-Object {
     $word, $about = $_ -split "\\t"
     [System.Management.Automation.CompletionResult]::new($word, $word, 'ParameterValue', "$_")
   }

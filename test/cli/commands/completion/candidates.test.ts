@@ -1,7 +1,10 @@
 // Tests the completions that a shell receives while the user types. They must come quickly or not
 // at all, and must never prompt.
+import { once } from 'node:events'
+import net from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { completeKey } from '../../../../src/cli/commands/completion/candidates.js'
+import { completeKey } from '../../../../src/cli/commands/completion/lookup.js'
+import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { run } from '../../framework/run.js'
@@ -41,8 +44,35 @@ test('offers nothing if disabled, for an invalid line, or without a cluster', as
   }
   expect(await complete(['get', ''], { TSCTL_COMPLETION: 'off' })).toEqual([0, '', ''])
   expect(await complete(['get', '--nonsense', ''])).toEqual([0, '', ''])
-  const unreachable = { ETCDCTL_ENDPOINTS: '127.0.0.1:1', TSCTL_COMPLETION: '50ms' }
+  const unreachable = { ETCDCTL_ENDPOINTS: '127.0.0.1:1', TSCTL_COMPLETION: '1h' }
   expect(await complete(['get', ''], unreachable)).toEqual([0, '', ''])
+})
+
+test('tries the other endpoints if one refuses the connection', async () => {
+  const endpoints = `127.0.0.1:1,${server.endpoint.replace(/^http:../, '')}`
+  const args = ['completion', 'offers', '--', 'get', '--endpoints', endpoints, '/ap']
+  expect(`${(await run(args, { env: { TSCTL_COMPLETION: '60s' } })).stdout}`).toBe('/app/\n')
+})
+
+test('waits one second for a cluster that does not respond', async () => {
+  const silent = net.createServer((socket) => socket.resume().on('error', () => {}))
+  await once(silent.listen(0, '127.0.0.1'), 'listening')
+  // Only a delay of one second passes, at once.
+  let nowMs = 0
+  const clock: Clock = {
+    ...systemClock,
+    now: () => nowMs,
+    after: (delayMs, callback) =>
+      systemClock.after(delayMs === 1000 ? 0 : 3_600_000, () => {
+        nowMs += delayMs
+        callback()
+      }),
+  }
+  const ETCDCTL_ENDPOINTS = `127.0.0.1:${(silent.address() as net.AddressInfo).port}`
+  const env = { ETCDCTL_ENDPOINTS, ETCDCTL_USER: 'root:pw', COMP_LINE: 'tsctl get /' }
+  const { stdout } = await run(['completion', 'offers', 'zsh'], { env, clock })
+  silent.close()
+  expect([`${stdout}`, nowMs]).toEqual(['\n', 1000])
 })
 
 test('never prompts for a password or runs a password command', async () => {

@@ -13,8 +13,8 @@ import { table } from '../../../../src/cli/commands/table.js'
 import {
   flagChoices,
   flagChoicesByCommand,
-  shellNames,
 } from '../../../../src/cli/framework/completion/completion-candidates.js'
+import { shellNames } from '../../../../src/cli/framework/completion/typed-line.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { programFile } from '../../../support/program.js'
@@ -78,6 +78,7 @@ beforeAll(async () => {
     '/svc/größe',
     '/svc/名前',
     '/svc/a’b',
+    '/svc/a\nb',
     '/svc/a\u00a0b',
   ]
   const keys = ['/app/mode', '/app/more/a', '/app/more/b', '/app/$(x)', '/other', ...unusualKeys]
@@ -132,17 +133,19 @@ const completionCases: readonly (readonly [line: string, offered: readonly strin
   ['tsctl --endpoints host:2379 member re', ['remove', 'replace']],
   ['tsctl --write-out=json --hex member re', ['remove', 'replace']],
   ['tsctl --user ', []],
-  // Keys are completed one path segment at a time, omitting those with shell metacharacters. Member
-  // names and --from values are completed too.
+  // Keys are completed one path segment at a time. Members and contexts are completed too.
   ['tsctl get /ap', ['/app/']],
-  ['tsctl get --prefix /app/', ['/app/mode', '/app/more/']],
+  ['tsctl get --prefix /app/', ['/app/$(x)', '/app/mode', '/app/more/']],
+  ['tsctl get -- /ap', ['/app/']],
   ['tsctl copy /other /app/more/', ['/app/more/a', '/app/more/b']],
   ['tsctl browse /ap', ['/app/']],
   ['tsctl ui /ap', ['/app/']],
   ['tsctl top /ap', ['/app/']],
-  ['tsctl get /svc/', ['/svc/h:80', '/svc/h:81', '/svc/größe', '/svc/名前']],
-  // bash splits an argument at a colon, and replaces only its last part.
-  ['tsctl get /svc/h : 8', ['80', '81']],
+  [
+    'tsctl get /svc/',
+    ['/svc/a’b', '/svc/a\u00a0b', '/svc/h:80', '/svc/h:81', '/svc/größe', '/svc/名前'],
+  ],
+  ['tsctl --endpoints "$ETCDCTL_ENDPOINTS" get /ap', ['/app/']],
   ['tsctl member remove d', ['default']],
   ['tsctl ls --from st', ['staging']],
   ['tsctl make-mirror --prefix --ord', []],
@@ -151,14 +154,44 @@ const completionCases: readonly (readonly [line: string, offered: readonly strin
   ['tsctl run -- --wri', []],
 ]
 
-test.each(completionCases)('completes `%s`', async (line, candidates) => {
-  const words = line.split(' ').slice(1)
+async function offers(args: readonly string[], line = ''): Promise<string[]> {
   const env = { HOME: dir, ETCDCTL_ENDPOINTS: server.endpoint, TSCTL_COMPLETION: '60s' }
-  const queries = ['completion', 'offers', '--', ...words.slice(0, -1), `${words.at(-1)}*`]
-  const got = await run(queries, { env, connection: 'real' })
-  const lines = `${got.stdout}`.split('\n').map((one) => one.replace(/\t.*/, ''))
-  expect(lines.filter((word) => word !== '' && word !== '*').sort()).toEqual([...candidates].sort())
+  const got = await run(['completion', 'offers', ...args], { env: { ...env, COMP_LINE: line } })
+  return `${got.stdout}`.replace(/\t.*/g, '').split('\n').slice(0, -1)
+}
+
+test.each(completionCases)('completes `%s`', async (line, candidates) => {
+  expect((await offers(['zsh'], line)).slice(1).sort()).toEqual([...candidates].sort())
 })
+
+test.each([
+  ...['import ', 'snapshot save ', 'backup status ', 'auth import ', 'context import kubeadm '],
+  ...['--cacert ', 'get --key=', 'ls --from ', 'watch k --state ', 'server --peer-cert-file '],
+  ...['snapshot restore a.db --data-dir ', 'put k < ', 'get k >o', 'lock job ', 'watch k -- '],
+])('offers files after `%s`', async (line) => {
+  expect((await offers(['zsh'], `tsctl ${line}`))[0]).toBe('files')
+})
+
+test.each([
+  ...['get /none', 'put k ', 'user add ', 'lease revoke ', 'lock ', 'import a.json '],
+  ...['--user ', 'copy --to ', 'mirror status --position-key ', 'get >out ', 'get -- '],
+])('offers no files after `%s`', async (line) => {
+  expect((await offers(['zsh'], `tsctl ${line}`))[0]).toBe('')
+})
+
+test.each([
+  ['get /app/*', ['/app/mode', '/app/more/']],
+  ['get /svc/*', ['/svc/größe', '/svc/h:80', '/svc/h:81', '/svc/名前']],
+  ['get /svc/h : 8*', ['80', '81']],
+  ['get --write-out = jsonl*', ['--write-out=jsonl']],
+  ['ls --from st*', ['staging', '*']],
+  ['import *', []],
+])(
+  'gives an installed script of an earlier version only what it can insert: %s',
+  async (line, all) => {
+    expect(await offers(['--', ...line.split(' ')])).toEqual(all)
+  },
+)
 
 const allShellCases: typeof completionCases = [
   ['tsctl mem', ['member']],
@@ -166,7 +199,7 @@ const allShellCases: typeof completionCases = [
   ['tsctl --user "$b" --write-out=json --hex "member" re', ['remove', 'replace']],
   ['tsctl get --write-out=j', ['--write-out=json', '--write-out=jsonl']],
   ['tsctl get --order=', ['--order=ASCEND', '--order=DESCEND']],
-  ['tsctl get --prefix /app/', ['/app/mode', '/app/more/']],
+  ['tsctl get --prefix /app/m', ['/app/mode', '/app/more/']],
   ['tsctl get "/app/m', ['/app/mode', '/app/more/']],
   ['tsctl top /svc/grö', ['/svc/größe']],
   ['tsctl get /svc/h:', ['/svc/h:80', '/svc/h:81']],
@@ -219,23 +252,14 @@ const parseCandidates = (output: string): string[][] =>
 const lines = shellCases.map(([line]) => line)
 const singleQuote = (text: string): string => `'${text}'`
 
-/**
- * Collects the candidates in bash by calling the registered function with the line split as
- * readline splits it.
- */
+/** Collects the candidates in bash by calling the registered function as readline does. */
 async function bashCandidates(): Promise<string[][]> {
-  const calls = lines.map((line) => {
-    const words = line.split(' ').flatMap((word) => word.split(/([=:])/))
-    const whole = words.filter((word, at) => word !== '' || (at === words.length - 1 && at > 0))
-    // If nothing follows `=` or `:` yet, that character itself is the word at the cursor.
-    const atCursor = /[=:]$/.test(line) ? whole.slice(0, -1) : whole
-    const typed = /[=:]$/.test(line) ? '' : (atCursor.at(-1) ?? '')
-    return (
-      `COMP_WORDS=(${atCursor.map(singleQuote).join(' ')}); COMP_CWORD=${atCursor.length - 1}\n` +
-      `COMPREPLY=(); $function tsctl ${singleQuote(typed)}\n` +
-      `echo '<offers>' "\${COMPREPLY[@]}" '</offers>'\n`
-    )
-  })
+  const calls = lines.map(
+    (line) =>
+      `COMP_LINE=${singleQuote(line)}; COMP_POINT=\${#COMP_LINE}\n` +
+      `COMPREPLY=(); $function tsctl ${singleQuote(line.replace(/.*[ =:"]/, ''))}\n` +
+      `echo '<offers>' "\${COMPREPLY[@]}" '</offers>'\n`,
+  )
   const findFunction = 'function=$(complete -p tsctl | sed -E "s/.* -F ([^ ]+) .*/\\1/")\n'
   const source = `source ${await scriptFile('bash')}\n${findFunction}`
   return parseCandidates(await runInShell('bash', ['--norc', '-c', source + calls.join('')]))
@@ -301,7 +325,9 @@ for (const [shell, collectCandidates] of Object.entries(shells)) {
       : needsInstalled(isInstalled, shell)
   describe(name, options, () => {
     test('for each command line', async () => {
-      const got = (await collectCandidates()).map((words) => [...words].sort())
+      // PowerShell gets quotes around more words than it needs.
+      const unquote = (word: string): string => word.replace(/^"(.*)"$/, '$1')
+      const got = (await collectCandidates()).map((words) => words.map(unquote).sort())
       // bash completes only the part after `=` or `:`.
       const asDisplayed = (word: string): string =>
         shell === 'bash' ? word.replace(/.*[=:]/, '') : word

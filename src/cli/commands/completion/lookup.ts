@@ -1,0 +1,165 @@
+// This module looks up contexts, keys and members for shell completion. It uses the cluster that
+// the flags typed so far select, and never prompts for a password or runs a password command.
+
+import type { CallOptions } from '../../../connection/calls.js'
+import { type Connection, type ConnectOptions, connect } from '../../../connection/connect.js'
+import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
+import {
+  type FindSubdirectory,
+  ListingPlanner,
+} from '../../../data/keyspace/listing/listing-planner.js'
+import type { FirstKeys } from '../../../data/keyspace/sources/source.js'
+import type { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { parseGoDurationMs } from '../../framework/arguments/flag-values.js'
+import { parseCommandLine } from '../../framework/arguments/parse.js'
+import type { ResolvedCommand } from '../../framework/arguments/resolve-command.js'
+import { resolveConnectOptions } from '../../framework/cluster/connect-options.js'
+import { contextConnectOptions } from '../../framework/cluster/other-cluster.js'
+import {
+  argToBytes,
+  bytesToArg,
+  type CommandContext,
+  type Environment,
+} from '../../framework/command.js'
+import type {
+  Candidate,
+  CandidateLookup,
+} from '../../framework/completion/completion-candidates.js'
+import { loadCurrentContext } from '../../framework/contexts/current.js'
+import { readContexts } from '../../framework/contexts/file.js'
+import { locateContextsFile } from '../../framework/contexts/location.js'
+import { resolveSettings } from '../../framework/flags/settings.js'
+
+/** The default timeout of the login and of each request. A distant cluster needs most of it. */
+const timeoutMsDefault = 1000
+
+/** The interval at which a lookup checks whether all endpoints have refused the connection. */
+const refusalCheckMs = 10
+
+/**
+ * Returns the lookup timeout from TSCTL_COMPLETION, which is a duration or `off`. For `off` it
+ * returns 0, which disables lookups in the cluster.
+ */
+function lookupTimeoutMs({ TSCTL_COMPLETION: setting }: Environment): number {
+  if (setting === 'off') return 0
+  return setting ? parseGoDurationMs(setting) : timeoutMsDefault
+}
+
+export async function lookUpCandidates(
+  ctx: CommandContext,
+  kind: CandidateLookup,
+  { partial, resolved }: { partial: string; resolved: ResolvedCommand },
+): Promise<readonly Candidate[]> {
+  if (kind === 'contexts') {
+    const { names } = await readContexts(locateContextsFile(ctx.env))
+    return names.map((value) => ({ value }))
+  }
+  const timeoutMs = lookupTimeoutMs(ctx.env)
+  if (timeoutMs === 0) return []
+  const { clock, random, env, lookup } = ctx
+  const options = await resolveWithoutPrompt(ctx, resolved)
+  const refusal = new AbortController()
+  const deps = { clock, random, env, lookup, signal: refusal.signal, logsInLazily: true }
+  const connection = await connect(options, deps)
+  // A call would wait for a server to appear, and the shell would not respond until its deadline.
+  const timer = clock.every(refusalCheckMs, () => {
+    const error = connection.lastConnectError
+    const failedCount = error instanceof AggregateError ? error.errors.length : error ? 1 : 0
+    if (failedCount >= options.endpoints.length) refusal.abort()
+  })
+  try {
+    const call = { deadlineMs: timeoutMs }
+    await connection.login(call)
+    if (kind === 'keys') return await lookUpKeys(connection, partial, call)
+    const { members } = await connection.cluster.memberList({ linearizable: false }, call)
+    return members.map(({ name, ID }) => ({ value: name || BigInt(ID).toString(16) }))
+  } finally {
+    timer.cancel()
+    await connection.close()
+  }
+}
+
+async function lookUpKeys({ kv }: Connection, partial: string, call: CallOptions) {
+  const names = await completeKey(argToBytes(partial), async (ranges, max) => {
+    const limits = { keys_only: true, limit: String(max), serializable: true }
+    const [first = {}, ...others] = ranges.map((range) => ({ ...range, ...limits }))
+    if (others.length === 0) return [toFirstKeys(await kv.range(first, call))]
+    const success = [first, ...others].map((range) => ({ request_range: range }))
+    const { responses } = await kv.txn({ success }, call)
+    return responses.map(({ response_range: range }) => toFirstKeys(range))
+  })
+  return names.map((name) => ({ value: bytesToArg(name) }))
+}
+
+const toFirstKeys = (response: RangeResponse | undefined): FirstKeys => ({
+  keys: response?.kvs.map(({ key }) => key) ?? [],
+  hasMore: response?.more ?? false,
+})
+
+async function resolveWithoutPrompt(
+  { env, program }: CommandContext,
+  { remainingArgs, flags }: ResolvedCommand,
+): Promise<ConnectOptions> {
+  const parsed = parseCommandLine(remainingArgs, flags)
+  const context = (await loadCurrentContext({ parsed, env, program }))()
+  const settings = resolveSettings({ parsed, env }, context)
+  // An empty password makes the connection skip authentication instead of prompting.
+  const deps = {
+    password: async () => '',
+    resolveSrv: async () => [],
+    warn: () => undefined,
+    warning: () => undefined,
+  }
+  return context === undefined
+    ? resolveConnectOptions(settings.options, deps)
+    : contextConnectOptions({ ...settings, passwordCommand: undefined }, { ...deps, env })
+}
+
+/** Fetches up to `max` keys from the start of each range. */
+type FetchFirstKeys = (ranges: readonly KeyRange[], max: number) => Promise<readonly FirstKeys[]>
+
+/** More candidates than this are not useful in a shell. */
+const candidatesMax = 100
+
+const separator = '/'.charCodeAt(0)
+
+/**
+ * Returns the completions of a partial key, up to the next separator:
+ *
+ *     partial key   completions
+ *     /ap           /app/              (not the million keys under it)
+ *     /app/m        /app/mode  /app/more/
+ *
+ * `ListingPlanner` skips over prefixes with many keys and probes several ranges at once, so a
+ * completion takes only a few small requests to one member, however many keys there are.
+ */
+export async function completeKey(
+  partial: Buffer,
+  fetchFirstKeys: FetchFirstKeys,
+): Promise<Buffer[]> {
+  const names: Buffer[] = []
+  const findSubdirectory: FindSubdirectory = (key) => {
+    const nameTo = key.indexOf(separator, partial.length)
+    return nameTo < 0 ? undefined : { path: key.subarray(0, nameTo + 1), nameEnd: nameTo }
+  }
+  const planner = new ListingPlanner(prefixRange(partial), {
+    findSubdirectory,
+    canSplit: true,
+  })
+  while (names.length < candidatesMax) {
+    const query = planner.nextQuery()
+    if (query === undefined) break
+    const isRead = 'read' in query
+    const results = await (isRead
+      ? fetchFirstKeys([query.read], readKeysMax)
+      : fetchFirstKeys(query.ranges, query.keysMax))
+    for (const key of planner.addResults(results)) {
+      const name = findSubdirectory(key)?.path ?? key
+      if (names.at(-1)?.equals(name) !== true) names.push(name)
+    }
+  }
+  return names.slice(0, candidatesMax)
+}
+
+/** The key limit when reading a range that may be small enough to fetch whole. */
+const readKeysMax = 64
