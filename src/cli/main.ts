@@ -33,7 +33,11 @@ import {
   resolveCommand,
   UnknownCommandError,
 } from './framework/arguments/resolve-command.js'
-import { hideSecretArguments, titleWithoutSecrets } from './framework/arguments/secret-arguments.js'
+import {
+  hideSecretArguments,
+  shortenArguments,
+  titleWithoutSecrets,
+} from './framework/arguments/secret-arguments.js'
 import {
   argToBytes,
   type CommandContext,
@@ -275,11 +279,10 @@ async function formatError(
   { isDebug, explanation = '', isInteractive }: OutputState & { isInteractive: boolean },
 ): Promise<string> {
   if (error instanceof UnknownCommandError || error instanceof ParseError) {
-    return (await import('./framework/arguments/suggestions.js')).formatCommandLineError(
-      error,
-      argv,
-      program,
-    )
+    const { formatCommandLineError } = await import('./framework/arguments/suggestions.js')
+    // The secrets are hidden first, because they are not recognized in a shortened argument.
+    const text = hideSecretArguments(await formatCommandLineError(error, argv, program), argv)
+    return shortenArguments(text, argv)
   }
   const message = formatFileError(error) ?? errorMessage(error)
   const line = message === '' ? '' : `Error: ${message}\n`

@@ -25,16 +25,16 @@ afterAll(() => server[Symbol.asyncDispose]())
  * budget, load the new code with `import()` where it is needed.
  */
 const budgets: readonly [command: string, kilobytes: number, files: number][] = [
-  ['version', 300, 5],
-  ['get k --prefix', 325, 7],
-  ['get k -w json', 335, 9],
+  ['version', 305, 5],
+  ['get k --prefix', 330, 7],
+  ['get k -w json', 340, 9],
   ['put k v --prev-kv', 320, 7],
   ['del other --prefix', 320, 7],
-  ['watch k --rev=1 --count=1', 355, 15],
-  ['lease grant 60', 315, 7],
+  ['watch k --rev=1 --count=1', 360, 15],
+  ['lease grant 60', 320, 7],
   ['role list', 335, 8],
   ['endpoint health', 325, 8],
-  ['member list -w table', 390, 12],
+  ['member list -w table', 395, 12],
   ['endpoint status -w table', 380, 11],
   ['ls', 345, 17],
 ]

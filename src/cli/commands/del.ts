@@ -13,7 +13,9 @@ import {
 import {
   checkRangeFlags,
   declareRangeArgs,
+  type KeyArgs,
   keyRangeFromArgs,
+  toKeyArgs,
 } from '../framework/flags/range-flags.js'
 import { showsHints } from '../framework/hints/shows-hints.js'
 
@@ -21,6 +23,7 @@ export type DelFlags = FlagsOf<typeof declareArgs>
 
 export interface DelOptions {
   range: KeyRange
+  keyArgs: KeyArgs
   prevKv: boolean
   /** Whether to print the keys instead of deleting them. */
   isDryRun: boolean
@@ -60,8 +63,9 @@ export const delCommand = defineCommand({
     const { kv } = await ctx.connect()
     const response = await kv.deleteRange({ ...range, prev_kv: prevKv }, budget())
     await ctx.print({ kind: 'del', response })
-    if (response.deleted === '0' && range.range_end.length === 0 && showsHints(ctx)) {
-      await (await import('./del/prefix-hint.js')).suggestPrefix(ctx, range.key)
+    if (response.deleted === '0' && showsHints(ctx)) {
+      const { explainNoKeys } = await import('../framework/hints/no-keys.js')
+      await explainNoKeys(ctx, { ...options.keyArgs, command: 'del' })
     }
     // After deleting several keys for an interactive user, save their old values and print the
     // command that restores them. The values are saved at once, because a later compaction would
@@ -86,7 +90,7 @@ export function parseDelOptions(flags: DelFlags, args: readonly string[]): DelOp
   const isImplicitRange = end !== undefined && !flags.range
   const { prevKv, dryRun: isDryRun = false, yes: isConfirmed = false } = flags
   const warning = isImplicitRange ? formatRangeWarning(key, end) : undefined
-  return { range, prevKv, isDryRun, isConfirmed, warning }
+  return { range, keyArgs: toKeyArgs(flags, args), prevKv, isDryRun, isConfirmed, warning }
 }
 
 const formatRangeWarning = (key: string, end: string): string =>

@@ -2,6 +2,8 @@
 // response is left in its protobuf encoding if the output format can print that directly, so that
 // the speed of a large read is limited by the network and not by decoding.
 
+import { errorMessage } from '../../platform/error-message.js'
+import { hasErrorCode } from '../../platform/operating-error.js'
 import type { RangeRequest } from '../../protocol/etcd/gen/rpc.js'
 import { locateField, rangeTag } from '../../protocol/etcd/wire.js'
 import { parseInt64 } from '../framework/arguments/flag-values.js'
@@ -15,12 +17,18 @@ import {
   goQuote,
   UsageError,
 } from '../framework/command.js'
+import { isSerializable } from '../framework/flags/consistency-flag.js'
 import {
   encryptionConfigFlag,
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
-import { checkRangeFlags, keyRangeFromArgs } from '../framework/flags/range-flags.js'
+import {
+  checkRangeFlags,
+  type KeyArgs,
+  keyRangeFromArgs,
+  toKeyArgs,
+} from '../framework/flags/range-flags.js'
 import { fromFlag } from '../framework/flags/source-flag.js'
 import { showsHints } from '../framework/hints/shows-hints.js'
 import { hasColumns } from '../output/result.js'
@@ -36,6 +44,8 @@ export interface GetOptions extends ReadOptions {
 
 /** The options of the command, which include those that a `get` in a transaction lacks. */
 interface GetCommandOptions extends GetOptions, Pick<GetFlags, 'decode' | 'exitCode' | 'raw'> {
+  keyArgs: KeyArgs
+  hasRevisionFilter: boolean
   /** Whether --where is given. */
   hasConditions: boolean
   /** Whether --where or --columns is given. */
@@ -90,9 +100,11 @@ export const getCommand = defineCommand({
   formats: ({ raw }) => (raw ? ['simple'] : 'etcdctl'),
   rows: async (flags) => (await import('./get/rows.js')).declareRows(flags),
   async run(ctx, options) {
-    const hasMatch = options.raw
-      ? await printRawValue(ctx, options)
-      : await printResponse(ctx, options)
+    const hasMatch = await (options.raw ? printRawValue : printResponse)(ctx, options).catch(
+      (error: unknown) => {
+        throw withBackupHint(ctx, options, error)
+      },
+    )
     if (hasMatch || !(options.exitCode || options.raw)) return
     // With --exit-code, the caller expects that the key may be missing.
     const message = options.exitCode
@@ -133,23 +145,22 @@ async function printResponse(ctx: CommandContext, options: GetCommandOptions): P
     return hasKeys
   })
   if (needsDecoding) ctx.hint('add --decode to print Kubernetes objects in a readable form')
-  const { key = Buffer.alloc(0), range_end: end } = request
-  const isMissingKey = !hasKeys && !end?.length && options.snapshot === undefined
-  if (isMissingKey && isForPeople && !options.exitCode && showsHints(ctx))
-    await reportKeysBelow(ctx, Buffer.from(key), options)
+  const isEmpty = !hasKeys && !options.hasRevisionFilter && options.snapshot === undefined
+  if (isEmpty && isForPeople && !options.exitCode && showsHints(ctx)) {
+    const { explainNoKeys } = await import('../framework/hints/no-keys.js')
+    const revision = Number(request.revision)
+    const from = options.from ?? (revision > 0 ? { kind: 'cluster', revision } : undefined)
+    await explainNoKeys(ctx, { ...options.keyArgs, command: 'get', from })
+  }
   return hasMatch
 }
 
-async function reportKeysBelow(ctx: CommandContext, prefix: Buffer, options: GetOptions) {
-  const { openCommandSource } = await import('../framework/sources/sources.js')
-  const { describeKeysBelow } = await import('../framework/hints/keys-below.js')
-  const revision = Number(options.request.revision) || undefined
-  const spec = options.from ?? { kind: 'cluster', ...(revision !== undefined && { revision }) }
-  const source = await openCommandSource(ctx, spec)
-  const directory = { prefix, separator: Buffer.from('/') }
-  const text = await describeKeysBelow(source, directory).finally(() => source.close())
-  if (text !== undefined)
-    ctx.hint(`there is no such key, but ${text}; use --prefix for values, or \`ls\` for names`)
+/** Adds a hint to the error for a compacted --rev, if the context has a backup. */
+function withBackupHint(ctx: CommandContext, { request }: GetOptions, error: unknown): unknown {
+  const hasBackup = ctx.settings.context?.backupLocation !== undefined
+  if (!hasErrorCode(error, 'compacted') || request.revision === '0' || !hasBackup) return error
+  const hint = `to read the context's backup, replace --rev with --from ${request.revision}`
+  return new CommandError(errorMessage(error), { cause: error, hint })
 }
 
 function parseCommandOptions(
@@ -161,8 +172,10 @@ function parseCommandOptions(
   const options = parseGetOptions(flags, args)
   const { decode, exitCode, raw } = flags
   if (raw) checkRawFlags(line, args)
-  const hasFilter = Object.values(parseRevisionFilters(flags)).some((bound) => bound !== '0')
-  if (exitCode && flags.countOnly && hasFilter) {
+  const hasRevisionFilter = Object.values(parseRevisionFilters(flags)).some(
+    (bound) => bound !== '0',
+  )
+  if (exitCode && flags.countOnly && hasRevisionFilter) {
     throw new UsageError(
       '--exit-code cannot be combined with both --count-only and a revision filter, because ' +
         "etcd's count ignores the filter; use --keys-only --limit 1 instead of --count-only",
@@ -170,7 +183,8 @@ function parseCommandOptions(
   }
   const hasConditions = explicitFlags.has('where')
   const hasRowFlags = hasConditions || explicitFlags.has('columns')
-  return { ...options, decode, exitCode, raw, hasConditions, hasRowFlags }
+  const selection = { keyArgs: toKeyArgs(flags, args), hasRevisionFilter, hasConditions }
+  return { ...options, ...selection, decode, exitCode, raw, hasRowFlags }
 }
 
 export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOptions {
@@ -207,12 +221,6 @@ export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOp
   return { request, countOnly, valuesOnly, stream, snapshot, ...(from && { from }) }
 }
 
-function isSerializable(consistency: string): boolean {
-  if (consistency === 's') return true
-  if (consistency === 'l') return false
-  throw new UsageError(`unknown consistency flag "${consistency}"`, 'unsupportedValue')
-}
-
 /** The values of --order, mapped to the protobuf enum RangeRequest.SortOrder. */
 const sortOrders = new Map([
   ['', 0],
@@ -234,17 +242,23 @@ function parseSortFields({
   order,
   sortBy,
 }: GetFlags): Pick<RangeRequest, 'sort_order' | 'sort_target'> {
-  const sortOrder = lookup(sortOrders, order)
-  if (sortOrder === undefined) throw new UsageError(`bad sort order ${order}`, 'unsupportedValue')
-  const target = lookup(sortTargets, sortBy)
-  if (target === undefined) throw new UsageError(`bad sort target ${sortBy}`, 'unsupportedValue')
+  const sortOrder = parseChoice(order, sortOrders, { flag: '--order', noun: 'sort order' })
+  const target = parseChoice(sortBy, sortTargets, { flag: '--sort-by', noun: 'sort target' })
   // Ascending key order is the default, and requesting it would only make the server sort again.
   return { sort_target: target, sort_order: target === 0 && sortOrder === 1 ? 0 : sortOrder }
 }
 
 /** Looks up a name case-insensitively. */
-const lookup = <V>(values: ReadonlyMap<string, V>, name: string): V | undefined =>
-  values.get(name.toUpperCase())
+function parseChoice<V>(
+  name: string,
+  choices: ReadonlyMap<string, V>,
+  { flag, noun }: { flag: string; noun: string },
+): V {
+  const value = choices.get(name.toUpperCase())
+  if (value !== undefined) return value
+  const hint = `${flag} is one of ${[...choices.keys()].filter(Boolean).join(', ')}`
+  throw new UsageError(`bad ${noun} ${name}`, 'unsupportedValue', hint)
+}
 
 function parseRevisionFilters(flags: GetFlags): Request {
   const { minCreateRev, maxCreateRev, minModRev, maxModRev } = flags
@@ -285,7 +299,9 @@ function checkFormat(ctx: CommandContext, options: GetCommandOptions): void {
   const { outputFormat } = ctx
   const isEtcdctlText = /^(simple|table|json|protobuf)$/.test(outputFormat)
   if (options.countOnly && isEtcdctlText && !options.hasRowFlags) {
-    throw new UsageError('--count-only is only for `--write-out=fields`')
+    const format = /^(simple|table)$/.test(outputFormat) ? '' : ' with -w jsonl'
+    const hint = `to print the number, add --columns count${format}`
+    throw new UsageError('--count-only is only for `--write-out=fields`', 'invalidArguments', hint)
   }
   if (options.valuesOnly && outputFormat !== 'simple') {
     throw new UsageError('print-value-only is only for `--write-out=simple`')

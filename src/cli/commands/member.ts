@@ -15,6 +15,7 @@ import {
   subcommand,
   UsageError,
 } from '../framework/command.js'
+import { isSerializable } from '../framework/flags/consistency-flag.js'
 import { isProxyList, proxyListMessage } from './member/grpc-proxy.js'
 import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 import type { MembershipChange } from './member/quorum-impact.js'
@@ -52,15 +53,15 @@ function parseMemberOptions(
 ): MemberRef {
   const [text, ...rest] = args
   if (text === undefined || rest.length > 0) throw new UsageError('member ID is not provided')
-  return parseMemberRef(text, line, invalidIdError)
+  return parseMemberRef(text, line, describeInvalidId)
 }
 
-const invalidIdError = (problem: string): UsageError =>
-  new UsageError(`bad member ID arg (${problem}), expecting ID in Hex`)
+const describeInvalidId = (problem: string): string =>
+  `bad member ID arg (${problem}), expecting ID in Hex`
 
 async function resolveTargetMember(ctx: CommandContext, options: MemberRef): Promise<string> {
   await requireSingleCluster(ctx)
-  return resolveMemberId(ctx, options, invalidIdError)
+  return resolveMemberId(ctx, options, describeInvalidId)
 }
 
 const parseMemberRemoveOptions = (
@@ -120,11 +121,7 @@ export const memberCommand = defineGroup({
         'read consistency: l for linearizable, s for serializable',
         'l',
       ),
-    options({ consistency }) {
-      if (consistency === 'l') return { linearizable: true }
-      if (consistency === 's') return { linearizable: false }
-      throw new UsageError(`unknown consistency flag "${consistency}"`, 'unsupportedValue')
-    },
+    options: ({ consistency }) => ({ linearizable: !isSerializable(consistency) }),
     rows: { kind: 'memberList' },
     async run(ctx, options) {
       const budget = ctx.startCommandTimeout()
@@ -140,7 +137,7 @@ export const memberCommand = defineGroup({
     outcome: { kind: 'memberPromote' },
     async run(ctx, options) {
       const probes = await requireSingleCluster(ctx)
-      const memberId = await resolveMemberId(ctx, options, invalidIdError)
+      const memberId = await resolveMemberId(ctx, options, describeInvalidId)
       const leader = probes.find(({ status }) => isLeaderStatus(status))
       const { connectForPromotion } = await import('./member/promotion-target.js')
       const { cluster } = await (leader

@@ -22,11 +22,11 @@ export const moveLeaderCommand = defineCommand({
     if (text === undefined || rest.length > 0) {
       throw new UsageError('move-leader command needs 1 argument')
     }
-    return parseMemberRef(text, line, invalidIdError)
+    return parseMemberRef(text, line, describeInvalidId)
   },
   outcome: { kind: 'moveLeader' },
   async run(ctx, options) {
-    const toId = await resolveMemberId(ctx, options, invalidIdError)
+    const toId = await resolveMemberId(ctx, options, describeInvalidId)
     const budget = ctx.startCommandTimeout()
     const endpoints = await ctx.endpoints()
     if (endpoints.length === 0) await ctx.connect() // This throws the "no endpoints" error.
@@ -86,4 +86,4 @@ async function reachLeaderBehindBalancer(
   return undefined
 }
 
-const invalidIdError = (problem: string): UsageError => new UsageError(problem)
+const describeInvalidId = (problem: string): string => problem

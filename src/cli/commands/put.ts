@@ -1,5 +1,6 @@
 // `tsctl put <key> [<value>]` stores one key. If the value is omitted, all of standard input is
 // used as the value, so `cat file | tsctl put k` keeps binary files intact.
+import { isRegularFile } from '../../platform/small-file.js'
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
 import { parseInt64, parseShortDurationMs, ValueError } from '../framework/arguments/flag-values.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
@@ -8,9 +9,11 @@ import {
   type CommandContext,
   type CommandLine,
   defineCommand,
+  goQuote,
   parseLeaseId,
   UsageError,
 } from '../framework/command.js'
+import { showsHints } from '../framework/hints/shows-hints.js'
 import type { PutCondition } from './put/conditional.js'
 
 export type PutFlags = FlagsOf<typeof declareFlags>
@@ -84,6 +87,8 @@ export const putCommand = defineCommand({
           budget,
         )
     await ctx.print({ kind: 'put', response })
+    if (value !== undefined && /^(-$|@)/.test(value) && showsHints(ctx))
+      await explainFileValue(ctx, value)
   },
 })
 
@@ -158,10 +163,24 @@ export function buildPutRequest(
   }
 }
 
-async function readValueToStore(ctx: CommandContext, { value, ignoreValue }: PutOptions) {
+async function readValueToStore(ctx: CommandContext, { key, value, ignoreValue }: PutOptions) {
   if (ignoreValue) return argToBytes('')
   if (value !== undefined) return argToBytes(value)
-  const input = await ctx.readStdin()
-  if (input.length === 0) throw new UsageError(missingValueMessage)
+  const hint = key.includes('=') ? 'a space separates the key from the value, not "="' : undefined
+  const notice = `reading the value of ${goQuote(key)} from standard input until Ctrl-D`
+  const input = await ctx.readStdin(hint === undefined ? notice : `${notice}; ${hint}`)
+  if (input.length === 0) throw new UsageError(missingValueMessage, 'invalidArguments', hint)
   return input
+}
+
+/** Other tools read standard input for the value `-`, and a file for `@FILE`. */
+async function explainFileValue(ctx: CommandContext, value: string): Promise<void> {
+  const file = /^@?-$/.test(value) ? undefined : value.slice(1)
+  if (file !== undefined && !isRegularFile(file)) return
+  const { quoteForLocalShell } = await import('../framework/hints/suggested-command.js')
+  const advice =
+    file === undefined
+      ? 'to store standard input, such as `< FILE`, leave the value out'
+      : `to store the file, replace the value with \`< ${quoteForLocalShell(file)}\``
+  ctx.hint(`the text ${goQuote(value)} was stored; ${advice}`)
 }

@@ -62,7 +62,7 @@ export const txnCommand = defineCommand({
       ctx.warning('--interactive has no effect with --then')
     if (fromFlags !== undefined) return runFromFlags(ctx, fromFlags)
     const { kv } = await ctx.connect()
-    const input = withLineCount(readLines(ctx.input))
+    const input = withLineCount(readLines(ctx.readStdinChunks(interactive ? undefined : notice)))
     const onWarning = (text: string): void => ctx.warning(`txn, line ${input.count}: ${text}`)
     const promptAndReadSection = async <T>(
       title: string,
@@ -85,6 +85,10 @@ export const txnCommand = defineCommand({
     await ctx.print({ kind: 'txn', response: await kv.txn(request, call) })
   },
 })
+
+const notice =
+  'reading comparisons, success requests and failure requests from standard input; ' +
+  'an empty line ends each of them, and -i adds prompts'
 
 const appendValue = (text: string, previous: readonly string[] | undefined): readonly string[] => [
   ...(previous ?? []),

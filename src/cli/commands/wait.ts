@@ -17,9 +17,10 @@ import {
   goQuote,
   UsageError,
 } from '../framework/command.js'
-import { reportOutages } from '../framework/hints/waiting-notice.js'
+import { showsHints } from '../framework/hints/shows-hints.js'
+import { reportOutages, scheduleNoKeysHint } from '../framework/hints/waiting-notice.js'
 import { keyValueColumns, toKeyValueRow } from '../output/key-value-columns.js'
-import { describeTimeout, isReached, type WaitGoal } from './wait/goal.js'
+import { describeTimeout, describeValue, isReached, type WaitGoal } from './wait/goal.js'
 import { type DescribeMismatch, KeyTally } from './wait/key-tally.js'
 
 export interface WaitOptions extends WaitGoal {
@@ -80,10 +81,16 @@ export const waitCommand = defineCommand({
     const signal = new LinkedAbortController(ctx.signal, timeoutController.signal).signal
     const connection = await ctx.connect({ logsInLazily: true })
     using _outages = reportOutages(ctx, connection)
+    const hintOptions = { command: 'wait', key, hasRangeFlag: options.isPrefix } as const
+    using _hint = scheduleNoKeysHint(ctx, hintOptions, () => progress.hasResponse && !tally.hadKeys)
     try {
       const waitMs = timeoutMs > 0 ? timeoutMs : Number.POSITIVE_INFINITY
       await waitForLogin(connection, { waitMs, dialTimeoutMs: ctx.globals.dialTimeoutMs })
-      if (await waitForGoal(connection, options, { tally, signal, progress })) return
+      if (await waitForGoal(connection, options, { tally, signal, progress })) {
+        // With --deleted, a mistaken key succeeds at once.
+        if (tally.hadKeys || !showsHints(ctx)) return
+        return (await import('../framework/hints/no-keys.js')).explainNoKeys(ctx, hintOptions)
+      }
     } catch (error) {
       if (!timeoutController.signal.aborted || error instanceof ConnectionError) throw error
     } finally {
@@ -108,7 +115,7 @@ async function loadConditions(ctx: CommandContext, goal: WaitGoal): Promise<Desc
   const value = goal.value === undefined ? undefined : argToBytes(goal.value)
   return (kv) =>
     value?.equals(kv.value) === false
-      ? 'another value'
+      ? describeValue(kv.value)
       : selection?.describeMismatch(toKeyValueRow(kv))
 }
 

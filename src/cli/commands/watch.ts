@@ -8,7 +8,7 @@ import { withFailedCall } from '../../connection/errors.js'
 import { isAccessRefused, waitForLogin } from '../../connection/login.js'
 import { WatchCreateRequest } from '../../protocol/etcd/gen/rpc.js'
 import { CommandError, defineCommand, UsageError } from '../framework/command.js'
-import { reportOutages } from '../framework/hints/waiting-notice.js'
+import { reportOutages, scheduleNoKeysHint } from '../framework/hints/waiting-notice.js'
 import {
   declareWatchFlags,
   followWatch,
@@ -40,7 +40,7 @@ export const watchCommand = defineCommand({
       const { runInteractiveWatch } = await import('./watch/interactive.js')
       return runInteractiveWatch(ctx, { ...options.interactive, matches })
     }
-    const { createRequest, resumable, withTime } = options.watch
+    const { createRequest, keyArgs, resumable, withTime } = options.watch
     if (withTime) checkFormatSupportsTime(ctx.outputFormat)
     const isSimpleWatch = !Object.values(resumable).some(
       (option) => option !== undefined && option !== false,
@@ -62,12 +62,17 @@ export const watchCommand = defineCommand({
           { connection, createRequest },
           { ...resumable, matches, timeoutMs: timeoutMs && remainingMs },
         )
-    const followOptions = {
+    let hasEvents = false
+    const hintOptions = { ...keyArgs, command: 'watch', isUnchecked: true } as const
+    using _hint = scheduleNoKeysHint(ctx, hintOptions, () => !hasEvents)
+    const { cancellation } = await followWatch(ctx, watch, {
       ...options.watch,
       matches,
       withPrevious: createRequest.prev_kv === true,
-    }
-    const { cancellation } = await followWatch(ctx, watch, followOptions)
+      onResponse({ events }) {
+        hasEvents ||= events.length > 0
+      },
+    })
     // A watch with --count or --timeout can finish normally. A simple watch, which has none of the
     // `resumable` options, ends only if it is interrupted or the server cancels it.
     if (ctx.signal.aborted || !(isSimpleWatch || cancellation)) return

@@ -114,6 +114,7 @@ function createPutOperation(
     message: Buffer.concat(fields),
     isRead: false,
     format: async () => Buffer.from('OK\n'),
+    mayNeedHint: async () => value.startsWith('@'),
   }
 }
 

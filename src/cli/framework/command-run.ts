@@ -67,7 +67,7 @@ export function createCommandRun(
   const globals = (): GlobalOptions => settings().options
   const warning = (text: string): void => (context.logWarning ?? context.warning)(text)
 
-  const input = new StandardInput(io)
+  const input = new StandardInput(io, (text) => context.hint(text))
   const writeToStderr = async (text: string): Promise<void> => writeStderr(text)
   function promptPassword(prompt?: string): Promise<string> {
     // Only etcdctl's commands prompt on standard output, where the prompt mixes with the data. A
@@ -107,7 +107,8 @@ export function createCommandRun(
     writeStderr,
     warning: (text, command) => notify({ kind: 'warning', text, command }),
     hint: (text, command) => notify({ kind: 'hint', text, command }),
-    readStdin: () => input.readAll(),
+    readStdin: (notice = 'reading standard input until Ctrl-D') => input.readAll(notice),
+    readStdinChunks: (notice) => input.chunks(notice),
     promptPassword,
     confirm: (question) => input.confirm(question, writeToStderr),
     get isInteractive() {
@@ -128,9 +129,6 @@ export function createCommandRun(
     },
     get isOneOutput() {
       return io.isOneOutput ?? false
-    },
-    get input() {
-      return input.chunks()
     },
     get stdin() {
       return input.stream()

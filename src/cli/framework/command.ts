@@ -137,8 +137,8 @@ export interface CommandContext extends HostDeps {
   warning(text: string, command?: string): void
   /** Prints a hint on standard error. See `Notice` for the rules of `text` and `command`. */
   hint(text: string, command?: string): void
-  /** Reads standard input to the end. */
-  readStdin(): Promise<Buffer>
+  /** Reads standard input to the end. If it is a terminal, `notice` is printed first. */
+  readStdin(notice?: string): Promise<Buffer>
   /**
    * Reads one line from standard input without echo and trims it. Without `prompt`, nothing is
    * written.
@@ -180,8 +180,8 @@ export interface CommandContext extends HostDeps {
   logWarning?: (text: string) => void
   /** Prompts for yes or no on standard error. */
   confirm(question: string): Promise<boolean>
-  /** Standard input as chunks, for commands that produce output while they read. */
-  readonly input: AsyncIterable<Uint8Array>
+  /** Like `readStdin()`, for commands that produce output while they read. */
+  readStdinChunks(notice?: string): AsyncIterable<Uint8Array>
   /** Standard input as a stream, for commands that also prompt or read single keystrokes. */
   readonly stdin: Stdin
   /** The standard error stream, for progress displays. Check `isTTY` before drawing on it. */
@@ -397,7 +397,15 @@ export function defineGroup(
 export function parseLeaseId(text: string, errorPrefix = 'bad lease ID arg'): bigint {
   const parseError = describeHexParseError(text, 'signed')
   if (parseError === undefined) return parseHex(text)
-  throw new UsageError(`${errorPrefix} (${parseError}), expecting ID in Hex`)
+  const message = `${errorPrefix} (${parseError}), expecting ID in Hex`
+  throw new UsageError(message, 'invalidArguments', describeHexForm(text))
+}
+
+/** Returns a hint with the form in which an ID is accepted, if it is decimal or begins with 0x. */
+export function describeHexForm(text: string): string | undefined {
+  if (!/^(\d{1,20}|0x[\da-f]{1,16})$/i.test(text)) return undefined
+  const reason = /x/i.test(text) ? 'an ID has no 0x' : '-w json prints IDs in decimal'
+  return `${reason}; the hexadecimal form of this one is ${BigInt(text).toString(16)}`
 }
 
 /**

@@ -14,8 +14,8 @@ export type FailureCode = Exclude<keyof typeof ExitCode, 'success'>
 export class UsageError extends OperatingError {
   readonly code: FailureCode
 
-  constructor(message: string, code: FailureCode = 'invalidArguments') {
-    super(message)
+  constructor(message: string, code: FailureCode = 'invalidArguments', hint?: string) {
+    super(message, { hint })
     this.code = code
   }
 }

@@ -59,7 +59,8 @@ describe('invalid arguments', () => {
   ])('rejects %j without connecting', async (args, code, message) => {
     // Run as etcdctl, because tsctl also accepts member names in place of IDs.
     const result = await run(args, { program: 'etcdctl' })
-    expect({ code: result.code, stderr: result.stderr }).toEqual({
+    const stderr = result.stderr.replace(/^--consistency is .*\n/, '')
+    expect({ code: result.code, stderr }).toEqual({
       code,
       stderr: `Error: ${message}\n`,
     })

@@ -28,6 +28,10 @@ export interface LiveRun {
 interface LiveRunOptions {
   /** Makes standard error behave as an interactive terminal. */
   readonly isTerminal?: boolean
+  /** Makes standard output a terminal. */
+  readonly hasScreen?: boolean
+  /** Makes standard input a terminal. */
+  readonly hasKeyboard?: boolean
   readonly clock?: Clock
   readonly connect?: Io['connect']
 }
@@ -36,11 +40,11 @@ interface LiveRunOptions {
 export function liveRun(
   argv: readonly string[],
   env: Record<string, string> = {},
-  { isTerminal = false, clock = systemClock, connect }: LiveRunOptions = {},
+  { isTerminal, hasScreen, hasKeyboard, clock = systemClock, connect }: LiveRunOptions = {},
 ): LiveRun {
   const output = { stdout: '', stderr: '' }
   const waiters = new Set<() => void>()
-  const stdin = new PassThrough()
+  const stdin = Object.assign(new PassThrough(), hasKeyboard && { isTTY: true })
   const signalListeners = new Set<(signal: NodeJS.Signals) => void>()
   const sink = (name: 'stdout' | 'stderr'): Writable =>
     new Writable({
@@ -52,7 +56,7 @@ export function liveRun(
     })
   const code = main(argv, {
     stdin,
-    stdout: sink('stdout'),
+    stdout: hasScreen ? asTerminal(sink('stdout')) : sink('stdout'),
     stderr: isTerminal ? asTerminal(sink('stderr')) : sink('stderr'),
     env: { ...longTimeoutEnv, ...env },
     clock,

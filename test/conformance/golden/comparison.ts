@@ -61,6 +61,10 @@ const ignoredLinePatterns = [
   /^unknown format /,
   /^txn, line \d+: /,
   /^nothing was sent: the input needs three sections/,
+  /^the members are /,
+  /^--(sort-by|order|consistency) is /,
+  /^to print the number, add --columns count/,
+  /; the hexadecimal form of this one is /,
   /^$/,
 ]
 

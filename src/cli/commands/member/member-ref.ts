@@ -6,11 +6,12 @@ import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import {
   type CommandContext,
   type CommandLine,
+  describeHexForm,
   describeHexParseError,
   parseHex,
   UsageError,
 } from '../../framework/command.js'
-import { refuseProxyList } from './grpc-proxy.js'
+import { isProxyList, refuseProxyList } from './grpc-proxy.js'
 
 /** A command-line argument that identifies a member by ID, name or peer URL. */
 export interface MemberRef {
@@ -21,17 +22,18 @@ export interface MemberRef {
 }
 
 /**
- * Parses a member argument without contacting the cluster. `invalidIdError` builds etcdctl's error
- * for an argument that is not a valid ID.
+ * Parses a member argument without contacting the cluster. `describeInvalidId` returns etcdctl's
+ * message for an argument that is not a valid ID.
  */
 export function parseMemberRef(
   arg: string,
   line: Pick<CommandLine, 'program'> | undefined,
-  invalidIdError: (problem: string) => UsageError,
+  describeInvalidId: (problem: string) => string,
 ): MemberRef {
   const problem = describeHexParseError(arg, 'unsigned')
   const acceptsNames = line?.program === 'tsctl'
-  if (problem !== undefined && !acceptsNames) throw invalidIdError(problem)
+  if (problem !== undefined && !acceptsNames)
+    throw new UsageError(describeInvalidId(problem), 'invalidArguments', describeHexForm(arg))
   const memberId = problem === undefined ? String(parseHex(arg)) : ''
   return acceptsNames ? { memberId, name: arg } : { memberId }
 }
@@ -40,7 +42,7 @@ export function parseMemberRef(
 export async function resolveMemberId(
   ctx: CommandContext,
   { memberId, name }: MemberRef,
-  invalidIdError: (problem: string) => UsageError,
+  describeInvalidId: (problem: string) => string,
 ): Promise<string> {
   if (name === undefined) return memberId
   const { cluster } = await ctx.connect()
@@ -55,13 +57,26 @@ export async function resolveMemberId(
   if (otherMatches.length > 0)
     throw new UsageError(`several members are named ${name}; specify an ID`, 'failure')
   if (match !== undefined) return match.ID
-  if (memberId !== '') return memberId
+  if (memberId !== '') {
+    // The list may be out of date, so the server decides. A name such as `e1` is a valid ID.
+    if (!isProxyList(list)) ctx.hint(describeMembers(name, members))
+    return memberId
+  }
   refuseProxyList(list)
   if (isUrl(name)) {
     const known = members.flatMap(({ peerURLs }) => peerURLs).join(', ')
     throw new UsageError(`no member has the peer URL ${name}; the peer URLs are ${known}`)
   }
-  throw invalidIdError(describeHexParseError(name, 'unsigned') ?? '')
+  const message = describeInvalidId(describeHexParseError(name, 'unsigned') ?? '')
+  throw new UsageError(message, 'invalidArguments', describeMembers(name, members))
+}
+
+/** Returns the hint for an argument that names no member. */
+function describeMembers(argument: string, members: readonly Member[]): string {
+  const hexIdOf = ({ ID }: Member): string => BigInt(ID).toString(16)
+  const isOtherForm = members.some((it) => argument === it.ID || argument === `0x${hexIdOf(it)}`)
+  const names = members.map((it) => `${it.name || 'an unstarted one'} (${hexIdOf(it)})`)
+  return (isOtherForm && describeHexForm(argument)) || `the members are ${names.join(', ')}`
 }
 
 /** Returns whether an argument is the name or a peer URL of a member. */

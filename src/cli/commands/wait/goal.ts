@@ -18,15 +18,23 @@ export interface WaitGoal {
 export const isReached = ({ until }: WaitGoal, { matchCount }: KeyTally): boolean =>
   until === 'deleted' ? matchCount === 0 : matchCount >= until
 
+/** A longer value may be a certificate or a key, which does not belong in a log. */
+const shownValueBytesMax = 60
+
+/** Describes a value that differs from --value. */
+export const describeValue = (value: Buffer): string =>
+  value.length > shownValueBytesMax
+    ? `another value of ${formatCount(value.length, 'byte')}`
+    : `the value ${quoteGoString(value)}`
+
 /** Describes the keys at the timeout. `elapsed` is a phrase such as `after 30s`. */
 export const describeTimeout = (goal: WaitGoal, tally: KeyTally, elapsed: string): string =>
   goal.isPrefix
     ? describePrefix(goal, tally, elapsed)
     : `${goQuote(goal.key)} ${describeKey(goal, tally)} ${elapsed}`
 
-function describeKey({ until, value, hasConditions }: WaitGoal, tally: KeyTally): string {
+function describeKey({ until, hasConditions }: WaitGoal, tally: KeyTally): string {
   if (until === 'deleted') return hasConditions ? 'still matches' : 'still exists'
-  if (value !== undefined && !hasConditions) return `does not have the value ${goQuote(value)}`
   const mismatch = tally.firstMismatch
   return mismatch === undefined ? 'does not exist' : `has ${mismatch.description}`
 }

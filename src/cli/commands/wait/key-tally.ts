@@ -9,6 +9,7 @@ export class KeyTally {
   /** Keys are latin1 strings here, which have one character for each byte. */
   readonly #matching = new Set<string>()
   readonly #mismatches = new Map<string, string>()
+  #hadKeys = false
 
   constructor(describeMismatch: DescribeMismatch) {
     this.#describeMismatch = describeMismatch
@@ -20,6 +21,11 @@ export class KeyTally {
 
   get keyCount(): number {
     return this.#matching.size + this.#mismatches.size
+  }
+
+  /** Whether any key was ever observed, even one that does not match. */
+  get hadKeys(): boolean {
+    return this.#hadKeys
   }
 
   get firstMatch(): Buffer | undefined {
@@ -40,6 +46,7 @@ export class KeyTally {
   }
 
   put(kv: KeyValue): void {
+    this.#hadKeys = true
     this.delete(kv.key)
     const name = kv.key.toString('latin1')
     const description = this.#describeMismatch(kv)

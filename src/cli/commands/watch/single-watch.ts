@@ -27,6 +27,7 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../../framework/flags/decode-flags.js'
+import type { KeyArgs } from '../../framework/flags/range-flags.js'
 import { loadValueComparer } from '../../output/changes/load-comparer.js'
 import type { ResumableWatchOptions } from './resumable.js'
 import type { EventFilter } from './rows.js'
@@ -35,6 +36,7 @@ export type WatchFlags = FlagsOf<typeof declareWatchFlags>
 
 export interface WatchOptions {
   createRequest: WatchCreate
+  keyArgs: KeyArgs
   /** The command to run once for each event, or empty for none. */
   command: readonly string[]
   /** The values of --initial, --state, --only, --count and --timeout. */
@@ -148,6 +150,7 @@ export function parseWatchOptions(
   }
   return {
     createRequest,
+    keyArgs: { key, end: rangeEnd, hasRangeFlag: prefix },
     command: countBeforeSeparator === undefined ? [] : args.slice(countBeforeSeparator),
     resumable: { initial, stateFile: state, only, eventCount, timeoutMs },
     withTime: flags.time === true,

@@ -35,19 +35,31 @@ export interface ParsedArgs {
   readonly positionalsBeforeSeparator: number | undefined
 }
 
+export interface UnknownFlag {
+  /** The name or letter, without dashes. */
+  readonly name: string
+  /** The text that would be its value, if it took one. It may be a secret. */
+  readonly value: string | undefined
+}
+
+interface ParseErrorOptions extends ErrorOptions {
+  code?: FailureCode
+  unknownFlag?: UnknownFlag | undefined
+  isText?: boolean
+}
+
 /** A command line that cannot be parsed. `formatCommandLineError` formats it for the user. */
 export class ParseError extends OperatingError {
   readonly code: FailureCode
-  /** The name or letter of the unknown flag, without dashes, if that is the error. */
-  readonly unknownFlag: string | undefined
+  readonly unknownFlag: UnknownFlag | undefined
+  /** Whether the argument begins with a dash, but does not have the form of a flag. */
+  readonly isText: boolean
 
-  constructor(
-    message: string,
-    options: ErrorOptions & { code?: FailureCode; unknownFlag?: string | undefined } = {},
-  ) {
+  constructor(message: string, options: ParseErrorOptions = {}) {
     super(message, options)
     this.code = options.code ?? 'failure'
     this.unknownFlag = options.unknownFlag
+    this.isText = options.isText ?? false
   }
 }
 
@@ -121,9 +133,14 @@ interface ParserState {
 function parseLongFlag(arg: string, { remainingArgs, flags, setFlag }: ParserState): void {
   const equalsIndex = arg.indexOf('=')
   const name = arg.slice(2, equalsIndex < 0 ? undefined : equalsIndex)
-  if (name === '' || name.startsWith('-')) throw new ParseError(`bad flag syntax: ${arg}`)
+  if (name === '' || name.startsWith('-'))
+    throw new ParseError(`bad flag syntax: ${arg}`, { isText: true })
   const flag = flags.find((candidate) => candidate.name === name)
-  if (flag === undefined) throw new ParseError(`unknown flag: --${name}`, { unknownFlag: name })
+  if (flag === undefined) {
+    const value = equalsIndex >= 0 ? arg.slice(equalsIndex + 1) : remainingArgs.at(-1)
+    const options = { unknownFlag: { name, value }, isText: !/^[\w-]+$/.test(name) }
+    throw new ParseError(`unknown flag: --${name}`, options)
+  }
   const value =
     equalsIndex >= 0 ? arg.slice(equalsIndex + 1) : flag.isBoolean ? 'true' : remainingArgs.pop()
   if (value === undefined) throw new ParseError(`flag needs an argument: ${arg}`)
@@ -138,14 +155,8 @@ function parseShortFlags(arg: string, { remainingArgs, flags, setFlag }: ParserS
   let letters = arg.slice(1)
   while (letters !== '') {
     const [letter = ''] = letters
-    const location = `'${letter}' in -${letters}`
     const flag = flags.find((candidate) => candidate.short === letter)
-    if (flag === undefined) {
-      // If the letters spell a long flag, as in `-prefix`, report the whole word, so that
-      // `--prefix` is suggested.
-      const unknownFlag = flags.some(({ name }) => name === letters) ? letters : letter
-      throw new ParseError(`unknown shorthand flag: ${location}`, { unknownFlag })
-    }
+    if (flag === undefined) throw unknownShorthandError(letters, { remainingArgs, flags })
     const attached = letters.slice(letter.length)
     const hasEquals = attached.startsWith('=') && attached.length > 1
     if (flag.isBoolean && !hasEquals) {
@@ -154,10 +165,29 @@ function parseShortFlags(arg: string, { remainingArgs, flags, setFlag }: ParserS
       continue
     }
     const value = hasEquals ? attached.slice(1) : attached !== '' ? attached : remainingArgs.pop()
-    if (value === undefined) throw new ParseError(`flag needs an argument: ${location}`)
+    if (value === undefined)
+      throw new ParseError(`flag needs an argument: '${letter}' in -${letters}`)
     setFlag(flag, value)
     return
   }
+}
+
+/** Returns the error for the first of `letters`. The others may be a password, as in `-pSECRET`. */
+function unknownShorthandError(
+  letters: string,
+  { remainingArgs, flags }: Omit<ParserState, 'setFlag'>,
+): ParseError {
+  const [letter = ''] = letters
+  const attached = letters.slice(letter.length)
+  // If the letters spell a long flag, as in `-prefix`, that flag is suggested.
+  const longFlag = flags.find(({ name }) => name === letters.split('=')[0])
+  const isHarmless = longFlag !== undefined || /^([\d.]+|[^pu][a-z]{0,2}|.)$/i.test(letters)
+  const shown = isHarmless ? letters : `${letter}***`
+  const value = attached.replace(/^=/, '') || remainingArgs.at(-1)
+  return new ParseError(`unknown shorthand flag: '${letter}' in -${shown}`, {
+    unknownFlag: { name: longFlag?.name ?? letter, value },
+    isText: !/[a-z]/i.test(letter),
+  })
 }
 
 /** A flag that a command declares, as opposed to a global flag. */

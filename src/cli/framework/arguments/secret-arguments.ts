@@ -53,13 +53,30 @@ export function titleWithoutSecrets(args: readonly string[]): string | undefined
  * the flag before it lacks its value, as with an empty shell variable.
  */
 export function hideSecretArguments(text: string, args: readonly string[]): string {
-  let result = text
-  const replace = (secret: string, shown: string): void => {
-    result = result.replaceAll(secret, shown).replaceAll(goQuote(secret).slice(1, -1), shown)
-  }
+  let result = shortenArguments(text, args.filter(isPemText))
   for (const arg of args) {
-    if (hasSecretValue(arg)) replace(arg, `${flagOf(arg)}=***`)
-    for (const login of findUrlLogins(arg)) replace(login, '')
+    if (hasSecretValue(arg)) result = replaceQuoted(result, arg, `${flagOf(arg)}=***`)
+    for (const login of findUrlLogins(arg)) result = replaceQuoted(result, login, '')
   }
   return result
 }
+
+/**
+ * Keeps only the start of each long argument that `text` quotes, whole or in part. It may be a
+ * private key in the wrong position, and the text may go to a log.
+ */
+export function shortenArguments(text: string, args: readonly string[]): string {
+  const parts = args.flatMap((arg) => [arg, flagOf(arg), arg.slice(arg.indexOf('=') + 1)])
+  return parts
+    .filter((part) => part.length > 80 || /\n./s.test(part))
+    .reduce(
+      (result, part) => replaceQuoted(result, part, `${startPattern.exec(part)?.[0]}...`),
+      text,
+    )
+}
+
+/** The match ends within the label of a PEM key, also if the text is on one line. */
+const startPattern = /^-*[^\n]{0,22}/u
+
+const replaceQuoted = (text: string, secret: string, shown: string): string =>
+  text.replaceAll(secret, () => shown).replaceAll(goQuote(secret).slice(1, -1), () => shown)

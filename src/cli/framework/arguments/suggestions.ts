@@ -3,16 +3,17 @@
 // CLI is invoked as etcdctl or etcdutl, it prints what they print: the full usage, and no
 // suggestions based on other tools.
 import { ownValue } from '../../../platform/own-value.js'
+import { formatNames } from '../../output/result.js'
 import { goQuote } from '../command.js'
 import { formatUsage } from '../manual/help.js'
-import type { ParseError } from './parse.js'
+import type { ParseError, UnknownFlag } from './parse.js'
 import {
-  type CommandEntry,
   type Program,
   type ResolvedCommand,
   resolveCommand,
   UnknownCommandError,
 } from './resolve-command.js'
+import { similarCommands, similarFlags } from './similar-names.js'
 
 /** Maps command names from other tools and from etcd 2 to the equivalent tsctl commands. */
 const foreignCommands: Readonly<Record<string, readonly string[]>> = {
@@ -20,7 +21,7 @@ const foreignCommands: Readonly<Record<string, readonly string[]>> = {
   cat: ['get'],
   'cluster-health': ['status', 'endpoint health'],
   config: ['context'],
-  count: ['get --prefix --count-only -w fields', 'ls -l'],
+  count: ['get --prefix --count-only --columns count', 'ls -l'],
   create: ['put'],
   'current-context': ['context show'],
   delete: ['del'],
@@ -72,26 +73,14 @@ const subcommandSynonyms: readonly (readonly string[])[] = [
 const backupSuggestions = (input: string): readonly string[] =>
   input === 'restore' ? ['rollback', 'snapshot restore'] : ['snapshot save', 'backup follow']
 
-/**
- * Maps the flags of other tools and other commands to their equivalents. The first one that the
- * command has is suggested.
- */
-const foreignFlags: Readonly<Record<string, readonly string[]>> = {
-  all: ['prefix'],
-  'dest-prefix': ['to-prefix'],
-  'file-prefix': ['to-prefix'],
-  force: ['yes'],
-  format: ['write-out'],
-  host: ['endpoints'],
-  o: ['write-out'],
-  output: ['write-out'],
-  prefix: ['to-prefix'],
-  recursive: ['prefix'],
-  rev: ['from'],
-  revision: ['rev', 'from'],
-  snapshot: ['from'],
-  'to-prefix': ['dest-prefix'],
-  username: ['user'],
+const followFlags = (command: string) => ({ f: command, follow: command, watch: command })
+
+/** Maps the flags of other tools to the command that does their job, by command and flag. */
+const commandsForFlags: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  find: followFlags('watch --prefix'),
+  get: followFlags('watch --initial'),
+  history: followFlags('watch --diff'),
+  ls: { ...followFlags('watch --prefix'), r: 'find', recursive: 'find' },
 }
 
 /** Returns the complete text for standard error. */
@@ -105,8 +94,9 @@ export async function formatCommandLineError(
   if (error instanceof UnknownCommandError) {
     const { commandName: input, group } = error
     if (group !== undefined) return formatUnknownSubcommand(input, group, name)
+    const names = table.map((entry) => entry.name).filter((it) => it !== 'help')
     const suggestions =
-      (isTsctl && ownValue(foreignCommands, input.toLowerCase())) || similarCommands(input, table)
+      (isTsctl && ownValue(foreignCommands, input.toLowerCase())) || similarCommands(input, names)
     const errorLine = `Error: unknown command ${goQuote(input)} for "${name}"\n`
     const hint =
       name === 'etcdutl' && suggestions.length === 0
@@ -119,13 +109,14 @@ export async function formatCommandLineError(
   if (!isTsctl) return `${errorLine}${formatUsage(resolved, table)}\n`
   const { unknownFlag } = error
   const isBackupGroup = resolved.path.join() === 'backup'
-  const flagSuggestions = unknownFlag === undefined ? [] : similarFlags(unknownFlag, resolved)
-  const suggestions = isBackupGroup ? backupSuggestions('') : flagSuggestions
+  const forFlag = unknownFlag === undefined ? [] : flagSuggestions(unknownFlag, resolved)
+  const suggestions = isBackupGroup ? backupSuggestions('') : forFlag
   const usage = suggestions.length > 0 ? '' : `${formatUsage(resolved, table).split('\n\n')[0]}\n\n`
   const command = [name, ...resolved.path].join(' ')
   const helpHint = `Run '${command} --help' for its flags.\n`
-  const reason = unknownFlag === 'where' ? `${whereRefusal}\n` : ''
-  return `${errorLine}${reason}${formatSuggestions(suggestions)}${usage}${helpHint}`
+  const reason = unknownFlag?.name === 'where' ? `${whereRefusal}\n` : ''
+  const dashHint = explainDash(error, resolved, suggestions.length > 0)
+  return `${dashHint}${errorLine}${reason}${formatSuggestions(suggestions)}${usage}${helpHint}`
 }
 
 const whereRefusal =
@@ -140,8 +131,7 @@ function formatUnknownSubcommand(
   const lowercase = input.toLowerCase()
   const synonyms = subcommandSynonyms.filter((group) => group.includes(lowercase)).flat()
   const equivalents = names.filter((name) => synonyms.includes(name))
-  const closestNames =
-    equivalents.length > 0 ? equivalents : names.filter((name) => isSimilar(lowercase, name))
+  const closestNames = equivalents.length > 0 ? equivalents : similarCommands(input, names)
   const command = [programName, ...path].join(' ')
   const suggestions =
     path[0] === 'backup' && closestNames.length === 0 ? backupSuggestions(lowercase) : closestNames
@@ -158,46 +148,33 @@ const formatSuggestions = (suggestions: readonly string[]): string =>
     ? ''
     : `\nDid you mean this?\n${suggestions.map((suggestion) => `\t${suggestion}\n`).join('')}\n`
 
-/** The maximum edit distance at which a name is still suggested. */
-const editDistanceMax = 2
-
-function similarCommands(input: string, table: readonly CommandEntry[]): string[] {
-  const lowercase = input.toLowerCase()
-  const names = table.map(({ name }) => name).filter((name) => name !== 'help')
-  return names.filter((name) => isSimilar(lowercase, name))
+/** Returns the flags or commands to suggest for an unknown flag. */
+function flagSuggestions(
+  { name, value = '' }: UnknownFlag,
+  { path, flags }: ResolvedCommand,
+): readonly string[] {
+  const command = ownValue(commandsForFlags[path.join(' ')] ?? {}, name.toLowerCase())
+  if (command !== undefined) return [command]
+  const names = flags.map((flag) => flag.name)
+  if (isFormatName(name) && names.includes('write-out'))
+    return [names.includes('format') ? '--format' : `-w ${closestFormat(name)}`]
+  return similarFlags(name, names).map((it) =>
+    it === 'write-out' && isFormatName(value) ? `-w ${closestFormat(value)}` : `--${it}`,
+  )
 }
 
-const isSimilar = (input: string, name: string): boolean =>
-  name.startsWith(input) || editDistance(input, name) <= editDistanceMax
+const isFormatName = (text: string): boolean => formatNames.some((name) => name === text)
 
-/**
- * Returns the flags to suggest for an unknown one. It is stricter than `similarCommands` and
- * returns only the closest matches, because there are many flags and most have short names.
- */
-function similarFlags(input: string, { flags }: ResolvedCommand): string[] {
-  const names = flags.map(({ name }) => name)
-  const equivalent = ownValue(foreignFlags, input)?.find((name) => names.includes(name))
-  if (equivalent !== undefined) return [`--${equivalent}`]
-  const lowercase = input.toLowerCase()
-  const distances = names.map((name) => editDistance(lowercase, name))
-  const minDistance = Math.min(...distances)
-  const isNear = minDistance <= editDistanceMax && minDistance < lowercase.length / 2
-  const closestNames = isNear
-    ? names.filter((_, index) => distances[index] === minDistance)
-    : names.filter((name) => lowercase.length > 2 && name.startsWith(lowercase))
-  return closestNames.map((name) => `--${name}`)
-}
+/** Users of other tools expect readable JSON, but `json` has etcdctl's base64. */
+const closestFormat = (name: string): string => (name === 'json' ? 'jsonl' : name)
 
-/** Returns the Levenshtein distance between two strings. */
-function editDistance(from: string, to: string): number {
-  let row = Array.from({ length: to.length + 1 }, (_, i) => i)
-  for (let i = 1; i <= from.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= to.length; j++) {
-      const substitutionCost = (row[j - 1] ?? 0) + (from[i - 1] === to[j - 1] ? 0 : 1)
-      next.push(Math.min(substitutionCost, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1))
-    }
-    row = next
-  }
-  return row[to.length] ?? 0
+/** Returns the line for a key or a value that was taken for a flag, or '' if it is unlikely. */
+function explainDash(error: ParseError, { path }: ResolvedCommand, hasSuggestion: boolean): string {
+  const isPut = path[0] === 'put'
+  const mayBeValue = isPut && error.unknownFlag !== undefined && !hasSuggestion
+  if (!error.isText && !mayBeValue) return ''
+  const advice = isPut
+    ? 'use `put -- KEY VALUE`, or pass the value on standard input'
+    : 'put `--` before it, and all flags before the `--`'
+  return `an argument that begins with a dash is read as a flag; ${advice}\n`
 }

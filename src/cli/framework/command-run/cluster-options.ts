@@ -6,6 +6,7 @@ import type { ParsedArgs } from '../arguments/parse.js'
 import { resolveConnectOptions, transportFromFlags } from '../cluster/connect-options.js'
 import type { SrvRecord } from '../cluster/discovery.js'
 import type { CommandContext, SecondCluster } from '../command.js'
+import { findUnknownVariables } from '../flags/settings.js'
 import type { Io } from './io.js'
 import { once, onceForEach } from './once.js'
 
@@ -28,8 +29,16 @@ export function createClusterOptions(
   const loadContextSupport = () => import('../cluster/other-cluster.js')
   let isPasswordMissing = false
 
+  const warnOfVariables = once(async (): Promise<void> => {
+    const unknown = findUnknownVariables(env).filter((name) => env[name])
+    if (unknown.length === 0) return
+    const { describeMisspelledVariables } = await import('../hints/misspelled-variables.js')
+    for (const text of describeMisspelledVariables(unknown, settings())) warning(text)
+  })
+
   const resolveCurrent = once(async (): Promise<ConnectOptions> => {
     const { guardContext, options: globals } = settings()
+    await warnOfVariables()
     const options = await (guardContext === undefined
       ? resolveConnectOptions(globals, connectDeps)
       : (await loadContextSupport()).contextConnectOptions(settings(), { ...connectDeps, env }))
@@ -66,6 +75,7 @@ export function createClusterOptions(
   return {
     resolve,
     async endpoints(cluster) {
+      if (cluster === undefined) await warnOfVariables()
       const { discoverySrv, endpoints } = (cluster ? await settingsOf(cluster) : settings()).options
       return discoverySrv === '' ? endpoints : (await resolve(cluster)).endpoints
     },

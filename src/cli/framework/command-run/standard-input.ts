@@ -1,16 +1,19 @@
 // `StandardInput` reads data and the responses to prompts for one run of a command. It opens the
 // stream only when it is needed, because that takes time.
 
+import { isTsctl } from './appearance.js'
 import type { Io } from './io.js'
 
 type WritePrompt = (text: string) => Promise<void>
 
 export class StandardInput {
   readonly #io: Io
+  readonly #hint: (text: string) => void
   #isStreamOpen = false
 
-  constructor(io: Io) {
+  constructor(io: Io, hint: (text: string) => void) {
     this.#io = io
+    this.#hint = hint
   }
 
   stream(): Io['stdin'] {
@@ -18,14 +21,20 @@ export class StandardInput {
     return this.#io.stdin
   }
 
-  /** An open stream may have buffered input, which the faster `Io.input` would miss. */
-  chunks(): AsyncIterable<Uint8Array> {
-    return (this.#isStreamOpen ? undefined : this.#io.input?.()) ?? this.stream()
+  /** Prints `notice` if the user has to type the input, because the command would look hung. */
+  chunks(notice: string | undefined): AsyncIterable<Uint8Array> {
+    // An open stream may have buffered input, which the faster `Io.input` would miss.
+    const direct = this.#isStreamOpen ? undefined : this.#io.input?.()
+    if (direct !== undefined) return direct
+    const stream = this.stream()
+    if (notice !== undefined && stream.isTTY && this.#io.stderr.isTTY && isTsctl(this.#io))
+      this.#hint(notice)
+    return stream
   }
 
-  async readAll(): Promise<Buffer> {
+  async readAll(notice: string): Promise<Buffer> {
     const chunks: Buffer[] = []
-    for await (const chunk of this.chunks()) chunks.push(Buffer.from(chunk))
+    for await (const chunk of this.chunks(notice)) chunks.push(Buffer.from(chunk))
     return Buffer.concat(chunks)
   }
 

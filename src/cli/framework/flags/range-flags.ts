@@ -9,6 +9,21 @@ export interface RangeFlags {
   readonly fromKey: boolean
 }
 
+/** The keys that a command line selects, as they were typed. */
+export interface KeyArgs {
+  readonly key: string
+  /** The second argument, if there is one. */
+  readonly end?: string | undefined
+  /** Whether --prefix or --from-key is set. */
+  readonly hasRangeFlag: boolean
+}
+
+export const toKeyArgs = (flags: RangeFlags, [key = '', end]: readonly string[]): KeyArgs => ({
+  key,
+  end,
+  hasRangeFlag: flags.prefix || flags.fromKey,
+})
+
 /**
  * Declares the key and range end arguments, --prefix and --from-key. `end` is the name of the range
  * end argument in help.

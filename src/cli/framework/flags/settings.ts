@@ -18,8 +18,8 @@
 // supplies TLS, the login and the proxy, after the variables.
 //
 // Unlike in etcdctl, a variable that cannot be parsed is an error, so that a timeout set by a
-// script is never silently dropped. Unknown ETCDCTL_ variables are common (ETCDCTL_API is in every
-// tutorial), so only --debug mentions them.
+// script is never silently dropped. Unknown ETCDCTL_ variables are common, so only --debug mentions
+// those that resemble no flag.
 
 import { ProxyUrl, parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
 import { isPemText } from '../../../platform/pem-text.js'
@@ -223,6 +223,13 @@ export function parseEnvVariable(flag: Pick<Flag, 'name' | 'parse'>, env: Enviro
   }
 }
 
+/** Returns the names that begin like those of tsctl's variables, but belong to no global flag. */
+export const findUnknownVariables = (env: Environment): string[] =>
+  Object.keys(env)
+    .filter((name) => /^(ETCD|TS)CTL_/i.test(name) && name !== 'ETCDCTL_API')
+    .filter((name) => !globalFlags.some((flag) => envVariableName(flag.name) === name))
+    .sort()
+
 /**
  * Formats the settings for --debug: one line per flag, sorted, in the form of its environment
  * variable.
@@ -236,13 +243,8 @@ export function formatDebugSettings(
     .map((flag) => `${envVariableName(flag.name)}=${formatSetting(flag, options[flag.key])}`)
     .sort()
   if (context !== undefined) lines.push(`using context ${context.name}`)
-  const knownVariables = new Set([
-    ...globalFlags.map((flag) => envVariableName(flag.name)),
-    'ETCDCTL_API',
-  ])
-  const etcdctlVariables = Object.keys(env).filter((name) => name.startsWith('ETCDCTL_'))
-  for (const name of etcdctlVariables.sort()) {
-    if (!knownVariables.has(name))
+  for (const name of findUnknownVariables(env)) {
+    if (name.startsWith('ETCDCTL_'))
       lines.push(`${name} is set, but does not correspond to any global flag`)
   }
   for (const flag of globalFlags) {

@@ -5,6 +5,8 @@ import type { Connection } from '../../../connection/connection.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import type { Log } from '../../../platform/log.js'
 import type { CommandContext } from '../command.js'
+import type { NoKeysOptions } from './no-keys.js'
+import { showsHints } from './shows-hints.js'
 
 const noticeDelayMs = 400
 
@@ -19,6 +21,23 @@ export function scheduleWaitingNotice(
   if (ctx.program !== 'tsctl' || ctx.stderr.isTTY !== true) return () => undefined
   const timer = ctx.clock.after(noticeDelayMs, () => ctx.hint(`${message}; press Ctrl-C to cancel`))
   return () => timer.cancel()
+}
+
+/** A command that has seen its key or has ended by this time makes no request for a hint. */
+const silenceMs = 1000
+
+/** Calls `explainNoKeys` if the command `isSilent` after a while. Disposing cancels that. */
+export function scheduleNoKeysHint(
+  ctx: CommandContext,
+  options: NoKeysOptions,
+  isSilent: () => boolean,
+): Disposable {
+  async function explain(): Promise<void> {
+    if (isSilent() && showsHints(ctx))
+      await (await import('./no-keys.js')).explainNoKeys(ctx, options)
+  }
+  const timer = ctx.isTerminal ? ctx.clock.after(silenceMs, () => void explain()) : undefined
+  return { [Symbol.dispose]: () => timer?.cancel() }
 }
 
 const checkIntervalMs = 1000

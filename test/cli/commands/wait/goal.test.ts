@@ -68,8 +68,11 @@ test.each<[string, States, States[], string]>([
     [{ w1: null, w2: 'up' }],
     'the prefix "w" still has 1 key after 30s, such as "w2"',
   ],
+  ['k --value=x', { k: 'a' }, [], expect.stringContaining('has the value "{\\"state\\":\\"a\\"}"')],
+  ['k --value=x', { k: 'a'.repeat(60) }, [], expect.stringContaining('another value of 72 bytes')],
+  ['k --value=x', {}, [], expect.stringContaining('"k" does not exist')],
 ])('wait %s with %j and then %j', async (line, existing, transactions, expected) => {
-  expect(await wait(line, existing, transactions)).toBe(expected)
+  expect(await wait(line, existing, transactions)).toEqual(expected)
 })
 
 test.each(['a --count 2', 'a --prefix --count 0', 'a --prefix --count 1 --deleted'])(

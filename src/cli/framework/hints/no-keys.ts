@@ -1,0 +1,67 @@
+// This module explains on a terminal why `get`, `del`, `watch` or `wait` has found no key: the
+// argument is a prefix or has a wildcard, or two arguments were meant as two keys.
+
+import { prefixRange } from '../../../connection/key-range.js'
+import { childPrefix } from '../../../data/keyspace/key-directory.js'
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
+import { argToBytes, bytesToArg, type CommandContext, goQuote } from '../command.js'
+import type { KeyArgs } from '../flags/range-flags.js'
+import { withSource } from '../sources/sources.js'
+import { describeKeysBelow } from './keys-below.js'
+import { formatSuggestedCommand } from './suggested-command.js'
+
+export interface NoKeysOptions extends KeyArgs {
+  readonly command: 'get' | 'del' | 'watch' | 'wait'
+  /** The source that was read, if it is not the current state of the cluster. */
+  readonly from?: SourceSpec | undefined
+  /** Whether the command has not read the key, so that it may exist. */
+  readonly isUnchecked?: boolean
+}
+
+const separator = Buffer.from('/')
+
+/** Prints a hint if a mistake is likely. It never fails, because the command has done its work. */
+export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions): Promise<void> {
+  const { command, key, end, hasRangeFlag, from, isUnchecked } = options
+  if (end !== undefined) {
+    // `del` has warned of its range beforehand.
+    if (command !== 'get') return
+    const range = `the range from ${goQuote(key)} to just before ${goQuote(end)}`
+    return ctx.hint(`two arguments select ${range}, which is empty; get two keys one at a time`)
+  }
+  const hasWildcard = /[*?]/.test(key)
+  if ((hasRangeFlag && !hasWildcard) || (isUnchecked && (await mayExist(ctx, options)))) return
+  if (hasWildcard) return suggestFind(ctx, options)
+  const directory = { prefix: argToBytes(key), separator }
+  const keysBelow = await withSource(ctx, from, (it) => describeKeysBelow(it, directory)).catch(
+    () => undefined,
+  )
+  if (keysBelow === undefined) return
+  const problem = `there is no such key, but ${keysBelow}`
+  if (command === 'get') return ctx.hint(`${problem}; use --prefix for values, or \`ls\` for names`)
+  if (command !== 'del') return ctx.hint(`${problem}; add --prefix to include them`)
+  // The prefix ends with the separator, because `del /dir --prefix` would also delete /dir2.
+  const prefix = bytesToArg(childPrefix(directory))
+  const args = prefix.startsWith('-') ? ['--prefix', '--', prefix] : [prefix, '--prefix']
+  ctx.hint(`${problem}; to delete everything there`, formatSuggestedCommand(['del', ...args], ctx))
+}
+
+async function mayExist(ctx: CommandContext, { key, hasRangeFlag }: KeyArgs): Promise<boolean> {
+  try {
+    const { kv } = await ctx.connect()
+    const range = hasRangeFlag ? prefixRange(argToBytes(key)) : { key: argToBytes(key) }
+    const request = { ...range, count_only: true }
+    return (await kv.range(request, ctx.startCommandTimeout()())).count !== '0'
+  } catch {
+    return true
+  }
+}
+
+function suggestFind(ctx: CommandContext, { key, from }: NoKeysOptions): void {
+  const problem = 'a key has no wildcards; --prefix selects the keys that begin with a text'
+  // A user may be allowed to read only this directory.
+  const directory = /^[^-*?[][^*?[]*\//.exec(key) ?? []
+  const command = formatSuggestedCommand(['find', ...directory, '--name', key], ctx)
+  if (from === undefined) ctx.hint(`${problem}, and this lists those that match`, command)
+  else ctx.hint(`${problem}, and \`find --name\` lists those that match`)
+}

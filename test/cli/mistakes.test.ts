@@ -1,0 +1,373 @@
+// Tests the mistakes of a new user, in a terminal and in a pipe. Each is explained, and the advice
+// is followed to see that it does what the user meant.
+import { mkdir, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { PassThrough } from 'node:stream'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { connect } from '../../src/connection/connect.js'
+import { replaceCalls } from '../../src/connection/replace-calls.js'
+import { type Clock, systemClock } from '../../src/platform/clock.js'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { startSyntheticBackup } from '../support/synthetic-backup.js'
+import { tlsFixture } from '../support/tls-fixture.js'
+import { runWithFastPath } from './fast-path/run.js'
+import { type ContextsFixture, withContexts } from './framework/contexts/with-contexts.js'
+import { liveRun } from './framework/live-run.js'
+import { lastLine, type RunOptions, run } from './framework/run.js'
+
+let server: EmbeddedServer
+let contexts: ContextsFixture
+/** The texts that stand for the capitalized words of a command line. */
+const names: Record<string, string> = {
+  PEM: '-----BEGIN EXAMPLE KEY-----\nc2VjcmV0LWJvZHk\n-----END EXAMPLE KEY-----',
+  CA_FILE: tlsFixture('ca.crt'),
+  CERT: tlsFixture('server.crt'),
+  PRIVATE: tlsFixture('server.key'),
+  LIST: '- c2VjcmV0\n- b',
+  LONG: `--${'x'.repeat(80)}c2VjcmV0`,
+}
+
+const expand = (text: string): string => text.replace(/\b[A-Z_]{3,}\b/g, (it) => names[it] ?? it)
+
+/** Splits a command line whose only quotes surround whole arguments. */
+const split = (line: string): string[] =>
+  line.split(' ').map((arg) => expand(arg.replace(/^'(.*)'$/, '$1')))
+
+const tsctl = (line: string, options: RunOptions = {}) =>
+  contexts.run(split(line), { connection: 'real', ...options })
+
+const outputOf = async (line: string, options?: RunOptions) => {
+  const { code, stdout, stderr } = await tsctl(line, options)
+  expect([code, stderr]).toEqual([0, ''])
+  return `${stdout}`
+}
+
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  contexts = await withContexts()
+  const backup = path.join(contexts.folder, 'backup')
+  await mkdir(backup)
+  await tsctl(
+    `context set dev --endpoints http://${server.endpoint.replace('http://', '')} --backup ${backup}`,
+  )
+  await tsctl('context use dev')
+  for (const pair of ['/old first', '/old second', '/app/b 1', '/app/a 2'])
+    await tsctl(`put ${pair}`)
+  const writer = await startSyntheticBackup(backup, server.endpoint)
+  await tsctl('put /old third')
+  await writer.follow(() => Date.now())
+  await tsctl('compaction 6')
+  names.LEASE = (await outputOf('lease grant 3600 --columns id')).trim()
+  names.LEASE_NUMBER = `${BigInt(`0x${names.LEASE}`)}`
+  names.MEMBER = (await outputOf('member list --columns id')).trim()
+  names.MEMBER_NUMBER = `${BigInt(`0x${names.MEMBER}`)}`
+  names.PATH = path.join(contexts.folder, 'value.txt')
+  await writeFile(names.PATH, 'content')
+})
+afterAll(async () => {
+  contexts[Symbol.dispose]()
+  await server[Symbol.asyncDispose]()
+})
+
+const terminal = { columns: 500 }
+const outputs: [string, RunOptions][] = [
+  ['in a terminal', { terminal }],
+  ['in a pipe', {}],
+]
+
+/** A mistake, its exit code, the advice, the command that follows it, and part of its output. */
+const failures: [string, number, string, string, string][] = [
+  ['put /pem PEM', 1, 'use `put -- KEY VALUE`, or pass the value on', 'put -- /pem PEM', 'OK'],
+  [
+    'put /n -1',
+    1,
+    "standard input\nError: unknown shorthand flag: '1' in -1\n",
+    'put -- /n -1',
+    'OK',
+  ],
+  ['put /list LIST', 1, 'is read as a flag', 'put -- /list LIST', 'OK'],
+  ['put /long LONG', 1, 'is read as a flag', 'put -- /long LONG', 'OK'],
+  ['put /pw -Xc2VjcmV0', 1, 'is read as a flag', 'put -- /pw -Xc2VjcmV0', 'OK'],
+  [
+    'put /pem 1 --lease PEM',
+    128,
+    'parsing "-----BEGIN EXAMPLE KEY-----..."',
+    'put -- /pem PEM',
+    'OK',
+  ],
+  ['get -1', 1, 'put `--` before it', 'get --count-only --columns count -- -1', '0'],
+  ['get /app/a -pc2VjcmV0', 1, '\t--password\n', 'get /app/a --password c2VjcmV0', '2'],
+  ['get /app/a --rev PEM', 1, '"-----BEGIN EXAMPLE KEY-----..."', 'get /app/a --rev 6', '2'],
+  [
+    'get /app/ --prefix --count-only',
+    128,
+    '--columns count',
+    'get /app/ --prefix --count-only --columns count',
+    '2\n',
+  ],
+  [
+    'get /app/a --count-only -w json',
+    128,
+    '--columns count with -w jsonl',
+    'get /app/a --count-only --columns count -w jsonl',
+    '{"count":1}',
+  ],
+  [
+    'count /app/',
+    1,
+    '\tget --prefix --count-only --columns count',
+    'get --prefix --count-only --columns count /app/',
+    '2\n',
+  ],
+  [
+    'get /app/ --sort-by modRevision',
+    4,
+    'CREATE, MODIFY',
+    'get /app/ --prefix --sort-by MODIFY',
+    '1\n/app/a',
+  ],
+  [
+    'get /app/ --order desc',
+    4,
+    'ASCEND, DESCEND',
+    'get /app/ --prefix --order DESCEND',
+    '1\n/app/a',
+  ],
+  [
+    'member list --consistency serial',
+    4,
+    's (serializable)',
+    'member list --consistency s',
+    'MEMBER',
+  ],
+  ['get /app/a -o json', 1, '\t-w jsonl\n', 'get /app/a -w jsonl', '"value":"2"'],
+  ['get /app/a -ojson', 1, '\t-w jsonl\n', 'get /app/a -w jsonl', '"value":"2"'],
+  ['ls /app --json', 1, '\t-w jsonl\n', 'ls /app -w jsonl', '{"name":"a"}'],
+  ['get /app/a --output=yaml', 1, '\t-w yaml\n', 'get /app/a -w yaml', 'key: /app/a'],
+  ['export /app --yaml', 1, '\t--format\n', 'export /app --format yaml', 'key: /app/a'],
+  ['get /app/a --watch', 1, '\twatch --initial\n', 'watch --initial /app/a --count 1', '/app/a\n2'],
+  ['ls -R /app', 1, '\tfind\n', 'find /app', '/app/a\n/app/b\n'],
+  ['ls /app --recursive', 1, '\tfind\n', 'find /app', '/app/a\n/app/b\n'],
+  ['get /app/ -r', 1, '\t--prefix\n', 'get /app/ --prefix', '/app/b'],
+  ['--ca-file x get /app/a', 1, '\t--cacert\n', '--cacert CA_FILE get /app/a', '2'],
+  ['--cert-file x get /app/a', 1, '\t--cert\n', '--cert CERT --key PRIVATE get /app/a', '2'],
+  ['--key-file x get /app/a', 1, '\t--key\n', '--cert CERT --key PRIVATE get /app/a', '2'],
+  [
+    'lease timetolive LEASE_NUMBER',
+    128,
+    'one is LEASE\nError',
+    'lease timetolive LEASE',
+    'TTL(3600s)',
+  ],
+  ['put /l 1 --lease 0xLEASE', 128, 'one is LEASE\nError', 'put /l 1 --lease LEASE', 'OK'],
+  ['move-leader MEMBER_NUMBER', 128, 'one is MEMBER\nError', 'move-leader MEMBER', 'MEMBER'],
+  [
+    'move-leader defualt',
+    128,
+    'the members are default (MEMBER)\nError',
+    'move-leader default',
+    'MEMBER',
+  ],
+  ['member promote e1', 1, 'the members are default (MEMBER)\n', 'move-leader default', 'MEMBER'],
+  [
+    'get /old --rev 5',
+    1,
+    'replace --rev with --from 5\nError: etcdserver: mvcc',
+    'get /old --from 5',
+    'second',
+  ],
+]
+
+describe.each(outputs)('%s', (_name, output) => {
+  test.each(failures)('%s', async (mistake, code, advice, remedy, result) => {
+    const failed = await tsctl(mistake.replace('0xLEASE', `0x${names.LEASE}`), output)
+    expect([failed.code, `${failed.stdout}`]).toEqual([code, ''])
+    expect(failed.stderr.replaceAll(/\p{Cc}\[\d+m/gu, '')).toContain(expand(advice))
+    expect(failed.stderr).not.toContain('c2VjcmV0')
+    const followed = await tsctl(remedy)
+    expect([followed.code, `${followed.stdout}`]).toEqual([
+      0,
+      expect.stringContaining(expand(result)),
+    ])
+  })
+
+  test.each([
+    ['ETCDCTL_ENDPOINT', 'ETCDCTL_ENDPOINTS'],
+    ['ETCDCTL_CA_FILE', 'ETCDCTL_CACERT'],
+    ['ETCDCTL_CA_CERT', 'ETCDCTL_CACERT'],
+    ['ETCDCTL_KEY_FILE', 'ETCDCTL_KEY'],
+    ['ETCDCTL_USERNAME', 'ETCDCTL_USER'],
+    ['ETCDCTL_PASSWD', 'ETCDCTL_PASSWORD'],
+    ['ETCDCTL_CONTEXT', 'TSCTL_CONTEXT'],
+    ['TSCTL_ENDPOINTS', 'ETCDCTL_ENDPOINTS'],
+  ])('%s is a misspelling of %s', async (wrong, right) => {
+    const { code, stdout, stderr } = await tsctl('get /app/a', { ...output, env: { [wrong]: 'x' } })
+    const warning = `${output.terminal ? 'Warning: ' : ''}${wrong} is ignored; did you mean ${right}?\n`
+    expect([code, `${stdout}`, stderr]).toEqual([0, '/app/a\n2\n', warning])
+  })
+})
+
+test('doctor names a misspelled variable once', async () => {
+  const { stderr } = await tsctl('doctor --timeout 30s', { env: { ETCDCTL_CA_FILE: 'x' } })
+  expect(stderr.match(/ETCDCTL_CA_FILE is ignored/g)).toHaveLength(1)
+})
+
+test('variables that are unrelated, empty or overridden get no warning', async () => {
+  const unrelated = ['API', 'VERSION', 'VER', 'BIN', 'PATH', 'OPTS', 'ARGS', 'CMD', 'CLUSTER']
+  const env = {
+    ...Object.fromEntries(unrelated.map((name) => [`ETCDCTL_${name}`, '3'])),
+    ...{ TSCTL_JOB: '1', TSCTL_COMPLETION: 'off', ETCD_ENDPOINTS: 'x', ETCDCTL_CA_FILE: '' },
+    ...{ ETCDCTL_ENDPOINT: 'x', ETCDCTL_ENDPOINTS: server.endpoint },
+  }
+  expect(await outputOf('get /app/a', { env })).toBe('/app/a\n2\n')
+  const near = { ETCDCTL_ENDPOINT: 'x' }
+  expect(await outputOf('get /app/a --context dev', { env: near })).toBe('/app/a\n2\n')
+  expect(await outputOf('completion bash', { env: near })).toContain('complete')
+})
+
+test.each([
+  ['get /app/*', ''],
+  ['get /app/* --prefix', ''],
+  ['get /app/?', ''],
+  ['del /app/*', '0\n'],
+])('`%s` suggests a `find` that lists the keys', async (line, stdout) => {
+  const [shown, piped] = [await tsctl(line, { terminal }), await outputOf(line)]
+  expect(piped).toBe(stdout)
+  const command = /\n {2}tsctl (.*)\n$/.exec(shown.stderr)?.[1] ?? ''
+  expect([shown.code, command]).toEqual([0, expect.stringContaining('--name')])
+  expect(await outputOf(command)).toBe('/app/a\n/app/b\n')
+})
+
+test.each([
+  ['get /app/b /app/a', 'two arguments select the range from "/app/b" to just before "/app/a"'],
+  ['get /x /y', 'which is empty; get two keys one at a time'],
+  ['wait /app/ --deleted', '2 keys are below /app/; add --prefix'],
+  ['put /file -', 'the text "-" was stored; to store standard input, such as `< FILE`, leave the'],
+  ['put /file @PATH', 'replace the value with `< PATH`'],
+])('`%s` succeeds, with a hint only in a terminal', async (line, hint) => {
+  const { code, stdout, stderr } = await tsctl(line, { terminal })
+  expect([code, stderr]).toEqual([0, expect.stringContaining(expand(hint))])
+  expect(await outputOf(line)).toBe(`${stdout}`)
+  expect((await tsctl(line, { terminal, program: 'etcdctl', env: direct() })).stderr).toBe('')
+})
+
+const direct = () => ({ ETCDCTL_ENDPOINTS: server.endpoint })
+
+test.each([
+  ...['get /app/a /app/b', 'get /none', 'get /none --prefix', 'wait /none --deleted'],
+  ...['get /app/a /app/b --min-mod-rev 1000', 'put /handle @name', 'put /* 1', 'get /*'],
+])('`%s` is no mistake', async (line) => {
+  expect((await tsctl(line, { terminal })).stderr).toBe('')
+})
+
+test('the fast path leaves `put KEY @FILE` to the full CLI, which does not write again', async () => {
+  const stdout = Object.assign(new PassThrough(), { isTTY: true })
+  const args = split(`put /fast @PATH --endpoints ${server.endpoint}`)
+  const result = await runWithFastPath(args, { isInteractive: true, stdout })
+  expect(result).toMatchObject({ code: 0, usedFullCli: true })
+  expect(await outputOf('get /fast --columns version')).toBe('1\n')
+})
+
+test.each([
+  [
+    'put /typed',
+    'text',
+    /^Hint: reading the value of "\/typed" from standard input until Ctrl-D\n$/,
+  ],
+  ['put /k=v', 'text', /Ctrl-D; a space/],
+  ['txn', '\nput /typed text\n\n\n', /^Hint: reading comparisons, .*adds\s+prompts\n$/s],
+  ['import - --format env --to-prefix /in --yes', 'A=1\n', /^Hint: reading standard input/],
+])('`%s` says what it reads from a terminal', async (line, input, notice) => {
+  const command = liveRun(split(line), direct(), { isTerminal: true, hasKeyboard: true })
+  await command.waitForOutput(notice)
+  command.type(input)
+  command.endInput()
+  expect(await command.code).toBe(0)
+  const redirected = liveRun(split(line), direct(), { isTerminal: true })
+  redirected.type(input)
+  redirected.endInput()
+  expect([await redirected.code, redirected.stderr()]).toEqual([
+    0,
+    expect.not.stringMatching(notice),
+  ])
+})
+
+test('`put KEY=VALUE` without input has the hint before the error', async () => {
+  const result = await run(['put', 'k=v'])
+  expect(result.stderr).toMatch(/^a space separates the key from the value/)
+  expect([result.code, lastLine(result)]).toEqual([
+    128,
+    expect.stringMatching(/^Error: put command/),
+  ])
+})
+
+/** Starts a command that waits. `passSilence` ends the time after which a hint is due. */
+function startWaiting(line: string, { hasScreen = true } = {}) {
+  const due = new Set<() => void>()
+  const clock: Clock = {
+    ...systemClock,
+    after(delayMs, callback) {
+      if (delayMs !== 1000) return systemClock.after(delayMs, callback)
+      due.add(callback)
+      return { cancel: () => due.delete(callback) }
+    },
+  }
+  const calls: string[] = []
+  const command = liveRun(split(line), direct(), {
+    isTerminal: true,
+    hasScreen,
+    clock,
+    connect: (options, deps) =>
+      connect(options, {
+        ...deps,
+        clock: systemClock,
+        wrapChannel: (channel) =>
+          replaceCalls(channel, {
+            stream(path, ...args) {
+              calls.push(path)
+              return channel.stream(path, ...args)
+            },
+            unary(path, ...args) {
+              calls.push(path)
+              return channel.unary(path, ...args)
+            },
+          }),
+      }),
+  })
+  async function passSilence(): Promise<void> {
+    await expect.poll(() => calls).toContain('/etcdserverpb.Watch/Watch')
+    for (const callback of due) callback()
+  }
+  return { ...command, calls, due, passSilence }
+}
+
+test.each([
+  ['watch /app/ --count 1', '/app/', /2 keys are below \/app\/; add --prefix/],
+  ['watch /app --count 1', '/app', /2 keys are below \/app\/; add --prefix/],
+  ['wait /app/ --timeout 0', '/app/', /2 keys are below \/app\/; add --prefix/],
+  ['watch /app/* --prefix --count 1', '/app/*', /find \/app\/ --name/],
+])('`%s` explains its silence', async (line, key, hint) => {
+  const command = startWaiting(line)
+  await command.passSilence()
+  await command.waitForOutput(hint)
+  // The watch may not have been created yet, so the key is written until the command has seen it.
+  let code: number | undefined
+  void command.code.then((it) => {
+    code = it
+  })
+  await expect.poll(() => tsctl(`put ${key} 1`).then(() => code)).toBe(0)
+  await tsctl(`del ${key}`)
+})
+
+test('a watch that has printed an event makes no request for a hint', async () => {
+  await tsctl('put /busy 1')
+  const revision = (await outputOf('get /busy --columns modRevision')).trim()
+  const line = `watch /busy --rev ${revision} --count 2`
+  const [shown, piped] = [startWaiting(line), startWaiting(line, { hasScreen: false })]
+  for (const command of [shown, piped]) await command.waitForOutput(/busy/)
+  expect([shown.due.size, piped.due.size]).toEqual([1, 0])
+  await shown.passSilence()
+  await tsctl('put /busy 2')
+  expect([await shown.code, await piped.code, shown.stderr()]).toEqual([0, 0, ''])
+  expect(shown.calls).toEqual(piped.calls)
+})
