@@ -77,7 +77,13 @@ const outputs: [string, RunOptions][] = [
 
 /** A mistake, its exit code, the advice, the command that follows it, and part of its output. */
 const failures: [string, number, string, string, string][] = [
-  ['put /pem PEM', 1, 'use `put -- KEY VALUE`, or pass the value on', 'put -- /pem PEM', 'OK'],
+  [
+    'put /pem PEM',
+    1,
+    'use `put [FLAGS] -- KEY VALUE`, or pass the value on',
+    'put -- /pem PEM',
+    'OK',
+  ],
   [
     'put /n -1',
     1,
@@ -85,6 +91,7 @@ const failures: [string, number, string, string, string][] = [
     'put -- /n -1',
     'OK',
   ],
+  ['put /word -param', 1, 'is read as a flag', 'put -- /word -param', 'OK'],
   ['put /list LIST', 1, 'is read as a flag', 'put -- /list LIST', 'OK'],
   ['put /long LONG', 1, 'is read as a flag', 'put -- /long LONG', 'OK'],
   ['put /pw -Xc2VjcmV0', 1, 'is read as a flag', 'put -- /pw -Xc2VjcmV0', 'OK'],
@@ -241,6 +248,8 @@ test.each([
 test.each([
   ['get /app/b /app/a', 'two arguments select the range from "/app/b" to just before "/app/a"'],
   ['get /x /y', 'which is empty; get two keys one at a time'],
+  ['get -- /app/ --prefix', 'flags must come before the `--`'],
+  ['del /app/ --dry-run', '2 keys are below /app/'],
   ['wait /app/ --deleted', '2 keys are below /app/; add --prefix'],
   ['put /file -', 'the text "-" was stored; to store standard input, such as `< FILE`, leave the'],
   ['put /file @PATH', 'replace the value with `< PATH`'],
@@ -290,6 +299,15 @@ test.each([
     0,
     expect.not.stringMatching(notice),
   ])
+})
+
+test('`watch -i` says what it reads from a terminal', async () => {
+  const asTerminal = { isTerminal: true, hasScreen: true, hasKeyboard: true }
+  const command = liveRun(['watch', '-i'], direct(), asTerminal)
+  await command.waitForOutput(/Hint/)
+  command.endInput()
+  await command.code
+  expect(command.stderr()).toMatch(/^Hint: reading requests such as `watch KEY`/)
 })
 
 test('`put KEY=VALUE` without input has the hint before the error', async () => {

@@ -52,7 +52,10 @@ export const delCommand = defineCommand({
     dryRun ? { columns: (await import('./del/many-keys.js')).dryRunColumns } : { kind: 'del' },
   async run(ctx, options) {
     const { range, prevKv, isDryRun, isConfirmed } = options
-    if (isDryRun) return (await import('./del/many-keys.js')).printKeys(ctx, range)
+    if (isDryRun) {
+      const count = await (await import('./del/many-keys.js')).printKeys(ctx, range)
+      return count === 0 ? explainNoDeletion(ctx, options) : undefined
+    }
     if (ctx.isInteractive && ctx.program === 'tsctl' && !isConfirmed) {
       const { confirmDeletion } = await import('./del/many-keys.js')
       if (!(await confirmDeletion(ctx, range)))
@@ -63,10 +66,7 @@ export const delCommand = defineCommand({
     const { kv } = await ctx.connect()
     const response = await kv.deleteRange({ ...range, prev_kv: prevKv }, budget())
     await ctx.print({ kind: 'del', response })
-    if (response.deleted === '0' && showsHints(ctx)) {
-      const { explainNoKeys } = await import('../framework/hints/no-keys.js')
-      await explainNoKeys(ctx, { ...options.keyArgs, command: 'del' })
-    }
+    if (response.deleted === '0') await explainNoDeletion(ctx, options)
     // After deleting several keys for an interactive user, save their old values and print the
     // command that restores them. The values are saved at once, because a later compaction would
     // discard them.
@@ -75,6 +75,12 @@ export const delCommand = defineCommand({
     }
   },
 })
+
+async function explainNoDeletion(ctx: CommandContext, { keyArgs, isDryRun }: DelOptions) {
+  if (!showsHints(ctx)) return
+  const { explainNoKeys } = await import('../framework/hints/no-keys.js')
+  await explainNoKeys(ctx, { ...keyArgs, command: isDryRun ? 'del --dry-run' : 'del' })
+}
 
 /** The time that the user has to cancel a range deletion. */
 const delayMs = 2000

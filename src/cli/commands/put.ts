@@ -72,9 +72,10 @@ export const putCommand = defineCommand({
     const connection = await ctx.connect()
     const { condition, ttlSeconds, ignoredArgs } = options
     if (ignoredArgs !== undefined && ctx.stderr.isTTY) {
-      ctx.warning(
-        `extra arguments ignored: ${ignoredArgs.join(' ')}; a value with spaces needs quotes`,
-      )
+      const advice = ignoredArgs.some((arg) => arg.startsWith('--'))
+        ? 'flags must come before the `--`'
+        : 'a value with spaces needs quotes'
+      ctx.warning(`extra arguments ignored: ${ignoredArgs.join(' ')}; ${advice}`)
     }
     const { isAbsent, revision, value: expected } = condition
     const isSimplePut =

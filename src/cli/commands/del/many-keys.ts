@@ -19,10 +19,11 @@ export const dryRunColumns: readonly Column<{ key: Buffer }>[] = [
   { name: 'key', isLeftAligned: true, value: ({ key }) => key },
 ]
 
-export function printKeys(ctx: CommandContext, range: KeyRange): Promise<void> {
-  return withSource(ctx, undefined, async (source) => {
-    await ctx.printRows(dryRunColumns, source.keyValues(range), (out, { key }) => out.line(key))
-  })
+/** Returns the number of keys. */
+export function printKeys(ctx: CommandContext, range: KeyRange): Promise<number> {
+  return withSource(ctx, undefined, (source) =>
+    ctx.printRows(dryRunColumns, source.keyValues(range), (out, { key }) => out.line(key)),
+  )
 }
 
 /**

@@ -14,6 +14,7 @@ import {
   parseCommandLine,
 } from '../../framework/arguments/parse.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
+import { showsHints } from '../../framework/hints/shows-hints.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
 import type { EventFilter } from './rows.js'
 import {
@@ -90,6 +91,8 @@ export async function runInteractiveWatch(
 
   const flags = allFlags.filter(({ name }) => lineFlags.includes(name))
   const defaults: unknown = defaultFlagValues(allFlags)
+  if (ctx.isInteractive && showsHints(ctx))
+    ctx.hint('reading requests such as `watch KEY`, one on each line, until Ctrl-C')
   try {
     for await (const line of untilFailure(readLines(ctx.stdin), failed)) {
       const request = parseRequestLine(line, {

@@ -6,6 +6,7 @@ import { ownValue } from '../../../platform/own-value.js'
  * equivalents. The first one that the command has is suggested.
  */
 const foreignFlags: Readonly<Record<string, readonly string[]>> = {
+  a: ['prefix'],
   all: ['prefix'],
   ca: ['cacert'],
   'ca-file': ['cacert'],

@@ -28,6 +28,8 @@ const foreignCommands: Readonly<Record<string, readonly string[]>> = {
   dump: ['export'],
   'get-contexts': ['context list'],
   health: ['status', 'endpoint health'],
+  keys: ['ls', 'find --name'],
+  kv: ['get', 'put', 'del', 'ls'],
   list: ['ls'],
   load: ['import'],
   log: ['history', 'watch'],
@@ -171,10 +173,12 @@ const closestFormat = (name: string): string => (name === 'json' ? 'jsonl' : nam
 /** Returns the line for a key or a value that was taken for a flag, or '' if it is unlikely. */
 function explainDash(error: ParseError, { path }: ResolvedCommand, hasSuggestion: boolean): string {
   const isPut = path[0] === 'put'
-  const mayBeValue = isPut && error.unknownFlag !== undefined && !hasSuggestion
+  // A single letter is weak evidence for a suggestion, because `-param` may be a value.
+  const { name } = error.unknownFlag ?? {}
+  const mayBeValue = isPut && name !== undefined && (name.length === 1 || !hasSuggestion)
   if (!error.isText && !mayBeValue) return ''
   const advice = isPut
-    ? 'use `put -- KEY VALUE`, or pass the value on standard input'
+    ? 'use `put [FLAGS] -- KEY VALUE`, or pass the value on standard input'
     : 'put `--` before it, and all flags before the `--`'
   return `an argument that begins with a dash is read as a flag; ${advice}\n`
 }

@@ -83,7 +83,7 @@ export async function findCompletions(
   const resolved = await resolveCommand(args.slice(0, -1), table, program)
   const { isAfterSeparator, pendingFlag, positionalCount } = scanArgs(resolved)
   const isFlag = partial.startsWith('-') && !isAfterSeparator && pendingFlag === undefined
-  const flagPrefix = isFlag ? (/^--[^=]+=/.exec(partial)?.[0] ?? '') : ''
+  const flagPrefix = isFlag ? (/^-[^=]+=/.exec(partial)?.[0] ?? '') : ''
   const flag = pendingFlag ?? findFlag(flagPrefix.slice(0, -1), resolved)
   const base = { resolved, flagPrefix, allowsFiles: false }
   if (flag?.name === 'columns' || flag?.name === 'where') {

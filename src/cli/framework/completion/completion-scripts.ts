@@ -32,14 +32,14 @@ complete -F _${name} ${name}
  */
 export const zsh = (name: ProgramName): string =>
   `#compdef ${name}
-# zsh completion for ${name}: source <(${name} completion zsh)
+# zsh completion for ${name}, after compinit: source <(${name} completion zsh)
 _${name}() {
   local line="\${words[1,CURRENT-1]} $QIPREFIX$PREFIX" kinds word about width=0
   local -a levels found abouts shown
   {
     read -r kinds
     while IFS=$'\\t' read -r word about; do
-      if [[ $word == */ || $kinds == *nospace* ]]; then levels+=("$word")
+      if [[ $word == */ || $kinds == *nospace* || -n $QISUFFIX ]]; then levels+=("$word")
       else found+=("$word") abouts+=("$about"); (( $#word > width )) && width=$#word; fi
     done
   } < <(COMP_LINE=$line ${name} completion offers zsh 2>/dev/null)
@@ -57,24 +57,22 @@ compdef _${name} ${name}
 if [[ $funcstack[1] == _${name} ]]; then _${name} "$@"; fi
 `
 
-/** Returns the fish script. */
+/** Returns the fish script. fish applies the later rule first, so the query precedes its use. */
 export const fish = (name: ProgramName): string =>
   `# fish completion for ${name}: ${name} completion fish | source
-function __${name}_offers
+function __${name}_query
   set -lx COMP_LINE (commandline -pc | string collect)
-  set -l offers (${name} completion offers fish 2>/dev/null)
-  string join \\n -- $offers[2..]
-  if string match -q -- '*files*' $offers[1]
-    set -l typed (string match -r -- '^(--[^=]+=|)(.*)' (commandline -ct))
-    string join \\n -- "$typed[2]"(__fish_complete_path "$typed[3]")
-  end
+  set -g __${name}_offers (${name} completion offers fish 2>/dev/null)
+  not string match -q -- '*files*' $__${name}_offers[1] ''
 end
-complete -c ${name} -f -a '(__${name}_offers)'
+complete -c ${name} -e
+complete -c ${name} -a '(string join \\n -- $__${name}_offers[2..])'
+complete -c ${name} -f -n __${name}_query
 `
 
 /**
- * Returns the PowerShell script. PowerShell offers files if the script returns nothing at all. On
- * Windows, the output of a program is not read as UTF-8 unless the script asks for that.
+ * Returns the PowerShell script. Without candidates it returns the typed text, or PowerShell would
+ * offer files. On Windows, the output of a program is read as UTF-8 only on request.
  */
 export const powershell = (name: ProgramName): string =>
   `# PowerShell completion for ${name}:
@@ -90,7 +88,7 @@ Register-ArgumentCompleter -Native -CommandName ${name} -ScriptBlock {
   } finally { [Console]::OutputEncoding = $encoding; $env:COMP_LINE = $null }
   if ($options -match 'files') {
     [System.Management.Automation.CompletionCompleters]::CompleteFilename($typed)
-  } elseif (-not $offers) { return '' }
+  } elseif (-not $offers) { return $(if ($typed) { $typed } else { ' ' }) }
   $offers | Where-Object { $_ } | ForEach-Object {
     $word, $about = $_ -split "\\t"
     [System.Management.Automation.CompletionResult]::new($word, $word, 'ParameterValue', "$_")

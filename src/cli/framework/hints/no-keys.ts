@@ -11,7 +11,7 @@ import { describeKeysBelow } from './keys-below.js'
 import { formatSuggestedCommand } from './suggested-command.js'
 
 export interface NoKeysOptions extends KeyArgs {
-  readonly command: 'get' | 'del' | 'watch' | 'wait'
+  readonly command: 'get' | 'del' | 'del --dry-run' | 'watch' | 'wait'
   /** The source that was read, if it is not the current state of the cluster. */
   readonly from?: SourceSpec | undefined
   /** Whether the command has not read the key, so that it may exist. */
@@ -27,7 +27,10 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
     // `del` has warned of its range beforehand.
     if (command !== 'get') return
     const range = `the range from ${goQuote(key)} to just before ${goQuote(end)}`
-    return ctx.hint(`two arguments select ${range}, which is empty; get two keys one at a time`)
+    const advice = end.startsWith('--')
+      ? 'flags must come before the `--`'
+      : 'get two keys one at a time'
+    return ctx.hint(`two arguments select ${range}, which is empty; ${advice}`)
   }
   const hasWildcard = /[*?]/.test(key)
   if ((hasRangeFlag && !hasWildcard) || (isUnchecked && (await mayExist(ctx, options)))) return

@@ -105,10 +105,11 @@ Prints a shell script that completes commands, flags, flag values and keys.
 $ source <(tsctl completion bash)
 $ echo "source <(tsctl completion bash)" >> ~/.bashrc
 ! changes a home directory
-- enable completion in zsh
-$ tsctl completion zsh > "\${fpath[1]}/_tsctl"
+- enable completion in zsh, for new shells
+$ echo "autoload -U compinit; compinit; source <(tsctl completion zsh)" >> ~/.zshrc
 ! changes a home directory
 - enable completion in fish
+$ mkdir -p ~/.config/fish/completions
 $ tsctl completion fish > ~/.config/fish/completions/tsctl.fish
 ! changes a home directory
 - enable completion in PowerShell (add the line to $PROFILE for new shells)

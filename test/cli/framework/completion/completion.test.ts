@@ -112,6 +112,7 @@ const completionCases: readonly (readonly [line: string, offered: readonly strin
   // Flag values are completed both as a separate argument and after `=`.
   ['tsctl --write-out ', flagChoices['write-out'] ?? []],
   ['tsctl -w j', ['json', 'jsonl']],
+  ['tsctl -w=y', ['-w=yaml']],
   ['tsctl --table-style u', ['unicode']],
   ['tsctl get k --order ', ['ASCEND', 'DESCEND']],
   ['tsctl get k --sort-by V', ['VALUE', 'VERSION']],
@@ -331,8 +332,12 @@ for (const [shell, collectCandidates] of Object.entries(shells)) {
       // bash completes only the part after `=` or `:`.
       const asDisplayed = (word: string): string =>
         shell === 'bash' ? word.replace(/.*[=:]/, '') : word
+      const noCandidates = (line: string) => (shell === 'pwsh' ? line.split(' ').slice(-1) : [])
       expect(lines.map((line, at) => [line, got[at]])).toEqual(
-        shellCases.map(([line, words]) => [line, words.map(asDisplayed).sort()]),
+        shellCases.map(([line, words]) => [
+          line,
+          words.length === 0 ? noCandidates(line) : words.map(asDisplayed).sort(),
+        ]),
       )
     })
   })

@@ -31,10 +31,14 @@ const cases = [
   ['get /x/\t', hostile],
   ['get "/x/\t', hostile],
   ["get '/x/\t", hostile],
+  // Ctrl-B moves the cursor before the closing quote.
+  ["get '/app/m'\x02\t", '/app/mode'],
   ['get loc\t', 'loc'],
   ['put k loc\t', 'loc'],
   ['import loc\t', 'local file.json'],
   ['get --cacert=loc\t', '--cacert=local file.json'],
+  ['import "local f\t', 'local file.json'],
+  ['import ~/work/loc\t', 'HOME/work/local file.json'],
   ['ls --from su\t\t', 'sub/a.db'],
   ['get k --columns lea\t', 'lease'],
 ]
@@ -115,7 +119,7 @@ describe.each(Object.entries(shells))('%s', needsLinux, (name, { start, file, se
           // Ctrl-A moves to the start of the line.
           child.stdin.write(`tsctl ${keystrokes}\x01last \r`)
           const [, argument = ''] = await waitFor(/<<(.*)>>[\s\S]*ready/)
-          results.push([keystrokes, argument])
+          results.push([keystrokes, argument.replace(dir, 'HOME')])
         }
         child.stdin.write('exit\r')
         await closed
