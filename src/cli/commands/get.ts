@@ -157,8 +157,8 @@ async function printResponse(ctx: CommandContext, options: GetCommandOptions): P
 
 /** Adds a hint to the error for a compacted --rev, if the context has a backup. */
 function withBackupHint(ctx: CommandContext, { request }: GetOptions, error: unknown): unknown {
-  const hasBackup = ctx.settings.context?.backupLocation !== undefined
-  if (!hasErrorCode(error, 'compacted') || request.revision === '0' || !hasBackup) return error
+  if (!hasErrorCode(error, 'compacted') || request.revision === '0') return error
+  if (ctx.settings.context?.backupLocation === undefined) return error
   const hint = `to read the context's backup, replace --rev with --from ${request.revision}`
   return new CommandError(errorMessage(error), { cause: error, hint })
 }

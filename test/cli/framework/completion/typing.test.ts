@@ -20,7 +20,7 @@ const hostile = `/x/$(id) \`id\` !1 'a' "b" \\ *;&~#`
 const keys = ['/app/mode', '/my dir/a b', '/tag/env=prod', '/tag/zone:é 1', '/mail/a@b', hostile]
 
 /** Each case has the keystrokes after `tsctl`, and the last argument that results. */
-const cases = [
+const commonCases = [
   ['get /ap\t\t', '/app/mode'],
   ['get /my\t\t', '/my dir/a b'],
   ['get "/my dir/a\t', '/my dir/a b'],
@@ -31,8 +31,6 @@ const cases = [
   ['get /x/\t', hostile],
   ['get "/x/\t', hostile],
   ["get '/x/\t", hostile],
-  // Ctrl-B moves the cursor before the closing quote.
-  ["get '/app/m'\x02\t", '/app/mode'],
   ['get loc\t', 'loc'],
   ['put k loc\t', 'loc'],
   ['import loc\t', 'local file.json'],
@@ -42,6 +40,9 @@ const cases = [
   ['ls --from su\t\t', 'sub/a.db'],
   ['get k --columns lea\t', 'lease'],
 ]
+
+/** Ctrl-B moves the cursor before the closing quote, where only zsh leaves it. */
+const zshCases = [["get '/app/m'\x02\tx", '/app/modex']]
 
 const dir = mkdtempSync(path.join(tmpdir(), 'typing-'))
 const cwd = path.join(dir, 'work')
@@ -86,6 +87,7 @@ const shells = {
 }
 
 describe.each(Object.entries(shells))('%s', needsLinux, (name, { start, file, setup }) => {
+  const cases = name === 'zsh' ? [...commonCases, ...zshCases] : commonCases
   const isInstalled = spawnSync('sh', ['-c', `command -v ${name}`]).status === 0
   test(
     'inserts keys, and files only where they fit',
