@@ -114,8 +114,11 @@ async function runScenario(program: Program, seed: number): Promise<void> {
       await auth.userChangePassword({ name: 'app', password: 'new' })
       isPasswordChanged = true
     },
-    // A key that still exists after this has had its lease renewed.
-    outlastLeases: () => outlast(leaseTtlSeconds),
+    // A key that still exists after this has had its lease renewed. `eventually` cannot wait for
+    // the whole TTL at once.
+    async outlastLeases() {
+      for (let part = 0; part < 3; part++) await outlast(leaseTtlSeconds / 3)
+    },
   }
 
   async function writeKey(): Promise<void> {

@@ -36,7 +36,7 @@ const commonCases = [
   ['import loc\t', 'local file.json'],
   ['get --cacert=loc\t', '--cacert=local file.json'],
   ['import "local f\t', 'local file.json'],
-  ['import ~/work/loc\t', 'HOME/work/local file.json'],
+  ['import ~/files/loc\t', 'HOME/files/local file.json'],
   ['ls --from su\t\t', 'sub/a.db'],
   ['get k --columns lea\t', 'lease'],
 ]
@@ -45,7 +45,7 @@ const commonCases = [
 const zshCases = [["get '/app/m'\x02\tx", '/app/modex']]
 
 const dir = mkdtempSync(path.join(tmpdir(), 'typing-'))
-const cwd = path.join(dir, 'work')
+const cwd = path.join(dir, 'files')
 let server: Awaited<ReturnType<typeof startServer>>
 let proxy: Awaited<ReturnType<typeof startDelayingProxy>>
 
