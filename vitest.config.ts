@@ -12,7 +12,6 @@ import { listTier } from './test/support/tiers.js'
  */
 const slowestFiles = [
   '.scheduled.test.ts',
-  'logins/long-running.test.ts',
   'conformance/golden.test.ts',
   'conformance/golden-etcdctl.test.ts',
   'diagnosis/endpoint-failures.test.ts',
