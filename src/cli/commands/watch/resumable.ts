@@ -159,12 +159,22 @@ async function* watchSteps(
       const problem = `${resumeFailure.reason}; ${advice}`
       throw new CommandError(problem)
     }
-    ctx.warning(
-      `${resumeFailure.reason}; keys that were deleted in the meantime may not be reported`,
-    )
-    const since = resumeFailure.isRestored ? 0n : position.revision
-    position = { revision: 0n, extraEvents: 0, list: { since, after: undefined } }
+    position = restartListing(ctx, resumeFailure, position.revision)
   }
+}
+
+/**
+ * Returns the checkpoint of a new listing, for a consumer that has handled all puts up to revision
+ * `since`. It warns, because a listing cannot show which of the consumer's keys no longer exist.
+ */
+function restartListing(
+  ctx: CommandContext,
+  { reason, isRestored }: ResumeFailure,
+  since: bigint,
+): Checkpoint {
+  ctx.warning(`${reason}; keys that were deleted in the meantime may not be reported`)
+  const list = { since: isRestored ? 0n : since, after: undefined }
+  return { revision: 0n, extraEvents: 0, list }
 }
 
 /** The reason why a watch cannot resume from its checkpoint. */
@@ -292,13 +302,12 @@ async function* listExistingKeys(
     // After a restore, the cluster may be behind the checkpoint's revision.
     const isBehind = code === 'futureRevision'
     if (after === undefined || !(isBehind || code === 'compacted')) throw error
-    const reason = isBehind ? 'no longer exists' : 'was compacted'
-    ctx.warning(
-      `revision ${listingRevision} ${reason}: listing all existing keys again, ` +
-        'then watching from there',
-    )
-    const list = { since: isBehind ? 0n : since, after: undefined }
-    return yield* listExistingKeys(ctx, params, { revision: 0n, extraEvents: 0, list })
+    const problem = isBehind ? 'no longer exists' : 'was compacted'
+    const failure = {
+      reason: `revision ${listingRevision} ${problem}, so the existing keys are listed again`,
+      isRestored: isBehind,
+    }
+    return yield* listExistingKeys(ctx, params, restartListing(ctx, failure, since))
   }
 }
 

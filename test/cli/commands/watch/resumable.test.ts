@@ -161,7 +161,7 @@ describe('--initial with --count and --state', () => {
   const watch = async (state: string, more: readonly string[] = []): Promise<string[]> => {
     const args = ['watch', 'l/', '--prefix', '--initial', '--state', state, '-w', 'jsonl', ...more]
     // Remove the warning about compacted changes, which is printed on standard error.
-    const output = (await tsctl(...args)).replace(/ \| .* compacted[:;] .*$/, '')
+    const output = (await tsctl(...args)).replace(/ \| .* compacted[,;] .*$/, '')
     return parseRows(output).map(({ key, value }) => `${key}=${value}`)
   }
   const countTwo = ['--count', '2']
@@ -193,6 +193,20 @@ describe('--initial with --count and --state', () => {
     expect(await watch(state, ['--count', '5'])).toEqual(
       keys.map((key) => `${key}=${key === 'l/c' ? 2 : 1}`),
     )
+  })
+
+  test.each([
+    ['during', '2'],
+    ['after', '5'],
+  ])('warns of compacted deletions if the last run ended %s the listing', async (name, count) => {
+    const state = path.join(dir, `deleted-${name}`)
+    await watch(state, ['--count', count])
+    await etcd.delete('l/a')
+    await etcd.put('l/b', '2')
+    await compact()
+    expect(
+      await tsctl('watch', 'l/', '--prefix', '--initial', '--state', state, '--count', '1'),
+    ).toMatch(/^0 .*l\/b.*keys that were deleted in the meantime may not be reported$/s)
   })
 
   test('resumes in the middle of the list of keys that changed before a compaction', async () => {
