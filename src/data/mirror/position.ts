@@ -52,6 +52,9 @@ export interface Position extends SourceIdentity {
   readonly writeId: string
 }
 
+/** A standby takes over when the position has not changed for three heartbeats. */
+export const takeoverMs = 30_000
+
 /** Returns the position of a mirror that has copied nothing. */
 export function initialPosition(mirror: Mirror, identity: SourceIdentity): Position {
   const { sourcePrefix, destinationPrefix, separator, leases } = mirror.settings

@@ -3,10 +3,12 @@
 // agent pass through `assessMirror`.
 
 import { formatDuration } from '../../platform/durations.js'
+import { maxClockStepMs } from '../backup/chain/clock-jumps.js'
+import { maxClockSkewMs } from '../backup/read/timeline.js'
 import { isInDirectory } from '../keyspace/key-directory.js'
 import { formatLocalTime } from '../keyspace/sources/time-spec.js'
 import { MirrorError, type MirrorSettings } from './mirror.js'
-import type { Position } from './position.js'
+import { type Position, takeoverMs } from './position.js'
 
 /** `useCopy` asks whether applications can use a copy that `forcePromote` has just promoted. */
 export type MirrorAction = 'follow' | 'status' | 'promote' | 'forcePromote' | 'useCopy' | 'reset'
@@ -388,15 +390,32 @@ function findWarning(
   return `${nameOf(position)} has no keys; ${advice}, which matches whole path segments`
 }
 
+const clockAdvice = 'check the clocks of this machine and of the one that runs `mirror follow`'
+
 function findLagProblem(position: Position, { lagLimit }: MirrorFacts): string | undefined {
   if (lagLimit === undefined) return undefined
   const name = nameOf(position)
   if (position.reachedMs === undefined) return `${name} has not finished its first copy`
   const lagMs = lagLimit.nowMs - position.reachedMs
-  if (Math.abs(lagMs) <= lagLimit.maxLagMs) return undefined
+  const limitMs = lagMs < 0 ? Math.min(lagLimit.maxLagMs, maxClockSkewMs) : lagLimit.maxLagMs
+  if (Math.abs(lagMs) <= limitMs) return undefined
   return lagMs < 0
-    ? `${name} was last updated at a time in the future: ` +
-        'check the clocks of this machine and of the one that runs `mirror follow`'
+    ? `${name} was last updated at a time in the future: ${clockAdvice}`
     : `${name} is ${formatLag(lagMs)} behind, more than --max-lag: ` +
         'check that `mirror follow` is running, and read its log'
+}
+
+/**
+ * Returns a warning if a lag that is within the limit may be too small. Only a running agent can
+ * correct `reachedMs` after its clock was set back.
+ */
+export function findLagDoubt(position: Position, nowMs: number): string | undefined {
+  const { reachedMs = nowMs, agentId } = position
+  const lagMs = nowMs - reachedMs
+  const doubt = `${nameOf(position)} may be further behind than it seems`
+  if (lagMs < -maxClockStepMs)
+    return `${doubt}, because its last update is ${formatLag(-lagMs)} in the future: ${clockAdvice}`
+  if (agentId !== undefined && lagMs <= takeoverMs) return undefined
+  const activity = agentId === undefined ? 'no agent is running' : 'its agent may have stopped'
+  return `${doubt} if a clock was set back, because ${activity}: check \`mirror follow\``
 }

@@ -122,7 +122,7 @@ export const mirrorMutations: readonly SourceMutation[] = [
   {
     name: 'operator: a lagging mirror passes --max-lag',
     file: 'mirror/state.ts',
-    original: 'Math.abs(lagMs) <= lagLimit.maxLagMs',
+    original: 'Math.abs(lagMs) <= limitMs',
     replacement: 'true',
   },
   {

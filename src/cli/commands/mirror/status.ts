@@ -12,7 +12,12 @@ import {
 import { openCopy, positionDirectory } from '../../../data/mirror/mirror.js'
 import type { Position } from '../../../data/mirror/position.js'
 import { lastWriteRevision } from '../../../data/mirror/position-store.js'
-import { assessMirror, formatLag, type MirrorFacts } from '../../../data/mirror/state.js'
+import {
+  assessMirror,
+  findLagDoubt,
+  formatLag,
+  type MirrorFacts,
+} from '../../../data/mirror/state.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
@@ -82,7 +87,11 @@ export const mirrorStatusCommand = defineCommand({
       const facts = { position, settings: position, lagLimit, keyCount, copy, clusters }
       const assessment = assessMirror('status', facts)
       if (assessment.warning !== undefined) warn(assessment.warning)
-      if (assessment.problem === undefined) continue
+      if (assessment.problem === undefined) {
+        const doubt = lagLimit && findLagDoubt(position, nowMs)
+        if (doubt !== undefined) warn(doubt)
+        continue
+      }
       problems.push(await formatAssessment(ctx, assessment, { action: 'status', target, position }))
     }
     if (problems.length > 0) throw new CommandError(problems.join('\n'))

@@ -13,15 +13,13 @@ import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { fetchHeader, isCopyEmpty } from '../comparison.js'
 import { InterruptedError, MirrorError, ResetRequiredError } from '../mirror.js'
-import { type Position, PositionFormatError, withoutAgent } from '../position.js'
+import { type Position, PositionFormatError, takeoverMs, withoutAgent } from '../position.js'
 import { readPosition, type StoredPosition, updatePosition } from '../position-store.js'
 import { checkClusters } from '../source-checks.js'
 import { requireAllowed } from '../state.js'
 import { ReachedTimes } from './reached-times.js'
 import { runSession, type SessionDeps } from './session.js'
 
-/** A standby takes over when the position has not changed for three heartbeats. */
-const takeoverMs = 30_000
 const standbyPollMs = 1000
 /** The delay between sessions doubles for as long as they make no progress. */
 export const retryBackoff = { minMs: 100, maxMs: 5000 }

@@ -52,7 +52,7 @@ test.each(['changed', 'emptied'])(
     const { destination, mirror } = await startMirror()
     await mirror('reset /app')
     await destination.put('/other')
-    expect(await mirror('status --max-lag 1h')).toMatch(/^0 PREFIX.*\n.*\n$/)
+    expect(await mirror('status --max-lag 1h')).toMatch(/^0 PREFIX.*\n.*\n.*no agent.*\n$/)
     await (kind === 'changed' ? destination.put('/app/orders/1') : destination.deletePrefix('/app'))
     expect(await mirror('status --max-lag 1h')).toMatch(/^1 .*another client has changed/s)
     expect(await mirror('status /app --max-lag 1h')).toMatch(/^1 .*another client has changed/s)

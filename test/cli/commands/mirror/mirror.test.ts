@@ -1,6 +1,7 @@
 // Tests the arguments, output and exit codes of the `mirror` commands.
 import { expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/clock.js'
+import { frozenClock } from '../../../connection/timeout-clocks.js'
 import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { run } from '../../framework/run.js'
@@ -38,6 +39,26 @@ test('status and the metrics show the position', async () => {
     const clock = { ...systemClock, wall: () => Date.now() + hours * 3_600_000 }
     expect(await mirror('status /app --max-lag 1h', { clock })).toMatch(problem)
   }
+})
+
+test('--max-lag says so if a clock that was set back may hide a lag', async () => {
+  const { source, destination, follow, mirror } = await startMirroredServers()
+  await source.put('/app/a')
+  await (await follow('/app', '--position-key', 'position')).stop()
+  const position = JSON.parse((await destination.read('position')).position ?? '')
+  const statusAt = (lagMs: number) => {
+    const clock = { ...frozenClock, wall: () => position.reachedMs + lagMs }
+    return mirror('status /app --position-key position --max-lag 1h', { clock })
+  }
+  expect(await statusAt(5000)).toMatch(/^0 .*may be further behind.*no agent is running/s)
+  // An agent that was killed leaves its ID in the position.
+  const { header } = await destination.put('/other')
+  const killed = { ...position, agentId: 'killed', checkedRevision: Number(header?.revision) }
+  await destination.put('position', JSON.stringify(killed))
+  expect(await statusAt(15_000)).toMatch(/^0 PREFIX.*\n.*\n$/)
+  expect(await statusAt(40_000)).toMatch(/^0 .*may be further behind.*may have stopped/s)
+  expect(await statusAt(-20_000)).toMatch(/^0 .*may be further behind.*20 s in the future/s)
+  expect(await statusAt(-120_000)).toMatch(/^1 .*in the future: check the clocks/s)
 })
 
 test('the first start needs an empty or equal prefix, and later ones the same settings', async () => {
