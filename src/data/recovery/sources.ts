@@ -26,6 +26,8 @@ export interface MemberSource {
   readonly appliedIndex: number
   readonly keyCount: number
   readonly losses: Losses
+  /** Whether the files were checked, and have no damage that the salvage must repair. */
+  readonly isIntact?: boolean
 }
 
 /** The last state of one history of a continuous backup. */
@@ -82,7 +84,8 @@ export function rankSources(sources: readonly RecoverySource[]): RankedSource[] 
     (a, b) =>
       countLost(a) - countLost(b) ||
       tieRank(a.source) - tieRank(b.source) ||
-      indexOf(b.source) - indexOf(a.source),
+      indexOf(b.source) - indexOf(a.source) ||
+      damageRank(a.source) - damageRank(b.source),
   )
   // A combination of two members' files is of interest only if it is better than each alone.
   return sorted.filter(
@@ -102,6 +105,10 @@ export const isComparable = (source: RecoverySource): boolean =>
 
 const countLost = ({ lostRevisions }: RankedSource): number =>
   lostRevisions?.reduce((sum, { from, to }) => sum + to - from + 1, 0) ?? Number.MAX_SAFE_INTEGER
+
+/** A database has no checksums, so damaged files may have more damage than a salvage can find. */
+const damageRank = (source: RecoverySource): number =>
+  source.kind === 'member' && source.isIntact ? 0 : 1
 
 /** The users and roles of a backup can be older than its keys, but it has checksums. */
 function tieRank(source: RecoverySource): number {

@@ -1,6 +1,7 @@
 // This module gathers for `doctor --from` what a recovery depends on: the data of the members, the
 // context's backup, and which members respond. `planRecovery` decides, and `formatPlan` words it.
 import path from 'node:path'
+import { examineMember } from '../../../data/examination/examine-member.js'
 import {
   type MemberSituation,
   planRecovery,
@@ -13,13 +14,15 @@ import {
   type ReadMembers,
   readMembers,
 } from '../../../data/recovery/read-members.js'
-import type { BackupSource } from '../../../data/recovery/sources.js'
+import type { BackupSource, MemberSource } from '../../../data/recovery/sources.js'
 import { absolutePath } from '../../../platform/absolute-path.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { OperatingError } from '../../../platform/operating-error.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import type { CheckedPaths } from './checked-paths.js'
+import { checkForDamage } from './damage.js'
 import { formatPlan } from './recovery-steps.js'
 
 export interface PlannedRecovery {
@@ -36,7 +39,7 @@ export async function planMemberRecovery(
   const { stored, backup, sources } = await withSpinner(ctx, 'Planning a recovery', async () => {
     const stored = await readMembers(paths, copies, ctx)
     const backup = await readContextBackup(ctx, stored)
-    const single = [...stored.sources, ...backup.sources]
+    const single = [...(await markIntact(ctx, stored.sources)), ...backup.sources]
     const combined = await combineSources(single, stored.newestLog, ctx)
     return { stored, backup, sources: [...single, ...combined] }
   })
@@ -79,6 +82,33 @@ export async function planMemberRecovery(
     withoutWal: stored.withoutWal,
   })
   return { plan, steps }
+}
+
+/** The check reads all files again, so it is limited to the sources that may be equal to another. */
+async function markIntact(
+  ctx: CommandContext,
+  sources: readonly MemberSource[],
+): Promise<MemberSource[]> {
+  const marked: MemberSource[] = []
+  for (const source of sources) {
+    const mayTie = sources.some((it) => it !== source && it.appliedIndex === source.appliedIndex)
+    marked.push(mayTie ? { ...source, isIntact: await isIntact(ctx, source) } : source)
+  }
+  return marked
+}
+
+async function isIntact(
+  { files, random }: CommandContext,
+  { path: dataDir, walDir }: MemberSource,
+): Promise<boolean> {
+  try {
+    const member = await examineMember({ dataDir, walDir }, { files, random })
+    return checkForDamage(member).every(({ result }) => result === 'ok')
+  } catch (error) {
+    // A salvage can read files that the examination rejects.
+    if (error instanceof OperatingError) return false
+    throw error
+  }
 }
 
 /** Returns the working directory, unless a salvage would refuse it as a part of its source. */

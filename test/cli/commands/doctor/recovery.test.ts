@@ -69,6 +69,13 @@ test('the newest WAL continues the database of another member', async () => {
   )
 })
 
+test('between equal members, the undamaged one is chosen', async () => {
+  const flags = [copy('m2', await damaged(9, { position: 1 })), copy('m3', await voter(2, 9))]
+  const { steps } = await runDoctor(await damaged(9), ...flags)
+  expect(steps).toContain('m1: revision 9, 8 keys; it has every write that was found')
+  expect(steps).toContain('restore the cluster from the files of m3')
+})
+
 test('a change without a revision counts', async () => {
   const newer = await createMember([...puts(9), grant(7)], { voters: 3, position: 1 })
   const { steps } = await runDoctor(await damaged(9), copy('m2', newer), '--lost=m3')
