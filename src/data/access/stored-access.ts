@@ -16,7 +16,12 @@ import { withUnpackedSnapshot } from '../snapshot/file/compressed.js'
 import { findDigestProblem } from '../snapshot/file/digest.js'
 import { openSnapshot } from '../snapshot/keys/key-bucket.js'
 import { openRecords } from '../snapshot/keys/records.js'
-import { findStoppedDatabase, readUnappliedRequests } from '../snapshot/wal/member-records.js'
+import {
+  describeUncommitted,
+  findStoppedDatabase,
+  readUnappliedRequests,
+} from '../snapshot/wal/member-records.js'
+import { canChangeAuth } from '../snapshot/wal/operations.js'
 import { type LoggedRequest, loadStateWithoutKeys } from '../snapshot/wal/replay.js'
 import { type AccessState, toGrants } from './access-state.js'
 
@@ -38,9 +43,10 @@ export async function readStoredAccess(spec: MomentSpec, deps: MomentDeps): Prom
   const stats = await files.stat(path)
   if (stats === undefined) throw new SourceError(`${path}: no such file or directory`)
   if (formatMoment(spec) !== undefined) throw new SourceError(noAccessHistoryMessage)
-  const state = stats.isDirectory
-    ? await readMemberAccess(path, files)
-    : await withUnpackedSnapshot(path, deps, (unpacked) => readSnapshotAccess(path, unpacked))
+  if (stats.isDirectory) return readMemberAccess(path, files)
+  const state = await withUnpackedSnapshot(path, deps, (unpacked) =>
+    readSnapshotAccess(path, unpacked),
+  )
   return { state, notices: [] }
 }
 
@@ -72,10 +78,12 @@ async function readSnapshotAccess(file: string, files: Files): Promise<AccessSta
   return await readDatabaseAccess(database)
 }
 
-async function readMemberAccess(dataDir: string, files: Files): Promise<AccessState> {
+async function readMemberAccess(dataDir: string, files: Files): Promise<StoredAccess> {
   await using database = await openSnapshot(await findStoppedDatabase(dataDir, files), { files })
-  const requests = await readUnappliedRequests(`${dataDir}/member/wal`, database, files)
-  return await readDatabaseAccess(database, requests.filter(isAuthRequest))
+  const walDir = `${dataDir}/member/wal`
+  const { committed, uncommitted } = await readUnappliedRequests(walDir, database, files)
+  const state = await readDatabaseAccess(database, committed.filter(isAuthRequest))
+  return { state, notices: describeUncommitted(dataDir, { uncommitted }, canChangeAuth) }
 }
 
 const isAuthRequest = ({ request }: LoggedRequest): boolean =>

@@ -10,7 +10,7 @@ import { isEmptyDataDir } from '../../../data/snapshot/wal/member-records.js'
 import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
-import { withSource } from '../../framework/sources/sources.js'
+import { openCommandSource } from '../../framework/sources/sources.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { openBackupStore } from '../backup/folder.js'
 import { asksForRecovery, type CheckedPaths } from './checked-paths.js'
@@ -130,9 +130,11 @@ async function checkObjects(
     return []
   }
   return runFileCheck('kubernetes', () =>
-    withSpinner(ctx, 'Checking Kubernetes objects', () =>
-      withSource(ctx, { kind: 'path', path }, (source) => checkStoredTypes(ctx, source)),
-    ),
+    withSpinner(ctx, 'Checking Kubernetes objects', async () => {
+      // The source's warning suggests a salvage, which would contradict the remedy of `doctor`.
+      const source = await openCommandSource(ctx, { kind: 'path', path })
+      return checkStoredTypes(ctx, source).finally(() => source.close())
+    }),
   )
 }
 

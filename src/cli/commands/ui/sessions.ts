@@ -11,7 +11,7 @@ import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import type { DecodeFlags } from '../../framework/flags/decode-flags.js'
 import { resolveLocation } from '../../framework/sources/location.js'
-import { openCommandSource } from '../../framework/sources/sources.js'
+import { withSource } from '../../framework/sources/sources.js'
 import type { ValueDecoder } from '../../output/decode.js'
 import type { HealthPoll } from '../../ui/model/cluster/health-monitor.js'
 import { formatUndoHint, type UndoableWrite } from '../../ui/model/editing/undo-summary.js'
@@ -88,8 +88,8 @@ async function resolveStartingPoint(ctx: CommandContext, from: SourceSpec | unde
   if (location.history !== undefined) throw new UsageError(earlierHistoryMessage)
   const at = formatMoment(location)
   if (location.kind === 'cluster') return { ctx: location.ctx, file: undefined, at }
-  // Fail before the UI starts if the source cannot be opened.
-  await (await openCommandSource(ctx, location)).close()
+  // Before the UI starts, print the source's warnings, and fail if it cannot be opened.
+  await withSource(ctx, location, async () => {})
   return { ctx, file: { kind: 'path', path: location.path } as const, at }
 }
 

@@ -13,7 +13,8 @@ import { withUnpackedSnapshot } from '../../snapshot/file/compressed.js'
 import { findDigestProblem } from '../../snapshot/file/digest.js'
 import { openSnapshot } from '../../snapshot/keys/key-bucket.js'
 import { openRecords } from '../../snapshot/keys/records.js'
-import { openMemberRecords } from '../../snapshot/wal/member-records.js'
+import { describeUncommitted, openMemberRecords } from '../../snapshot/wal/member-records.js'
+import { canChangeAuth, canChangeKeys } from '../../snapshot/wal/operations.js'
 import {
   type MomentDeps,
   type MomentSpec,
@@ -159,5 +160,10 @@ async function saveFileAsSnapshot(
   const file = isMember ? path.join(name, 'member/snap/db') : name
   await using settingsDatabase = await openSnapshot(file, { files })
   await saveRecords(target, { records, settingsDatabase, revision, compactRevision }, { files })
-  return { revision, notices: [] }
+  const notices = describeUncommitted(
+    name,
+    records,
+    (request) => canChangeAuth(request) || (spec.revision === undefined && canChangeKeys(request)),
+  )
+  return { revision, notices }
 }

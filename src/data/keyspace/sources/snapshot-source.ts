@@ -12,7 +12,8 @@ import { readRecordChanges } from '../../snapshot/keys/changes.js'
 import type { Interval } from '../../snapshot/keys/interval.js'
 import { KeyReader } from '../../snapshot/keys/key-reader.js'
 import { openRecords, type Records } from '../../snapshot/keys/records.js'
-import { openMemberRecords } from '../../snapshot/wal/member-records.js'
+import { describeUncommitted, openMemberRecords } from '../../snapshot/wal/member-records.js'
+import { canChangeKeys } from '../../snapshot/wal/operations.js'
 import { borrowState } from '../deleted/recorded-history.js'
 import { lookUpByScan } from './key-lookup.js'
 import {
@@ -62,7 +63,12 @@ export async function openSnapshotSource(
     throw new SourceError(futureRevisionMessage(path, requestedRevision, lastRevision))
   }
   const findProblem = async () => (isDirectory ? undefined : findDigestProblem(path, { files }))
-  return new SnapshotSource(path, records, { revision: revision ?? lastRevision, findProblem })
+  const notices = revision === undefined ? describeUncommitted(path, records, canChangeKeys) : []
+  return new SnapshotSource(path, records, {
+    revision: revision ?? lastRevision,
+    notices,
+    findProblem,
+  })
 }
 
 /** A source that reads the keys as of one revision from MVCC records, wherever those are stored. */
@@ -141,6 +147,7 @@ export function toInterval({ key, range_end: end }: KeyRange): Interval {
 
 interface SnapshotContent {
   revision: number
+  notices: readonly string[]
   /** Returns a description of the mismatch if the file has a digest and it is wrong. */
   findProblem(): Promise<string | undefined>
 }
@@ -150,13 +157,15 @@ interface SnapshotContent {
  * file has been checked. Listings of keys do without that, and so work on a damaged file too.
  */
 class SnapshotSource extends RecordsSource {
+  readonly notices: readonly string[]
   readonly #records: Records
   readonly #oldestRevision: number
   readonly #findProblem: SnapshotContent['findProblem']
   #problem: Promise<string | undefined> | undefined
 
-  constructor(name: string, records: Records, { revision, findProblem }: SnapshotContent) {
+  constructor(name: string, records: Records, { revision, notices, findProblem }: SnapshotContent) {
     super(name, records, revision)
+    this.notices = notices
     this.#records = records
     this.#oldestRevision = Math.max(1, records.compactRevision)
     this.#findProblem = findProblem

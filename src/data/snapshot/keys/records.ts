@@ -2,6 +2,7 @@
 // a snapshot, a data directory or a backup. Records are read in place, and a value can be read
 // again later by the offset of its record.
 import type { Files } from '../../../platform/files.js'
+import type { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js'
 import type { AuthRecords } from '../../../storage/auth/store.js'
 import type { Database } from '../../../storage/bbolt/reader.js'
 import type { Item } from '../../../storage/bbolt/writer.js'
@@ -39,6 +40,8 @@ export interface Records extends AsyncDisposable {
   leaseTtls(): Promise<ReadonlyMap<bigint, number>>
   /** The users and roles after a replay of the WAL, which supersede those of the database. */
   readonly replayedAuth?: AuthRecords
+  /** The requests at the end of a member's WAL that were not replayed. */
+  readonly uncommitted?: readonly InternalRaftRequest[]
   close(): Promise<void>
 }
 

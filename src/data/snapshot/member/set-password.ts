@@ -43,8 +43,8 @@ export async function setPassword(
   return withLockedDatabase(dataDir, deps, async (database) => {
     const key = Buffer.from(user)
     await checkWalExists(walDir, files)
-    const requests = await readUnappliedRequests(walDir, database, files)
-    const hasPendingChange = requests.some(({ request }) => {
+    const { committed } = await readUnappliedRequests(walDir, database, files)
+    const hasPendingChange = committed.some(({ request }) => {
       const { auth_user_add: added, auth_user_change_password: changed } = request
       return (
         added?.name === user || changed?.name === user || request.auth_user_delete?.name === user

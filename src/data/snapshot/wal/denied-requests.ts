@@ -53,11 +53,8 @@ function selectAuthenticated(
 async function readFinalAuthState(dataDir: string, files: Files): Promise<AppliedState> {
   await using database = await openSnapshot(await findStoppedDatabase(dataDir, files), { files })
   const state = await loadStateWithoutKeys(database)
-  for (const { request, index } of await readUnappliedRequests(
-    `${dataDir}/member/wal`,
-    database,
-    files,
-  ))
+  const { committed } = await readUnappliedRequests(`${dataDir}/member/wal`, database, files)
+  for (const { request, index } of committed)
     if (isAuthRequest(request)) succeeds(() => applyRequest(state, request, index))
   return state
 }

@@ -4,6 +4,7 @@
 
 import type { Files } from '../../../platform/files.js'
 import type { Log } from '../../../platform/log.js'
+import { formatCount } from '../../../platform/plural.js'
 import { readTrimmedFile } from '../../../platform/process-state.js'
 import {
   ConfChange,
@@ -11,6 +12,7 @@ import {
   type Entry,
   EntryType,
 } from '../../../protocol/etcd/gen/raft.js'
+import type { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js'
 import { decodeBucket } from '../../../storage/apply/restore.js'
 import type { Database } from '../../../storage/bbolt/reader.js'
 import { segmentPaths } from '../../../storage/data-dir.js'
@@ -39,12 +41,33 @@ export async function openMemberRecords(
   const records = await openRecords(file, options)
   try {
     await using database = await openSnapshot(file, options)
-    const requests = await readUnappliedRequests(`${dataDir}/member/wal`, database, files)
-    return requests.length === 0 ? records : await replayRequests(records, database, requests)
+    const walDir = `${dataDir}/member/wal`
+    const { committed, uncommitted } = await readUnappliedRequests(walDir, database, files)
+    const replayed =
+      committed.length === 0 ? records : await replayRequests(records, database, committed)
+    return { ...replayed, uncommitted }
   } catch (error) {
     await records.close()
     throw error
   }
+}
+
+/**
+ * Returns a warning if an uncommitted request can change what the caller reads. The cluster may
+ * have acknowledged it, because a member records the commit of an entry only afterwards.
+ */
+export function describeUncommitted(
+  dataDir: string,
+  { uncommitted = [] }: Pick<Records, 'uncommitted'>,
+  isRelevant: (request: InternalRaftRequest) => boolean,
+): string[] {
+  const count = uncommitted.filter(isRelevant).length
+  if (count === 0) return []
+  return [
+    `the last writes may be missing: the WAL of ${dataDir} ends with ` +
+      `${formatCount(count, 'request')} that the member does not know to be committed; ` +
+      '`snapshot save --from` with --salvage and --include-uncommitted saves the whole WAL',
+  ]
 }
 
 /**
@@ -137,13 +160,14 @@ async function checkStopped(
 const noopLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
 
 /**
- * Returns the requests in the WAL that are known to be committed but are not yet in the database.
+ * Returns the requests in the WAL that are not yet in the database: those that are known to be
+ * committed, and the later ones.
  */
 export async function readUnappliedRequests(
   walDir: string,
   database: Database,
   files: Files,
-): Promise<LoggedRequest[]> {
+): Promise<{ committed: LoggedRequest[]; uncommitted: InternalRaftRequest[] }> {
   if (!(await files.exists(walDir))) {
     const hint = `to read without those changes, specify ${database.file} instead of the directory`
     throw new SnapshotError(
@@ -163,13 +187,15 @@ export async function readUnappliedRequests(
   // The only voter of a cluster commits its whole log at startup. With several voters, entries
   // after the commit index are excluded, because the others may have committed different ones.
   const isOnlyVoter = hasSingleVoter(await readVoters(database), unapplied)
-  const committed = isOnlyVoter
-    ? unapplied
-    : unapplied.filter(({ Index }) => Index <= hardState.commit)
-  return committed.flatMap((entry) => {
+  const commitIndex = isOnlyVoter ? Number.POSITIVE_INFINITY : hardState.commit
+  const requests = unapplied.flatMap((entry) => {
     const request = decodeRequest(entry)
     return request === undefined ? [] : [{ request, index: entry.Index }]
   })
+  return {
+    committed: requests.filter(({ index }) => index <= commitIndex),
+    uncommitted: requests.filter(({ index }) => index > commitIndex).map(({ request }) => request),
+  }
 }
 
 /**

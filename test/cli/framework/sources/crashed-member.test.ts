@@ -1,0 +1,25 @@
+// Tests that the readers of a data directory warn if, and only if, they leave out writes of its WAL.
+import { expect, test } from 'vitest'
+import { createMember, grant, puts } from '../../../data/salvage/member.js'
+import { run } from '../run.js'
+
+const addRole = { auth_role_add: { name: 'reader' } }
+const crashed = { voters: 3, stored: 2, committed: 3 }
+
+test.for([
+  ['export --from DIR', puts(6), crashed, 2],
+  ['get k6 --from DIR', puts(6), crashed, 2],
+  ['snapshot save TARGET --from DIR', puts(6), crashed, 2],
+  ['auth export --from DIR', [...puts(6), addRole], crashed, 1],
+  ['export --from DIR', puts(6), { ...crashed, committed: 5 }, 0],
+  ['export --from DIR', puts(6), { ...crashed, voters: 1 }, 0],
+  ['export --from DIR', [...puts(4), grant(7), addRole], crashed, 0],
+  ['export --from DIR@4', puts(6), crashed, 0],
+  ['doctor --from DIR', puts(6), crashed, 0],
+] as const)('%$: %s', async ([line, requests, options, count]) => {
+  const { dir, target } = await createMember(requests, options)
+  const argv = line.split(' ').map((arg) => arg.replace('DIR', dir).replace('TARGET', target))
+  const { code, stderr } = await run(argv)
+  const [, reported = 0] = /last writes may be missing.* (\d+) request/.exec(stderr) ?? []
+  expect([code, Number(reported)]).toEqual([0, count])
+})
