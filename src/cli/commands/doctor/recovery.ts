@@ -84,7 +84,7 @@ export async function planMemberRecovery(
   return { plan, steps }
 }
 
-/** The check reads all files again, so it is limited to the sources that may be equal to another. */
+/** The check reads all files again, so it is limited to the sources that may be tied. */
 async function markIntact(
   ctx: CommandContext,
   sources: readonly MemberSource[],

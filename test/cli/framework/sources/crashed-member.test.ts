@@ -1,4 +1,4 @@
-// Tests that the readers of a data directory warn if, and only if, they leave out writes of its WAL.
+// Tests that the readers of a data directory warn exactly when they leave out writes of its WAL.
 import { expect, test } from 'vitest'
 import { createMember, grant, puts } from '../../../data/salvage/member.js'
 import { run } from '../run.js'
