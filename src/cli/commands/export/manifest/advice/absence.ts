@@ -18,17 +18,24 @@ import type { CommandContext } from '../../../../framework/command.js'
 import { printNotices } from '../../../../framework/sources/sources.js'
 import { displayText } from '../../../../output/display-text.js'
 import type { ManifestExportOptions } from '../options.js'
+import { findSimilarKeys } from './similar-keys.js'
 
 /** Returns the error message for an export without objects, with their deletion if it is known. */
 export async function explainAbsence(
   ctx: CommandContext,
   scope: ExportScope,
-  { directory, namespace, deleted }: ManifestExportOptions,
+  options: ManifestExportOptions,
 ): Promise<string> {
+  const { directory, namespace, deleted } = options
   const { source } = scope
   const place = directory.prefix.length === 0 ? '' : ` at or below ${displayText(directory.prefix)}`
   const objects = `${deleted ? 'deleted ' : ''}Kubernetes objects`
   const noObjects = `there are no ${objects}${place} in ${source.name}`
+  async function withSimilarKeys(): Promise<string> {
+    const similar = await findSimilarKeys(scope, { options, now: ctx.clock.wall() })
+    if (similar.length === 0) return noObjects
+    return `${noObjects}; did you mean ${similar.map(displayText).join(' or ')}?`
+  }
   if (deleted !== undefined && namespace === undefined) {
     for await (const kv of createStateReader(source, { directory, namespace }).scan()) {
       if (!isTerminating(kv, scope.keys)) continue
@@ -38,7 +45,7 @@ export async function explainAbsence(
       )
     }
   }
-  if (deleted !== undefined || source.recordedHistory === undefined) return noObjects
+  if (deleted !== undefined || source.recordedHistory === undefined) return withSimilarKeys()
   if (namespace !== undefined) {
     const { lastComplete, warnings } = await tryFindDeletionStart(
       scope,
@@ -57,7 +64,7 @@ export async function explainAbsence(
   })
   const { groups, keyCount } = await groupByDeletion(deletedKeys, { leases: 'skip' })
   const [newest] = groups
-  if (newest === undefined) return noObjects
+  if (newest === undefined) return withSimilarKeys()
   const when = formatDeletion(newest.deletion)
   if (keyCount === 1) {
     const key = newest.firstKeys.map(displayText).join()
