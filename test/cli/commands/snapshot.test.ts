@@ -381,9 +381,11 @@ test('restore shows progress on a terminal, and Ctrl-C removes what it created',
   const completed = liveRun(argv, {}, { isTerminal: true })
   expect(await completed.code).toBe(0)
   expect(completed.stdout()).toBe('')
-  expect(completed.stderr()).toMatch(
-    /Hint: to start the restored member:\n {2}tsctl server --data-dir .*data\n$/,
-  )
+  const result = `Restored the member default to ${path.join(dir, 'data')}\n`
+  expect(completed.stderr()).toContain(result)
+  expect(completed.stderr()).toMatch(/bundled server:\n {2}tsctl server --data-dir .*data\n$/)
+  const replaced = liveRun([...argv, '--replace'], {}, { isTerminal: true })
+  expect([await replaced.code, replaced.stderr().slice(-result.length)]).toEqual([0, result])
 })
 
 test('the restore command from the tutorials creates a directory that a server starts from', async () => {

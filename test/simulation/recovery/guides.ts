@@ -2,6 +2,7 @@
 // then again. Only their paths, endpoints and the values of their variables are replaced.
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { userInfo } from 'node:os'
 import { readCodeBlocks } from '../../support/code-blocks.js'
 import type { Member, Program } from '../stopped-member/member.js'
 import { damages } from './damage.js'
@@ -98,7 +99,8 @@ async function restoreFrom(site: Site, source: 'backup' | 'snapshot'): Promise<n
 
   const saved = await saveAndCopy(site, before ? save?.replace('/backup/prod', snapshot) : save)
   await runBlock(site, stop, {})
-  await runBlock(site, restore, { variables: saved })
+  const asOwner = restore?.replace('chown etcd:', `chown ${userInfo().uid}`)
+  await runBlock(site, asOwner, { variables: saved })
   await runBlock(site, start, {})
   await site.startAll()
   const endpoints = site.members.map(({ clientUrl }) => clientUrl).join(',')

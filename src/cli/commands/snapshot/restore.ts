@@ -151,8 +151,7 @@ export const restoreCommand = defineCommand({
       // The moment that a time or the end of a backup stood for is the result, not a notice.
       if (report.summary !== undefined) ctx.writeStderr(`${report.summary}\n`)
       for (const warning of report.warnings) ctx.warning(warning)
-      if (ctx.stderr.isTTY && !log)
-        ctx.hint('to start the restored member', formatStartCommand(restore, dataDir))
+      if (ctx.stderr.isTTY && !log) printResult(ctx, { ...restore, dataDir }, { replaces })
     } catch (error) {
       if (!signal.aborted) throw error
       const options = { code: 'interrupted', cause: error } as const
@@ -160,6 +159,19 @@ export const restoreCommand = defineCommand({
     }
   },
 })
+
+function printResult(
+  ctx: CommandContext,
+  restore: RestoreOptions & { dataDir: string },
+  { replaces }: { replaces: boolean },
+): void {
+  const { name, dataDir, walDir } = restore
+  const wal = walDir ? `, with its WAL in ${absolutePath(walDir)}` : ''
+  ctx.writeStderr(`Restored the member ${name} to ${absolutePath(dataDir)}${wal}\n`)
+  // A replaced member, or one of several, has a service of its own, which may be etcd.
+  if (!replaces && parseInitialMembers(restore).length === 1)
+    ctx.hint('to try it with the bundled server', formatStartCommand(restore, dataDir))
+}
 
 async function restoreInPlace(
   ctx: CommandContext,
