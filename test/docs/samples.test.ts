@@ -1,8 +1,9 @@
 // Tests that the code samples in the pages about the client and about testing compile, and runs the
 // programs in sequence against one server. They must print the text in the comment after each
 // `console.log`. samples.scheduled.test.ts runs the samples that are test files.
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { transform } from 'esbuild'
 import { API } from 'typescript/unstable/sync'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -52,6 +53,15 @@ test('all samples compile', async () => {
   } finally {
     api.close()
   }
+})
+
+test('the first program runs with the command of its page', async () => {
+  const page = await readFile(path.join(root, 'docs/guides/client.md'), 'utf8')
+  const [, runner = '', name = ''] = /^npx (\S+) (\S+)/m.exec(page) ?? []
+  expect(page).toContain(`Save this program as \`${name}\``)
+  await writeFile(path.join(project.dir, name), project.samples[0]?.text ?? '')
+  const program = fileURLToPath(import.meta.resolve(`${runner}/cli`))
+  expect(await project.runNode(program, name)).toBe('shop\nundefined\n')
 })
 
 /**
