@@ -20,9 +20,6 @@ let contexts: ContextsFixture
 /** The texts that stand for the capitalized words of a command line. */
 const names: Record<string, string> = {
   PEM: '-----BEGIN EXAMPLE KEY-----\nc2VjcmV0LWJvZHk\n-----END EXAMPLE KEY-----',
-  CA_FILE: tlsFixture('ca.crt'),
-  CERT: tlsFixture('server.crt'),
-  PRIVATE: tlsFixture('server.key'),
   LIST: '- c2VjcmV0\n- b',
   LONG: `--${'x'.repeat(80)}c2VjcmV0`,
 }
@@ -156,9 +153,6 @@ const failures: [string, number, string, string, string][] = [
   ['ls -R /app', 1, '\tfind\n', 'find /app', '/app/a\n/app/b\n'],
   ['ls /app --recursive', 1, '\tfind\n', 'find /app', '/app/a\n/app/b\n'],
   ['get /app/ -r', 1, '\t--prefix\n', 'get /app/ --prefix', '/app/b'],
-  ['--ca-file x get /app/a', 1, '\t--cacert\n', '--cacert CA_FILE get /app/a', '2'],
-  ['--cert-file x get /app/a', 1, '\t--cert\n', '--cert CERT --key PRIVATE get /app/a', '2'],
-  ['--key-file x get /app/a', 1, '\t--key\n', '--cert CERT --key PRIVATE get /app/a', '2'],
   [
     'lease timetolive LEASE_NUMBER',
     128,
@@ -196,6 +190,25 @@ describe.each(outputs)('%s', (_name, output) => {
       0,
       expect.stringContaining(expand(result)),
     ])
+  })
+
+  test('the flags that replace those of API v2 connect to a server that needs them', async () => {
+    const config = {
+      listenClientUrls: ['https://127.0.0.1:0'],
+      certFile: tlsFixture('server.crt'),
+      keyFile: tlsFixture('server.key'),
+      trustedCaFile: tlsFixture('ca.crt'),
+      clientCertAuth: true,
+    }
+    await using secured = await startEmbedded({ storage: 'memory', config })
+    const flags = [`--endpoints=${secured.endpoint}`]
+    const files = { ca: 'ca.crt', cert: 'client.crt', key: 'client.key' }
+    for (const [name, file] of Object.entries(files)) {
+      const { code, stderr } = await tsctl(`--${name}-file x put a 1`, output)
+      expect(code).toBe(1)
+      flags.push(`${/\t(--\w+)\n/.exec(stderr)?.[1]}=${tlsFixture(file)}`)
+    }
+    expect(await outputOf(`${flags.join(' ')} put a 1`)).toBe('OK\n')
   })
 
   test.each([
@@ -258,6 +271,22 @@ test.each([
   expect([code, stderr]).toEqual([0, expect.stringContaining(expand(hint))])
   expect(await outputOf(line)).toBe(`${stdout}`)
   expect((await tsctl(line, { terminal, program: 'etcdctl', env: direct() })).stderr).toBe('')
+})
+
+test.each([
+  ['get /app/a /app/b', '/app/a\n2\n'],
+  ['get /app/b', '/app/b\n1\n'],
+  ['get --prefix -- /app/', '/app/a\n2\n/app/b\n1\n'],
+  ['del /app/ --dry-run --prefix --columns key', '/app/a\n/app/b\n'],
+  ['wait /app/ --prefix --count 2', expect.any(String)],
+  ['watch /app/ --prefix --initial --count 2', 'PUT\n/app/a\n2\nPUT\n/app/b\n1\n'],
+])('`%s`, which follows such a hint, finds the keys', async (line, stdout) => {
+  expect(await outputOf(line)).toEqual(stdout)
+})
+
+test('`put KEY < FILE`, which such a hint suggests, stores the file', async () => {
+  await outputOf('put /file', { stdin: 'content' })
+  expect(await outputOf('get /file --raw')).toBe('content')
 })
 
 const direct = () => ({ ETCDCTL_ENDPOINTS: server.endpoint })

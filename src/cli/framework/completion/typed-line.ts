@@ -45,7 +45,8 @@ export function splitTypedLine(line: string, shell: ShellName, env: Environment)
       append(variable[0], env[variable[1] ?? variable[2] ?? ''] ?? variable[0])
       at += variable[0].length - 1
     } else if (openQuote === '' && /[ \t\n<>]/.test(character)) {
-      if (current !== undefined && !isRedirected) args.push(current.expanded)
+      const isDescriptor = /[<>]/.test(character) && /(^|\s)\d+$/.test(line.slice(0, at))
+      if (current !== undefined && !isRedirected && !isDescriptor) args.push(current.expanded)
       isRedirected = /[<>]/.test(character) || (isRedirected && current === undefined)
       current = undefined
     } else {

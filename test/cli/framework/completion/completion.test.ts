@@ -166,6 +166,7 @@ test.each(completionCases)('completes `%s`', async (line, candidates) => {
 })
 
 test.each([
+  'import 2>errors ',
   ...['import ', 'snapshot save ', 'backup status ', 'auth import ', 'context import kubeadm '],
   ...['--cacert ', 'get --key=', 'ls --from ', 'watch k --state ', 'server --peer-cert-file '],
   ...['snapshot restore a.db --data-dir ', 'put k < ', 'get k >o', 'lock job ', 'watch k -- '],
