@@ -4,7 +4,14 @@ import type { Connection } from '../../connection/connect.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseDecimalInt64, parseInt64, ValueError } from '../framework/arguments/flag-values.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
-import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import {
+  argToBytes,
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  UsageError,
+} from '../framework/command.js'
+import { warnOfBackupGap } from '../framework/sources/backup-gap.js'
 
 export interface CompactionOptions {
   revision: bigint
@@ -14,6 +21,7 @@ export interface CompactionOptions {
   keep?: bigint
   /** Whether to wait until the old revisions are physically removed. */
   physical: boolean
+  yes: boolean
 }
 
 export const compactionCommand = defineCommand({
@@ -21,15 +29,18 @@ export const compactionCommand = defineCommand({
     command
       .argument('[revision]')
       .option('--physical', 'wait until the old revisions are physically removed', false)
-      .option('--keep <revisions>', 'keep this many revisions before the newest one', parseKeep),
+      .option('--keep <revisions>', 'keep this many revisions before the newest one', parseKeep)
+      .option('--yes', "with --keep: do not ask if the context's backup lacks revisions", false),
   options: parseCompactionOptions,
-  async run(ctx, { revision: requestedRevision, keep, physical }) {
+  async run(ctx, { revision: requestedRevision, keep, physical, yes }) {
     await requireSingleCluster(ctx)
     const connection = await ctx.connect()
     const { kv } = connection
     const revision =
       keep === undefined ? requestedRevision : await computeRevisionForKeep(ctx, connection, keep)
     if (revision === undefined) return
+    // Like etcdctl, the command never asks about a revision that the user has named.
+    await checkBackup(ctx, revision, { mayAsk: keep !== undefined && !yes })
     try {
       await kv.compact({ revision: String(revision), physical }, ctx.startCommandTimeout()())
     } catch (error) {
@@ -45,6 +56,12 @@ export const compactionCommand = defineCommand({
   },
 })
 
+async function checkBackup(ctx: CommandContext, revision: bigint, { mayAsk }: { mayAsk: boolean }) {
+  if (!(await warnOfBackupGap(ctx, revision)) || !mayAsk || !ctx.isInteractive) return
+  if (!(await ctx.confirm('Compact anyway?')))
+    throw new CommandError('nothing compacted', { code: 'conditionNotMet' })
+}
+
 /** --keep is not a flag of etcdctl, so its error does not need Go's wording. */
 function parseKeep(text: string): bigint {
   try {
@@ -56,20 +73,20 @@ function parseKeep(text: string): bigint {
 }
 
 export function parseCompactionOptions(
-  { physical, keep }: { physical: boolean; keep?: bigint | undefined },
+  { physical, keep, yes = false }: { physical: boolean; keep?: bigint | undefined; yes?: boolean },
   args: readonly string[],
 ): CompactionOptions {
   const [text, ...rest] = args
   if (keep !== undefined) {
     if (args.length > 0) throw new UsageError('compaction takes a revision or --keep, not both')
     if (keep < 0n) throw new UsageError(`--keep ${keep}: the value must not be negative`)
-    return { revision: 0n, keep, physical }
+    return { revision: 0n, keep, physical, yes }
   }
   if (text === undefined || rest.length > 0) {
     throw new UsageError('compaction command needs 1 argument')
   }
   try {
-    return { revision: parseDecimalInt64(text), physical }
+    return { revision: parseDecimalInt64(text), physical, yes }
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
     throw new UsageError(error.message, 'failure')

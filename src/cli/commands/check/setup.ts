@@ -6,6 +6,7 @@ import { prefixRange } from '../../../connection/key-range.js'
 import type { PutResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { withEndpoint } from '../../framework/cluster/endpoints.js'
 import { argToBytes, type CommandContext, goQuote, UsageError } from '../../framework/command.js'
+import { warnOfBackupGap } from '../../framework/sources/backup-gap.js'
 
 export interface CheckOptions {
   prefix: string
@@ -70,6 +71,7 @@ export async function cleanUpCheck(
   const { header } = await kv.deleteRange(prefixRange(argToBytes(prefix)))
   const revision = header?.revision ?? '0'
   if (autoCompact) {
+    await warnOfBackupGap(ctx, BigInt(revision))
     await ctx.write(`Compacting with revision ${revision}\n`)
     await kv.compact({ revision, physical: true })
     await ctx.write(`Compacted with revision ${revision}\n`)

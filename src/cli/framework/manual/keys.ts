@@ -111,6 +111,10 @@ but 7 if there is an --if and no --else.
 # compaction
 Discards the history of all keys before a revision. Current values are kept. The freed space is
 reused for new data; run \`defrag\` to return it to the file system.
+
+If the context's backup lacks some of these revisions, the command waits for its agent (2 seconds,
+or 10 for a bucket) and then warns. It also warns if it cannot read the backup within 5 seconds.
+After a warning, --keep asks for confirmation on a terminal.
 - keep only the latest value of each key
 < tsctl put a 1
 < tsctl put a 2

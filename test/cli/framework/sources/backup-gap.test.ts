@@ -1,0 +1,134 @@
+// Tests that a compaction warns, and with --keep asks, if the context's backup lacks revisions.
+import { cp, mkdir, rm } from 'node:fs/promises'
+import path from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { type Clock, systemClock } from '../../../../src/platform/clock.js'
+import { systemFiles } from '../../../../src/platform/files.js'
+import { frozenClock } from '../../../connection/timeout-clocks.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type SyntheticBackup, startSyntheticBackup } from '../../../support/synthetic-backup.js'
+import { type ContextsFixture, withContexts } from '../contexts/with-contexts.js'
+import { liveRun } from '../live-run.js'
+import type { RunOptions } from '../run.js'
+
+let server: EmbeddedServer
+let contexts: ContextsFixture
+let backup: SyntheticBackup
+let folder: string
+
+beforeEach(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  contexts = await withContexts()
+  folder = path.join(contexts.folder, 'backup')
+  await mkdir(folder)
+  await contexts.run(['context', 'set', 'prod', '--endpoints', server.endpoint, '--backup', folder])
+  await tsctl('put a 1')
+  backup = await startSyntheticBackup(folder, server.endpoint)
+})
+
+afterEach(async () => {
+  contexts[Symbol.dispose]()
+  await server[Symbol.asyncDispose]()
+})
+
+const now = Date.now()
+const clock: Clock = { ...frozenClock, wall: () => now }
+
+async function tsctl(line: string, options: RunOptions = {}) {
+  const args = ['--context=prod', ...line.split(' ')]
+  const result = await contexts.run(args, { connection: 'real', clock, ...options })
+  return { code: result.code, stdout: `${result.stdout}`, stderr: result.stderr }
+}
+
+const typing = (reply: string): RunOptions => ({ terminal: { columns: 300 }, stdin: `${reply}\n` })
+
+/** Ends the backup at revision 2, and brings the cluster to revision 6. */
+async function fallBehind({ ageMs }: { ageMs: number }): Promise<void> {
+  await backup.follow(() => now - ageMs)
+  for (const value of [2, 3, 4, 5]) await tsctl(`put a ${value}`)
+}
+
+/** Returns a clock that skips the pauses between two reads of the backup. */
+function pollingClock(onPause: () => Promise<unknown>): Clock {
+  let nowMs = 0
+  return {
+    ...clock,
+    now: () => nowMs,
+    after(delayMs, callback) {
+      if (delayMs !== 500) return clock.after(delayMs, callback)
+      nowMs += delayMs
+      return systemClock.after(0, () => void onPause().then(callback))
+    },
+  }
+}
+
+test('only a compaction that removes what a stopped backup lacks warns, and only --keep asks', async () => {
+  await fallBehind({ ageMs: 3_600_000 })
+  const warned = (revisions: string) => ({
+    code: 0,
+    stderr: expect.stringMatching(RegExp(`lacks ${revisions}, [^?]*$`)),
+  })
+  expect(await tsctl('compaction --keep 4', typing('n'))).toMatchObject({ code: 0, stderr: '' })
+  expect(await tsctl('compaction --keep 0', typing('n'))).toMatchObject({ code: 7, stdout: '' })
+  expect(await tsctl('compaction 3', typing('n'))).toMatchObject(warned('revision 3'))
+  expect(await tsctl('compaction --keep 2')).toMatchObject(warned('revisions 3 to 4'))
+  expect(await tsctl('compaction --keep 1 --yes', typing('n'))).toMatchObject(
+    warned('revisions 3 to 5'),
+  )
+  expect((await tsctl('compaction --keep 0', typing('y'))).stdout).toBe('compacted revision 6\n')
+  for (const line of ['compaction --keep 0', 'compaction 7', 'compaction 99'])
+    expect((await tsctl(line)).stderr).not.toContain('backup')
+})
+
+test('the compaction of `check` warns too', async () => {
+  await fallBehind({ ageMs: 3_600_000 })
+  const args = ['--context=prod', 'check', 'perf', '--auto-compact']
+  const live = liveRun(args, contexts.env, { isTerminal: true })
+  await live.waitForOutput(/of 60 s/)
+  live.interrupt()
+  await live.code
+  expect(live.stdout()).toContain('Compacted with revision')
+  expect(live.stderr()).toMatch(/the\s+backup\s+in/)
+})
+
+test('a backup that seems current causes a warning if it does not catch up', async () => {
+  await fallBehind({ ageMs: 0 })
+  const result = await tsctl('compaction --keep 0', { clock: pollingClock(async () => {}) })
+  expect(result).toMatchObject({ code: 0, stderr: expect.stringContaining('revisions 3 to 6') })
+})
+
+test('an agent that is a moment behind causes no warning', async () => {
+  const later = path.join(contexts.folder, 'later')
+  await mkdir(later)
+  const laterBackup = await startSyntheticBackup(later, server.endpoint)
+  await fallBehind({ ageMs: 0 })
+  await laterBackup.follow(() => now)
+  const catchUp = () => cp(later, folder, { recursive: true })
+  expect(await tsctl('compaction --keep 0', { clock: pollingClock(catchUp) })).toEqual({
+    code: 0,
+    stdout: 'compacted revision 6\n',
+    stderr: '',
+  })
+})
+
+test('a backup that is missing, or does not respond, does not prevent a compaction', async () => {
+  await rm(folder, { recursive: true })
+  const warned = (cause: string) => ({ code: 0, stderr: expect.stringContaining(cause) })
+  expect(await tsctl('compaction --keep 0')).toMatchObject(warned('cannot be read'))
+
+  await tsctl('put a 2')
+  // The timeout expires when the read begins to hang.
+  const timeouts = new Set<() => void>()
+  const after: Clock['after'] = (delayMs, callback) => {
+    if (delayMs !== 5000) return clock.after(delayMs, callback)
+    timeouts.add(callback)
+    return { cancel: () => timeouts.delete(callback) }
+  }
+  function hang(): Promise<never> {
+    for (const expire of timeouts) expire()
+    return new Promise(() => {})
+  }
+  const files = { ...systemFiles, stat: hang }
+  const result = await tsctl('compaction --keep 0', { files, clock: { ...clock, after } })
+  expect(result).toMatchObject(warned('could not be read in time'))
+})
