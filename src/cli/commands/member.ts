@@ -31,9 +31,8 @@ function parsePeerUrls(peerUrls: string): readonly string[] {
 }
 
 /**
- * Shows an interactive user how `change` affects the quorum. If the quorum would be lost, this
- * function prompts for confirmation and throws if the user declines. It does nothing in a script,
- * with --yes, or when the CLI is invoked as `etcdctl`.
+ * Shows an interactive user the risks of `change`, and throws if the user is prompted and declines.
+ * It does nothing in a script, with --yes, or when the CLI is invoked as `etcdctl`.
  */
 async function confirmIfInteractive(
   ctx: CommandContext,
@@ -153,7 +152,13 @@ export const memberCommand = defineGroup({
     isTsctlOnly: true,
     command: defineCommand({
       declareArgs: (command) =>
-        withYesFlag(command.argument('<memberID>'))
+        command
+          .argument('<memberID>')
+          .option(
+            '--yes',
+            'do not prompt if the member is healthy or the quorum would be lost',
+            false,
+          )
           .option(
             '--peer-urls <string>',
             'comma-separated peer URLs of the new member; default: the old URLs',
@@ -180,7 +185,7 @@ export const memberCommand = defineGroup({
         if (name !== undefined && (await repeatNextSteps(ctx, { ...options, name, directory })))
           return
         const memberId = await resolveTargetMember(ctx, options)
-        await confirmIfInteractive(ctx, { removeId: memberId }, options)
+        await confirmIfInteractive(ctx, { removeId: memberId, isReplacement: true }, options)
         await replaceMember(ctx, { ...options, memberId, directory })
       },
     }),

@@ -1,9 +1,9 @@
 // This module works out how adding or removing a member affects the quorum, and warns an
 // interactive user if the cluster would tolerate no failure. It prompts for confirmation if the
 // cluster would lose its quorum, because such a cluster accepts no writes, not even the one that
-// would undo the change.
+// would undo the change. It also prompts before a member that has not failed is replaced.
 
-import type { AssessedMember } from '../../../connection/diagnosis/cluster-health.js'
+import type { AssessedMember, ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
 import { describeTolerance } from '../../../connection/diagnosis/health-summary.js'
 import { isVoter, memberLabel } from '../../../connection/diagnosis/member-status.js'
 import { formatCount } from '../../../platform/plural.js'
@@ -15,14 +15,16 @@ import type { CommandContext } from '../../framework/command.js'
  * The addition of a member, where `add` is its name, or the removal of the member with the decimal
  * ID `removeId`.
  */
-export type MembershipChange = { add: string; isLearner: boolean } | { removeId: string }
+export type MembershipChange =
+  | { add: string; isLearner: boolean }
+  | { removeId: string; isReplacement?: boolean }
 
 /** The time that each member has to respond to the status request. */
 const statusTimeoutMs = 2000
 
 /**
- * Warns if `change` puts the quorum at risk, and prompts if the quorum would be lost. Returns false
- * if the user declines.
+ * Warns if `change` puts the quorum at risk, and prompts if the quorum would be lost or a member
+ * that has not failed would be replaced. Returns false if the user declines.
  */
 export async function confirmMembershipChange(
   ctx: CommandContext,
@@ -33,9 +35,23 @@ export async function confirmMembershipChange(
   if (health === undefined) return true
   const risk = assessQuorumRisk(change, health.members)
   if (risk !== undefined) ctx.warning(risk.text)
-  if (!risk?.losesQuorum) return true
+  const doubt =
+    'removeId' in change && change.isReplacement
+      ? describeWorkingMember(change.removeId, health)
+      : undefined
+  if (doubt !== undefined) ctx.warning(`${doubt}, and a replacement removes it for good`)
+  if (!risk?.losesQuorum && doubt === undefined) return true
   const endpointList = (await ctx.endpoints()).join(', ')
   return ctx.confirm(`Change the cluster at ${endpointList} anyway?`)
+}
+
+/** Returns undefined if the member is known to have failed, or is no longer listed. */
+function describeWorkingMember(id: string, { members, alarms }: ClusterHealth): string | undefined {
+  const view = members.find(({ member }) => member.ID === id)
+  const isCorrupt = alarms.some(({ memberId, type }) => memberId === id && type === 'CORRUPT')
+  if (view === undefined || isCorrupt) return undefined
+  if (view.state === 'unknown') return `member ${memberLabel(view)} was not checked, so it may work`
+  return isHealthy(view) ? `member ${memberLabel(view)} is healthy` : undefined
 }
 
 export interface QuorumRisk {

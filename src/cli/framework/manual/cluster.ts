@@ -58,7 +58,7 @@ $ tsctl member remove m3
 Removes a member, whether it has failed or not, and adds a learner with the same name. It then
 prints the commands that start and promote the new member. On the member's own machine, --data-dir
 also empties its data directory. With that flag, a member that was already removed can be named by
-its ID.
+its ID. On a terminal, the command asks before it removes a member that has not failed.
 - replace the lost machine of m3 with 10.0.0.9
 $ tsctl member replace m3 --peer-urls http://10.0.0.9:2380
 ! needs a cluster of three

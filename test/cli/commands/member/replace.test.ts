@@ -158,7 +158,7 @@ test('--data-dir empties only the stopped directory of the named member', async 
  * Returns a connection to a cluster of the members a, p and l, of which l leads, and the changes
  * that it receives. After the removal of l, an election takes three status requests.
  */
-function fakeCluster() {
+function fakeCluster({ down }: { down?: string } = {}) {
   const member = (ID: string, host: string) => {
     const urls = { peerURLs: [`http://${host}:2380`], clientURLs: [`http://${host}:2379`] }
     return { ID, name: host, ...urls, isLearner: false }
@@ -186,6 +186,7 @@ function fakeCluster() {
       },
       maintenance: {
         async status() {
+          if (name === down) throw new Error('connection refused')
           if (leaders.length > 1) leaders.shift()
           return StatusResponse.fromPartial({ header: { member_id: ID }, leader: leaders[0] })
         },
@@ -203,6 +204,23 @@ test.each([
   const clock = skippingClock()
   await run(['member', 'replace', name, '--endpoints', 'a:2379'], { connection, clock })
   expect(calls).toEqual(expected)
+})
+
+test.each([
+  { name: 'asks about a healthy member', reply: 'n', asks: true, code: 7 },
+  { name: 'replaces a healthy member after a yes', reply: 'y', asks: true, code: 0 },
+  { name: 'does not ask with --yes', flags: ['--yes'], asks: false, code: 0 },
+  { name: 'does not ask about a failed member', down: 'p', asks: false, code: 0 },
+])('on a terminal, $name', async ({ reply = 'n', flags = [], down = '', asks, code }) => {
+  const { connection, calls } = fakeCluster({ down })
+  const result = await run(['member', 'replace', 'p', '--endpoints', 'a:2379', ...flags], {
+    connection,
+    clock: skippingClock(),
+    terminal: { columns: 200 },
+    stdin: `${reply}\n`,
+  })
+  expect(/member p is healthy.*\[y\/N\]/s.test(result.stderr)).toBe(asks)
+  expect([result.code, calls.length]).toEqual([code, code === 0 ? 2 : 0])
 })
 
 test('completes the replacement and prints the remaining steps even if stdout is closed', async () => {
