@@ -117,7 +117,7 @@ export const copyCommand = defineCommand({
           planSync({ current: target, desired }, directoryRanges(destination), rules)
         const ttlOf = (lease: bigint) => origin.ttlOf(lease)
         const plan = { destination: to, changes, fetchLeaseTtl: ttlOf, source: origin }
-        await executePlan(ctx, plan, options)
+        await executePlan(ctx, { ...plan, prunesLeasedKeys: prune }, options)
       }),
     )
   },

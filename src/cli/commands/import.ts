@@ -62,7 +62,6 @@ export const importCommand = defineCommand({
         .option(...inputFormatFlag)
         .option(...listsFlag)
         .option(...forceFlag)
-        .option('--exit-code', 'with --dry-run: exit with code 7 if there are changes', false)
         .option('--separator <string>', 'separator that joins nested field names', '/'),
     ),
   options(flags, args): ImportOptions {
@@ -111,6 +110,7 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
       changes,
       fetchLeaseTtl: ttlOf,
       lacksTtls: input.kind !== 'export',
+      prunesLeasedKeys: prune && input.kind === 'export',
       printNotices: () => notableKeys && reportNotableKeys(ctx, notableKeys),
     }
     await executePlan(ctx, plan, options)

@@ -147,7 +147,13 @@ export const rollbackCommand = defineCommand({
         const changes = () =>
           planSync({ current, desired: source }, directoryRanges(restorableDirectory), rules)
         const ttlOf = (lease: bigint) => source.ttlOf(lease)
-        const plan = { destination, fetchLeaseTtl: ttlOf, source, changes }
+        const plan = {
+          destination,
+          fetchLeaseTtl: ttlOf,
+          source,
+          changes,
+          prunesLeasedKeys: to.prune,
+        }
         await executePlan(ctx, { ...plan, overwrites: 'confirm' }, options)
       })
     })

@@ -1,7 +1,7 @@
 // `rollback --deleted` restores the deleted keys below a prefix with their last values. Keys from
 // several deletions need a confirmation, because some were probably deleted on purpose.
 
-import type { DeletedKeysQuery } from '../../../data/keyspace/deleted/deleted-keys.js'
+import type { DeletedKeys, DeletedKeysQuery } from '../../../data/keyspace/deleted/deleted-keys.js'
 import {
   type DeletionGroup,
   type DeletionGroups,
@@ -47,9 +47,23 @@ export async function restoreDeletedKeys(
     source,
     changes: () => planUndelete(deleted, { leases }),
     fetchLeaseTtl: deleted.ttlOf,
+    shortfall: keyCount === 0 ? 'no key was restored' : describeShortfall(deleted, options),
     ...(needsConfirmation && { confirm: () => confirmDeletions(ctx, deletions, cluster.name) }),
   }
   await executePlan(ctx, plan, options)
+}
+
+/**
+ * Nearly every cluster has been compacted at some time, so missing history counts only in a period
+ * that the user has named.
+ */
+function describeShortfall(
+  { recreatedKeys, isIncomplete }: DeletedKeys,
+  { since }: Pick<DeletedKeysQuery, 'since'>,
+): string | undefined {
+  if (recreatedKeys.count > 0) return 'some deleted keys were not restored'
+  if (since === undefined || !isIncomplete) return undefined
+  return 'some deletions may be missing, because the period of --since is not fully recorded'
 }
 
 /** Keys that disappeared in a gap may come from any number of deletions. */

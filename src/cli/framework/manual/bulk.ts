@@ -129,6 +129,8 @@ it, nothing is written and the exit code is 7.
 * The exit code is also 7 if keys were modified concurrently; those keys are listed.
 * Compacted deletions, leased keys, and keys that --changes leaves because they were written again
 cause only warnings. The exit code is then 0, except in a move.
+* With --exit-code, it is 7 if a key was skipped or --deleted restored nothing. With --dry-run too,
+it is 7 if there are changes or a leased key differs. docs/reference/exit-codes.md has the cases.
 
 # copy
 Copies a key and everything under it to another prefix or, with --to, to another cluster. With

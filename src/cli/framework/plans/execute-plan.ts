@@ -4,7 +4,7 @@
 // command that undoes the result.
 //
 // The command exits with code 7 if the plan was not confirmed, keys were modified concurrently, or
-// a move has left keys behind.
+// a move has left keys behind. exit-code.ts has the further cases of --exit-code.
 
 import { KeySample } from '../../../data/keyspace/key-sample.js'
 import { applyChanges } from '../../../data/keyspace/plans/apply.js'
@@ -23,7 +23,6 @@ import {
 } from '../../../data/keyspace/plans/plan-checks.js'
 import type { Move } from '../../../data/keyspace/plans/plan-move.js'
 import { requireIntendedSource, type Source } from '../../../data/keyspace/sources/source.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatCount } from '../../../platform/plural.js'
 import { changeColumns, createChangeWriter, noChanges } from '../../output/changes/change-rows.js'
 import { loadValueComparer } from '../../output/changes/load-comparer.js'
@@ -31,11 +30,12 @@ import type { ValueChange } from '../../output/changes/value-change.js'
 import { displayText } from '../../output/display-text.js'
 import { parseChoice } from '../arguments/flag-values.js'
 import type { ArgsDeclaration } from '../arguments/parse.js'
-import { type CommandContext, CommandError, CommandExit, UsageError } from '../command.js'
+import { type CommandContext, CommandError, UsageError } from '../command.js'
 import type { SupportedFormats } from '../flags/supported-formats.js'
 import { markOutcomeReported } from '../hints/unknown-outcome.js'
 import type { Destination } from '../sources/destination.js'
 import { startProgressBar, startProgressLine, withoutProgress } from '../terminal/progress-line.js'
+import { checkExitCode, exitCodeFlag, type PlanOutcome } from './exit-code.js'
 import {
   formatKeyCount,
   formatKubernetesWarning,
@@ -49,7 +49,6 @@ import {
 export interface PlanFlags {
   dryRun: boolean
   diff?: boolean
-  /** Whether a dry run exits with code 7 if the plan has changes. */
   exitCode?: boolean
   yes: boolean
   leases: LeaseRule
@@ -60,6 +59,7 @@ export const declarePlanFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
   command
     .option('--dry-run', 'print the changes without applying them', false)
     .option('--diff', 'with --dry-run: also print a diff of each value', false)
+    .option(...exitCodeFlag)
     .option('--yes', 'do not ask for confirmation', false)
     .option(
       '--leases <rule>',
@@ -102,6 +102,10 @@ export interface Plan extends PlannedChanges {
   source?: Source
   /** Set if the source is not expected to name TTLs, so that --leases renew is not suggested. */
   lacksTtls?: boolean
+  /** Set if a lease rule other than 'skip' lets the plan delete any leased key of the target. */
+  prunesLeasedKeys?: boolean
+  /** What the plan fails to do besides its skipped keys, as the error of --exit-code. */
+  shortfall?: string | undefined
   /** Set if keys of Kubernetes go to a cluster that no API server uses yet, which is safe. */
   movesKubernetes?: boolean
   /** Set if the plan renames keys, so that its undo treats both names of a key as one. */
@@ -121,7 +125,6 @@ export async function executePlan(
   flags: PlanFlags,
 ): Promise<void> {
   if (flags.diff && !flags.dryRun) throw new UsageError('--diff needs --dry-run')
-  if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
   if (requested.source !== undefined && !flags.dryRun) requireIntendedSource(requested.source)
   const endedLeaseKeys = new KeySample()
   const plan = flags.leases === 'keep' ? await keepLeases(requested, endedLeaseKeys) : requested
@@ -146,8 +149,14 @@ export async function executePlan(
     ctx.warning(formatKubernetesWarning(summary.kubernetesKeys))
   }
   const total = summary.written + summary.deleted.count
-  if (flags.exitCode && total > 0) throw new CommandExit(ExitCode.conditionNotMet)
+  const outcome = {
+    changeCount: total,
+    skipReasons: [...summary.skipped.keys()],
+    hasEndedLeases: endedLeaseKeys.count > 0,
+    shortfall: plan.shortfall,
+  }
   if (flags.dryRun) {
+    checkExitCode(outcome, flags)
     // A read-only context is the usual way to preview a change, so it needs no warning.
     const isReadOnly = guard?.refusal() !== undefined
     const refusal = isReadOnly ? undefined : summary.guardError?.message
@@ -156,16 +165,18 @@ export async function executePlan(
   }
   if (total === 0 && !flags.yes) await confirmLosses(ctx, plan, summary)
   if (total === 0) await ctx.write('nothing to change\n')
-  else await confirmAndApply(ctx, plan, { summary, flags })
-  const hasSkipped = summary.skipped.size > 0 || endedLeaseKeys.count > 0
-  if (plan.move !== undefined && hasSkipped) throw notMovedError()
+  else if ((await confirmAndApply(ctx, plan, { summary, flags })).hasEndedLeases)
+    outcome.hasEndedLeases = true
+  if (plan.move !== undefined && (summary.skipped.size > 0 || outcome.hasEndedLeases))
+    throw new CommandError('some keys were not moved', { code: 'conditionNotMet' })
+  checkExitCode(outcome, flags)
 }
 
 async function confirmAndApply(
   ctx: CommandContext,
   plan: Plan,
   { summary, flags }: { summary: PlanSummary; flags: PlanFlags },
-): Promise<void> {
+): Promise<Pick<PlanOutcome, 'hasEndedLeases'>> {
   // Fail before the first write rather than partway through.
   if (summary.guardError !== undefined) throw summary.guardError
   await requireWritePermission(plan, plan.destination)
@@ -174,7 +185,7 @@ async function confirmAndApply(
     await confirmLosses(ctx, plan, summary)
   }
   await plan.beforeWrite?.()
-  await applyPlan(ctx, plan, {
+  return applyPlan(ctx, plan, {
     total: summary.written + summary.deleted.count,
     leases: flags.leases,
   })
@@ -273,7 +284,7 @@ async function applyPlan(
   ctx: CommandContext,
   plan: Plan,
   { total, leases: rule }: { total: number; leases: LeaseRule },
-): Promise<void> {
+): Promise<Pick<PlanOutcome, 'hasEndedLeases'>> {
   const { connection, call } = plan.destination
   const leases = new Map<bigint, Promise<string>>()
   const grant = async (lease: bigint): Promise<string> => {
@@ -350,8 +361,5 @@ async function applyPlan(
       code: 'conditionNotMet',
     })
   }
-  if (plan.move !== undefined && endedLeaseKeys.count > 0) throw notMovedError()
+  return { hasEndedLeases: endedLeaseKeys.count > 0 }
 }
-
-const notMovedError = (): Error =>
-  new CommandError('some keys were not moved', { code: 'conditionNotMet' })

@@ -24,15 +24,18 @@ interface SkipNotice {
   readonly listsKeys?: true
 }
 
+const undeletedNotice: SkipNotice = {
+  kind: 'warning',
+  forms: ['has a lease and is not deleted', 'have a lease and are not deleted'],
+}
+
 const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
   leasedWrite: {
     kind: 'warning',
     forms: ['has a lease and is skipped', 'have a lease and are skipped'],
   },
-  leasedDeletion: {
-    kind: 'warning',
-    forms: ['has a lease and is not deleted', 'have a lease and are not deleted'],
-  },
+  leasedDeletion: undeletedNotice,
+  leasedOmission: undeletedNotice,
   extra: {
     kind: 'hint',
     forms: [
@@ -74,6 +77,7 @@ interface PlanSides {
   readonly source?: Source
   readonly destination: Destination
   readonly lacksTtls?: boolean
+  readonly prunesLeasedKeys?: boolean
 }
 
 export async function reportSkipped(
@@ -81,10 +85,15 @@ export async function reportSkipped(
   plan: PlanSides,
   skipped: ReadonlyMap<SkipReason, KeySample>,
 ): Promise<void> {
+  // With --prune, a lock may also be taken before the user follows the advice.
+  const risk =
+    plan.prunesLeasedKeys || skipped.has('leasedDeletion')
+      ? '; the command then also deletes leased keys that the source lacks, even a live lock'
+      : ''
   for (const [reason, keys] of skipped) {
     const notice = skipNotices[reason]
     if (notice === undefined) continue
-    const advice = reason === 'leasedWrite' ? `; ${await suggestLeaseRules(plan)}` : ''
+    const advice = reason === 'leasedWrite' ? `; ${await suggestLeaseRules(plan)}${risk}` : ''
     const list = notice.listsKeys ? `:\n  ${keys.format(displayText, '\n  ')}` : ''
     ctx[notice.kind](formatKeyCount(keys.count, notice.forms) + advice + list)
   }

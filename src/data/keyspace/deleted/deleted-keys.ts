@@ -47,6 +47,8 @@ export interface DeletedKeys {
   readonly fromTime: number | undefined
   /** Whether the query also covers deletions up to `afterRevision`, which are not recorded. */
   readonly isHistoryCut: boolean
+  /** Whether any part of the queried period is not recorded: its beginning, or a gap. */
+  readonly isIncomplete: boolean
   /** Deleted keys that exist again. If the keys need several passes, only some are included. */
   readonly recreatedKeys: KeySample
   /** Sentences that say where the result is incomplete or inexact. */
@@ -83,11 +85,13 @@ async function searchHistory(
   const { spans } = history
   const periods: Period[] = []
   const warnings = [history.warnings ?? [], since.warning ?? []].flat()
+  let hasGap = false
   for (const [index, span] of spans.entries()) {
     const previous = spans[index - 1]
     if (previous !== undefined && Math.max(previous.to, since.revision) < span.after) {
       periods.push(gapPeriod(previous, () => span.openState(span.after)))
       warnings.push(describeGap(previous.to + 1, span.after))
+      hasGap = true
     }
     const after = Math.max(span.after, since.revision)
     if (after < span.to) periods.push(recordedPeriod({ ...span, after }))
@@ -97,10 +101,14 @@ async function searchHistory(
     periods.push(gapPeriod(last, async () => borrowState(target)))
   }
   const oldestRevision = spans[0]?.after ?? 0
+  const isHistoryCut = since.revision < oldestRevision && oldestRevision > 1
+  // A time before the beginning of the history resolves to that beginning, with a warning.
+  const isTooEarly = since.warning !== undefined && since.revision <= oldestRevision
   return {
     afterRevision: Math.max(oldestRevision, since.revision),
     fromTime: query.since === undefined ? history.firstTime : since.time,
-    isHistoryCut: since.revision < oldestRevision && oldestRevision > 1,
+    isHistoryCut,
+    isIncomplete: isHistoryCut || hasGap || (isTooEarly && oldestRevision > 1),
     warnings,
     ...(await createReader(periods, ranges, { bytesMax: windowBytesMax, withValues })),
     async ttlOf(lease) {

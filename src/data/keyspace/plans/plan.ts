@@ -69,6 +69,8 @@ export type SkipReason =
   | 'leasedWrite'
   /** The key is not deleted, because it has a lease. */
   | 'leasedDeletion'
+  /** The key is not deleted, because it has a lease and the source may omit such keys. */
+  | 'leasedOmission'
   /** The key exists only in the target, and `prune` would delete it. */
   | 'extra'
   /** The key exists only in the target, and `prune` would not delete it, because it has a lease. */
@@ -104,8 +106,9 @@ export function planChange(difference: Difference, rules: PlanRules): PlanItem {
   const skipsLeased = rules.leases === 'skip' || (after === undefined && rules.mayOmitLeasedKeys)
   const isLeftAlone = skipsLeased && involvesLease(difference)
   if (after === undefined) {
-    if (isLeftAlone) return { key, skipReason: rules.prune ? 'leasedDeletion' : 'leasedExtra' }
-    if (!rules.prune) return { key, skipReason: 'extra' }
+    if (!rules.prune) return { key, skipReason: isLeftAlone ? 'leasedExtra' : 'extra' }
+    if (isLeftAlone)
+      return { key, skipReason: rules.mayOmitLeasedKeys ? 'leasedOmission' : 'leasedDeletion' }
     return { key, before, expectedModRevision, value: undefined, lease: 0n }
   }
   if (before !== undefined && rules.onlyNew) return { key, skipReason: 'there' }

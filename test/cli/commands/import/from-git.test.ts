@@ -90,7 +90,6 @@ test.each([
   ['db: {}\n', ['--to-prefix=/app'], 'has no keys'],
   ['# nothing yet\n', ['--to-prefix=/app'], 'expected an object'],
   ['{"error":"forbidden"}', ['--to-prefix=/app'], 'only an error message'],
-  [yaml, ['--to-prefix=/app', '--exit-code'], '--exit-code needs --dry-run'],
 ])('--prune refuses %j with %j', async (content, flags, cause) => {
   const before = await allKeys()
   const output = await tsctl('import', await writeInput(content), '--prune', '--yes', ...flags)

@@ -68,8 +68,9 @@ test('a lease that ends after the plan was made costs only its own keys', async 
   // The permission check is the last call before the first write.
   const authStatus = () => revoke(ending).then(() => cluster.connection.auth.authStatus())
   const connection = () => ({ ...cluster.connection, auth: { authStatus }, close: async () => {} })
-  const line = `rollback /race/ --from ${revision} --leases keep`
+  const line = `rollback /race/ --from ${revision} --leases keep --exit-code`
   expect(await cli(line, { connection })).toMatchObject({
+    code: 7,
     stdout: '1 written, 0 deleted\n',
     stderr: expect.stringContaining('its lease has ended: /race/ending'),
   })

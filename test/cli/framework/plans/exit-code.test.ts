@@ -1,0 +1,77 @@
+// Tests the --exit-code of `rollback`, `copy` and `import`, and that the advice for leased keys
+// says when it would delete a lock.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { run } from '../run.js'
+
+let server: EmbeddedServer
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  await tsctl('lease grant 3600').then(({ stdout }) => {
+    lease = `${stdout}`.split(' ')[1] ?? ''
+  })
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+let lease = ''
+let caseCount = 0
+
+const tsctl = (line: string, stdin = '') =>
+  run(line.split(' '), { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real', stdin })
+
+/**
+ * Runs `setup`, and returns a function that runs a command. In both, `P` is a new prefix, `LEASE` a
+ * flag for a lease, and `@N` the revision of the Nth write. Standard input has the key a=1.
+ */
+async function prepare(setup: string) {
+  const prefix = `/${++caseCount}`
+  const { revision } = JSON.parse(`${(await tsctl('get x -w json')).stdout}`).header
+  const expand = (line: string): string =>
+    line
+      .replaceAll(/\bP\b/g, prefix)
+      .replace('LEASE', `--lease=${lease}`)
+      .replaceAll(/@(\d)/g, (_, count) => String(revision + Number(count)))
+  for (const line of setup.split('; ')) expect((await tsctl(expand(line))).code).toBe(0)
+  return (line: string) => tsctl(expand(line), '{"a": 1}')
+}
+
+const compacted = 'put P/a 1; del P/a; put P/b 1; compaction @3'
+
+test.each<[setup: string, line: string, dryRun: number, applied: number]>([
+  ['put P/a 1', 'import - --to-prefix P', 0, 0],
+  ['put P/a 2; put P/b 2', 'import - --to-prefix P', 7, 0],
+  ['put P/a 2 LEASE', 'import - --to-prefix P', 7, 7],
+  ['put P/a 2', 'import - --to-prefix P --if-absent', 0, 7],
+  ['put P/a 1; put P/lock 1 LEASE', 'import - --to-prefix P --prune', 0, 0],
+  ['put P/x/a 1; put P/y/lock 1 LEASE', 'copy P/x P/y', 7, 0],
+  ['put P/x/a 1 LEASE', 'copy P/x P/y', 7, 7],
+  ['put P/a 1; put P/lock 1 LEASE', 'rollback P --from @1 --prune', 7, 7],
+  ['put P/a 1; put P/a 2', 'rollback P --changes @2', 7, 0],
+  ['put P/a 1; put P/a 2; put P/a 3', 'rollback P --changes @2', 0, 7],
+  ['put P/a 1; put P/b 1; del P/ --prefix; put P/a 2', 'rollback P --deleted', 7, 7],
+  [compacted, 'rollback P --deleted', 0, 7],
+  [`${compacted}; del P/b`, 'rollback P --deleted', 7, 0],
+  [`${compacted}; del P/b`, 'rollback P --deleted --since @4', 7, 0],
+  [`${compacted}; del P/b`, 'rollback P --deleted --since @2', 7, 7],
+])('after %s, `%s` exits with %i in a dry run, and then with %i', async (setup, line, ...codes) => {
+  const command = await prepare(setup)
+  const dryRun = await command(`${line} --exit-code --dry-run`)
+  const applied = await command(`${line} --exit-code`)
+  expect([dryRun.code, applied.code], applied.stderr).toEqual(codes)
+  expect(`${applied.stdout}`).toMatch(/^(\d+ written|nothing to change)/)
+  expect((await command(line)).code).toBe(0)
+})
+
+test.each([
+  ['copy P/x P/y --prune', true],
+  ['rollback P --from @1 --prune', true],
+  ['rollback P --changes @2-@3', true],
+  ['copy P/x P/y', false],
+  ['rollback P --changes @2', false],
+])('the advice of `%s` for a leased key warns of locks: %s', async (line, warns) => {
+  const lock = line.includes('--changes') ? '; put P/lock 1 LEASE' : ''
+  const command = await prepare(`put P/x/a 1 LEASE; put P/x/a 2 LEASE${lock}`)
+  const { stderr } = await command(`${line} --dry-run`)
+  expect(stderr).toContain('--leases keep')
+  expect(stderr.includes('even a live lock')).toBe(warns)
+})
