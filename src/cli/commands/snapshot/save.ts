@@ -21,9 +21,14 @@ import {
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
+import { reportOutages } from '../../framework/hints/waiting-notice.js'
 import { resolveStoredLocation } from '../../framework/sources/location.js'
 import { parseSourceFlag, printNotices } from '../../framework/sources/sources.js'
-import { withoutProgress, withSpinner } from '../../framework/terminal/progress-line.js'
+import {
+  aboveProgress,
+  withoutProgress,
+  withSpinner,
+} from '../../framework/terminal/progress-line.js'
 import { confirmOtherUsers, yesFlag } from './confirm-users.js'
 import { parseObjectLocation, uploadViaTempFile, withUpload } from './upload.js'
 
@@ -195,7 +200,11 @@ async function saveFromServer(ctx: CommandContext, file: string) {
   const chunks = connection.snapshot({ signal: ctx.signal, ...timeout, isLent: isFile })
   // The reader of a pipe does not print a snapshot, so only a terminal would mix it with progress.
   const progressDeps = file === standardOutput && ctx.isTerminal ? withoutProgress(ctx) : ctx
-  return withSpinner(progressDeps, 'Saving a snapshot', (showProgress) => {
+  const warning = aboveProgress(progressDeps, ctx.warning)
+  const hint = aboveProgress(progressDeps, ctx.hint)
+  // As in etcdctl, the wait for the member has no limit unless --command-timeout is given.
+  using _outages = reportOutages({ clock: ctx.clock, warning, hint }, connection)
+  return await withSpinner(progressDeps, 'Saving a snapshot', (showProgress) => {
     const progress = ({ receivedBytes, remainingBytes }: SaveProgress): void =>
       showProgress({ doneBytes: receivedBytes, totalBytes: receivedBytes + remainingBytes })
     const saveTo = (target: string | SnapshotTarget) =>

@@ -173,6 +173,14 @@ export async function besideOutput(
   return stats?.isFile ? ctx : withoutProgress(ctx)
 }
 
+/** Returns `print` for use while progress is shown. The next frame appears below its text. */
+export const aboveProgress =
+  ({ stderr }: ProgressDeps, print: (text: string) => void) =>
+  (text: string): void => {
+    if (stderr.isTTY) stderr.write(`${lineStart}${clearToEnd}`)
+    print(text)
+  }
+
 /** Returns deps with which nothing is drawn. */
 export const withoutProgress = ({ clock }: ProgressDeps): ProgressDeps => ({
   clock,

@@ -1,4 +1,5 @@
 // Tests that a long-running command reports an outage and its end on standard error.
+import { stripVTControlCharacters } from 'node:util'
 import { expect, test } from 'vitest'
 import { reportOutages } from '../../../../src/cli/framework/hints/waiting-notice.js'
 import type { RecoveredFailure } from '../../../../src/connection/calls.js'
@@ -86,6 +87,29 @@ test('`watch` names the cause while it cannot reconnect, and continues afterward
   await writer.kv.put({ key: Buffer.from('k'), value: Buffer.from('after') })
   expect(await run.code).toBe(0)
   expect(run.stdout()).toBe('PUT\nk\nbefore\nPUT\nk\nafter\n')
+})
+
+test('`snapshot save` names the cause while it waits, and saves afterwards', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port: server.port } })
+  proxy.refuse()
+  const args = ['snapshot', 'save', '-', `--endpoints=127.0.0.1:${proxy.port}`]
+  const run = liveRun(args, { ETCDCTL_COMMAND_TIMEOUT: '' }, { clock: fastClock })
+  await run.waitForOutput(/^the cluster is unavailable, retrying: .+\n/)
+  proxy.resume()
+  expect(await run.code).toBe(0)
+  expect(run.stderr()).toContain('Snapshot saved at -')
+})
+
+test('`snapshot save` erases its progress line before it names the cause', async () => {
+  const [port] = await freePorts(1)
+  const args = ['snapshot', 'save', '-', `--endpoints=127.0.0.1:${port}`]
+  const run = liveRun(args, { ETCDCTL_COMMAND_TIMEOUT: '' }, { clock: fastClock, isTerminal: true })
+  await run.waitForOutput(/the cluster is unavailable/)
+  run.interrupt()
+  expect(await run.code).toBe(5)
+  const erasedLines = run.stderr().split('\r\x1b[K').slice(1).map(stripVTControlCharacters)
+  expect(erasedLines).toContainEqual(expect.stringMatching(/^Warning: the cluster is unavailable/))
 })
 
 test('`elect --listen` reports an outage', async () => {
