@@ -68,7 +68,7 @@ function runScript(script: string, variables: Variables): Promise<string> {
 }
 
 type Stage = 'plan' | 'apply' | 'drift'
-type RunStage = (stage: Stage) => Promise<string>
+type RunStage = (stage: Stage, variables?: Variables) => Promise<string>
 
 async function prepareGitHub(endpoint: string): Promise<RunStage> {
   const job: { env: Variables; steps: { name?: string; run: string; env?: Variables }[] } =
@@ -90,7 +90,7 @@ async function prepareGitHub(endpoint: string): Promise<RunStage> {
   expect(await runStep('Install tsctl', {})).toMatch(/^0/)
   const PATH = `${(await readFile(pathFile, 'utf8')).trim()}:${process.env.PATH}`
   const names = { plan: 'Plan', apply: 'Apply', drift: 'Check for drift' }
-  return (stage) => runStep(names[stage], { PATH })
+  return (stage, variables) => runStep(names[stage], { PATH, ...variables })
 }
 
 async function prepareGitLab(endpoint: string): Promise<RunStage> {
@@ -101,7 +101,8 @@ async function prepareGitLab(endpoint: string): Promise<RunStage> {
   // The installation is slow, so it runs only once.
   const [install, ...otherSetup] = setup
   expect(await runScript(install, env)).toMatch(/^0/)
-  return (stage) => runScript([...otherSetup, ...jobs[stage].script].join('\n'), env)
+  return (stage, overrides) =>
+    runScript([...otherSetup, ...jobs[stage].script].join('\n'), { ...env, ...overrides })
 }
 
 const systems = [
@@ -110,7 +111,7 @@ const systems = [
 ] as const
 
 test.each(repetitions({ always: systems.slice(0, 1), all: [...systems] }))(
-  'the steps for %s plan, apply and find drift',
+  'the steps for %s plan, apply, find drift, and fail without the cluster',
   async (_system, prepare) => {
     await using server = await startServer({ config: { bcryptCost: 4 } })
     const runStage = await prepare(server.endpoint)
@@ -125,8 +126,19 @@ test.each(repetitions({ always: systems.slice(0, 1), all: [...systems] }))(
       '7\n- /app/extra\n',
     ])
     expect(outputs.join('')).not.toContain('s3cret')
+    await server.stop()
+    const shortTimeouts = { ETCDCTL_COMMAND_TIMEOUT: '1s', ETCDCTL_DIAL_TIMEOUT: '1s' }
+    expect(await runStage('drift', shortTimeouts)).toMatch(/^[12]\n.*nothing listens/s)
   },
 )
+
+test('every job has a time limit', () => {
+  const limits = (jobs: object, field: string) => Object.values(jobs).map((job) => job[field])
+  expect(limits(parse(workflow).jobs, 'timeout-minutes')).toEqual([15])
+  const { '.etcd': template, ...jobs } = parse(blockOf('.gitlab-ci.yml'))
+  expect(template.timeout).toBe('15m')
+  expect(new Set(limits(jobs, 'extends'))).toEqual(new Set(['.etcd']))
+})
 
 /** Runs GitHub's step Plan with a shell function in place of tsctl. */
 async function runPlanStep(tsctlBody: string): Promise<{ log: string; summary: string }> {

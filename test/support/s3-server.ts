@@ -59,6 +59,8 @@ export interface S3Server {
    * retains every version for a day.
    */
   createBucket(name: string, options?: { hasObjectLock?: boolean }): Promise<void>
+  /** Creates a user who has only this IAM policy. It needs MinIO. */
+  addUser(userKeys: S3Keys, policy: string): Promise<void>
   /** Kills the process. `start()` then serves the same data on the same ports. */
   kill(): Promise<void>
   start(): Promise<void>
@@ -89,7 +91,8 @@ export async function startS3Server(program = defaultProgram): Promise<S3Server>
   }
 
   await start()
-  if (program === 'minio') addMinioReader(dir, endpoint)
+  const minio = createMinioAdmin(dir, endpoint)
+  if (program === 'minio') minio.addUser(readerKeys, 'readonly')
   const client = createAdminClient(endpoint)
   return {
     endpoint,
@@ -106,6 +109,12 @@ export async function startS3Server(program = defaultProgram): Promise<S3Server>
       await client.send(
         new PutObjectLockConfigurationCommand({ Bucket: name, ObjectLockConfiguration }),
       )
+    },
+    async addUser(userKeys, policy) {
+      const file = path.join(dir, 'policy.json')
+      await writeFile(file, policy)
+      minio.admin('policy', 'create', 's3', userKeys.accessKey, file)
+      minio.addUser(userKeys, userKeys.accessKey)
     },
     kill,
     start,
@@ -171,15 +180,17 @@ const minioEnv = {
   MINIO_KMS_SECRET_KEY: `${minioKmsKey}:${Buffer.alloc(32, 'k').toString('base64')}`,
 }
 
-/** Creates the read-only user with MinIO's client `mc`, because the S3 API cannot create users. */
-function addMinioReader(dir: string, endpoint: string): void {
-  const { accessKey, secretKey } = readerKeys
+/** Manages users with MinIO's client `mc`, because the S3 API cannot create them. */
+function createMinioAdmin(dir: string, endpoint: string) {
   const owner = `${keys.accessKey}:${keys.secretKey}`
   const env = { PATH: process.env.PATH, MC_HOST_s3: endpoint.replace('//', `//${owner}@`) }
-  const mc = (...args: string[]) =>
+  const admin = (...args: string[]) =>
     execFileSync('mc', ['--quiet', `--config-dir=${dir}/mc`, 'admin', ...args], { env })
-  mc('user', 'add', 's3', accessKey, secretKey)
-  mc('policy', 'attach', 's3', 'readonly', '--user', accessKey)
+  function addUser({ accessKey, secretKey }: S3Keys, policyName: string): void {
+    admin('user', 'add', 's3', accessKey, secretKey)
+    admin('policy', 'attach', 's3', policyName, '--user', accessKey)
+  }
+  return { admin, addUser }
 }
 
 const portFlags = [

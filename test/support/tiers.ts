@@ -72,6 +72,7 @@ export const costlyFiles = [
   'docs/pages.test.ts',
   'docs/pipelines.test.ts',
   'docs/samples.test.ts',
+  'docs/scheduled-jobs.test.ts',
   // These wait for real elections or timeouts.
   'cli/commands/backup/bucket-restrictions.test.ts',
   'cli/commands/doctor/metrics-port.test.ts',
