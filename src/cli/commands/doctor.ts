@@ -18,14 +18,15 @@ import { checkCluster } from './doctor/cluster.js'
 import { checkEndpoint } from './doctor/endpoint.js'
 import {
   type Finding,
+  type FindingRow,
   okFileFinding,
   problemFinding,
   runCheck,
   withRemedy,
 } from './doctor/finding.js'
-import { getUpgradeAdvice } from './doctor/member.js'
 import type { MetricsOptions } from './doctor/metrics.js'
-import { type FindingRow, findingColumns, reportFindings } from './doctor/report.js'
+import { withNextVersion } from './doctor/next-version.js'
+import { findingColumns, reportFindings } from './doctor/report.js'
 import { checkStoredTypes } from './doctor/stored-types.js'
 
 export const doctorCommand = defineCommand({
@@ -46,7 +47,7 @@ export const doctorCommand = defineCommand({
         'with --from, plan a recovery without this member; repeatable',
         (name: string, previous: readonly string[] = []) => [...previous, name],
       )
-      .option('--all', 'also print the checks that passed', false)
+      .option('--all', 'print every check that passed', false)
       .option('--strict', 'also exit with code 1 on warnings', false)
       .option(
         '--for <duration>',
@@ -143,7 +144,9 @@ export async function runAllChecks(
   const timeoutMs = memberTimeoutMs(ctx.globals, options.timeoutMs)
   const findings = await collectFindings(ctx, { ...options, timeoutMs })
   const isClusterUp = findings.some(({ step, result }) => step === 'quorum' && result !== 'failure')
-  const backupFindings = await runCheck('backup', {}, () => checkBackup(ctx, { isClusterUp }))
+  const backupFindings = await runCheck('backup', {}, () =>
+    checkBackup(ctx, { isClusterUp }),
+  )
   return [...findings, ...backupFindings].map((finding) => withRemedy(finding, ctx))
 }
 
@@ -189,10 +192,7 @@ async function collectFindings(
       comparesData: options.comparesData,
     }),
   ])
-  const upgrades = reachedReports.flatMap(({ endpoint, view }) =>
-    getUpgradeAdvice(endpoint, view.result?.status.version ?? ''),
-  )
-  return sortByStep([...downgradedFindings, ...upgrades, ...clusterFindings.flat()])
+  return sortByStep(withNextVersion([...downgradedFindings, ...clusterFindings.flat()]))
 }
 
 const sortByStep = (findings: readonly Finding[]): readonly Finding[] =>

@@ -42,6 +42,8 @@ export interface DiagnosisEntry {
   readonly isPermanent?: true
   /** Set if the cluster works despite the problem. */
   readonly isWarning?: true
+  /** The argument of `kubeadm certs renew` that solves the problem on a node of kubeadm. */
+  readonly kubeadmCertificate?: string
   /** For a special case of another entry: the key of that entry, which scripts see as `problem`. */
   readonly variantOf?: string
 }

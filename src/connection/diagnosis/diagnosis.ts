@@ -68,12 +68,13 @@ export const suggestsConnectionFlag = ({ symptom }: Observation): boolean =>
   Object.keys(connectionFlags).some((name) => diagnosisTable[symptom].remedy.includes(`{${name}}`))
 
 /** The facts that remedies use as command arguments, and which therefore need shell quoting. */
-const argumentFacts: ReadonlySet<string> = new Set(['file', 'path', 'user'])
+const argumentFacts: ReadonlySet<string> = new Set(['file', 'path', 'user', 'lostData'])
 
 /**
  * Returns the table entry for an observation with its placeholders filled in. `quote` escapes facts
  * that appear in commands. The fact `precondition` precedes a remedy that has commands, and the
  * fact `note` precedes any remedy. The fact `routeRemedy` replaces one that needs every member.
+ * The fact `tlsFiles` decides whether a remedy names the command of kubeadm.
  */
 export function diagnose(
   { symptom, facts }: Observation,
@@ -90,7 +91,8 @@ export function diagnose(
   const hasSeveralSubjects = entry.cause.startsWith('{where} ') && facts.where?.includes(', ')
   const quantifier = hasSeveralSubjects ? 'at least one of ' : ''
   const cause = quantifier + entry.cause.replace(placeholderPattern, fact)
-  const remedy = entry.remedy.replace(placeholderPattern, (placeholder, name: string) =>
+  const template = entry.remedy + kubeadmAdvice(entry, facts)
+  const remedy = template.replace(placeholderPattern, (placeholder, name: string) =>
     argumentFacts.has(name) && facts[name] !== undefined
       ? quote(facts[name])
       : fact(placeholder, name),
@@ -108,6 +110,17 @@ export function diagnose(
       .join(separatorFor(remedy)),
   }
 }
+
+/** kubeadm's certificate directory, and the names that its client certificates keep in a copy. */
+const kubeadmFilePattern = /kubernetes[\\/]pki|healthcheck-client\.crt|apiserver-etcd-client\.crt/
+
+const kubeadmAdvice = (
+  { kubeadmCertificate }: DiagnosisEntry,
+  { tlsFiles = '' }: Observation['facts'],
+): string =>
+  kubeadmCertificate !== undefined && kubeadmFilePattern.test(tlsFiles)
+    ? `; with kubeadm: kubeadm certs renew ${kubeadmCertificate}`
+    : ''
 
 /** A remedy of several lines also begins on a line of its own. */
 const separatorFor = (remedy: string): string => (remedy.includes('\n') ? '\n' : '; ')

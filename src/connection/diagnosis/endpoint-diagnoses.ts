@@ -79,10 +79,10 @@ export const endpointDiagnoses = {
       'the certificate of {where} is signed by unknown authority {issuer}',
       "give that authority's certificate: {cacertFlag}FILE",
     ),
-    expired: permanent(
-      'the certificate of {where} expired on {date}',
-      'renew it on the server; with kubeadm: kubeadm certs renew etcd-server',
-    ),
+    expired: {
+      ...permanent('the certificate of {where} expired on {date}', 'renew it on the server'),
+      kubeadmCertificate: 'etcd-server',
+    },
     authorityExpired: variant(
       'expired',
       permanent(
@@ -162,10 +162,10 @@ export const endpointDiagnoses = {
           'issue: {certFlag}FILE',
       ),
     ),
-    ownExpired: permanent(
-      '{where} refuses this client certificate, which expired on {date}',
-      'renew it; for the Kubernetes API server: kubeadm certs renew apiserver-etcd-client',
-    ),
+    ownExpired: {
+      ...permanent('{where} refuses this client certificate, which expired on {date}', 'renew it'),
+      kubeadmCertificate: 'all',
+    },
     tlsFailed: permanent(
       'the TLS handshake with {where} failed: {detail}',
       'see what the server offers: openssl s_client -connect {where}',
@@ -200,10 +200,10 @@ export const endpointDiagnoses = {
       '--key is given without a certificate',
       'give both: {certFlag}FILE {keyFlag}{file}',
     ),
-    expiresSoon: warning(
-      'the certificate of {where} {expires} on {date}',
-      'renew it before that day; with kubeadm: kubeadm certs renew all',
-    ),
+    expiresSoon: {
+      ...warning('the certificate of {where} {expires} on {date}', 'renew it before that day'),
+      kubeadmCertificate: 'all',
+    },
     ownExpiresSoon: variant(
       'expiresSoon',
       warning(
@@ -211,14 +211,13 @@ export const endpointDiagnoses = {
         'renew it, and replace its file or give the new one: {certFlag}FILE',
       ),
     ),
-    peerExpiresSoon: variant(
-      'expiresSoon',
-      warning(
+    peerExpiresSoon: variant('expiresSoon', {
+      ...warning(
         'the peer certificate of {where} {expires} on {date}',
-        'renew it, because members cannot reconnect after that day; with kubeadm: ' +
-          'kubeadm certs renew etcd-peer',
+        'renew it, because members cannot reconnect after that day',
       ),
-    ),
+      kubeadmCertificate: 'etcd-peer',
+    }),
   }),
   ...atStep('http2', {
     silent: transient(

@@ -100,9 +100,10 @@ describe('the health of the backup', () => {
   test('on a terminal, doctor is brief and gives a verdict', async () => {
     const options = { ...clockAt(end), ...onTerminal() }
     const { stdout } = await cli('doctor --timeout 60s', options)
-    expect(stdout.match(/^ok +\w+/gm)).toEqual(['ok       backup'])
+    expect(stdout).toMatch(/^ok +backup +the backup in B covers/m)
+    expect(stdout).not.toMatch(/^ok +tcp/m)
     expect(stdout).toMatch(/; \d+ checks passed \(--all lists them\)\n$/)
-    expect((await cli('doctor --timeout 60s --all', options)).stdout).toMatch(/^ok +quorum/m)
+    expect((await cli('doctor --timeout 60s --all', options)).stdout).toMatch(/^ok +tcp/m)
   })
 
   test.each(['status', 'verify', 'prune --keep-for 1d --dry-run'])(

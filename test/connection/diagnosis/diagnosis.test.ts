@@ -45,6 +45,18 @@ describe('the diagnosis table', () => {
     expect(signs.filter((sign) => /\{\w+\} doctor/.test(diagnosisTable[sign].remedy))).toEqual([])
   })
 
+  test('names kubeadm only with its TLS files, and never `tsctl server`', () => {
+    const naming = (pattern: RegExp, tlsFiles: string) =>
+      signs.filter((symptom) => pattern.test(formatExplanation({ symptom, facts: { tlsFiles } })))
+    expect(naming(/kubeadm|kubernetes|tsctl\}? server/i, '/etc/etcd/ca.crt')).toEqual([])
+    expect(naming(/kubeadm certs renew/, '/etc/kubernetes/pki/etcd/ca.crt')).toEqual([
+      'expired',
+      'ownExpired',
+      'expiresSoon',
+      'peerExpiresSoon',
+    ])
+  })
+
   test('substitutes the observed facts, and shell-quotes them inside commands', () => {
     const facts = { file: "it's" }
     expect(diagnose({ symptom: 'keyEncrypted', facts }, quoteForLocalShell)).toMatchObject({

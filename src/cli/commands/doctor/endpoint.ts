@@ -191,12 +191,11 @@ const checkCertificateExpiry = (where: string, { chain }: PortInfo, now: number)
 /** The oldest minor version of etcd 3 that still receives fixes. */
 const oldestMinor = 5
 
-function checkVersion(endpoint: string, text: string): Finding {
-  const [major = 0, minor = 0] = text.split('.').map(Number)
+function checkVersion(endpoint: string, version: string): Finding {
+  const [major = 0, minor = 0] = version.split('.').map(Number)
   const isOld = major < 3 || (major === 3 && minor < oldestMinor)
-  if (!isOld) return okFinding('version', `etcd ${text}`, endpoint)
-  return problemFinding(
-    { symptom: 'oldServer', facts: { where: endpoint, version: text } },
-    endpoint,
-  )
+  const finding = isOld
+    ? problemFinding({ symptom: 'oldServer', facts: { where: endpoint, version } }, endpoint)
+    : okFinding('version', `etcd ${version}`, endpoint)
+  return { ...finding, version }
 }

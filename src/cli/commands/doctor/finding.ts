@@ -41,6 +41,8 @@ export interface Finding {
   readonly lacksMetrics?: boolean
   /** The name of the member, if no given endpoint has returned its status. */
   readonly otherMember?: string
+  /** In the check of a member's version, that version. */
+  readonly version?: string
   /** The problem, from which `withRemedy` derives the remedy. */
   readonly observation?: Observation
 }
@@ -110,6 +112,17 @@ export interface FileFinding {
   readonly remedy?: string
   /** Whether the check has passed only because something could not be examined. */
   readonly isIncomplete?: boolean
+}
+
+/** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
+export type FindingRow = Pick<
+  Finding,
+  'result' | 'seen' | 'isIncomplete' | 'incompleteReasons' | 'lacksMetrics' | 'otherMember'
+> & {
+  readonly step: string
+  readonly endpoint?: string
+  readonly problem?: string
+  readonly remedy?: string
 }
 
 export const okFileFinding = (step: FileFinding['step'], description: string): FileFinding => ({

@@ -1,5 +1,4 @@
-// This module has the `doctor` checks for each member's quota, fragmentation, clock and upgrade
-// path.
+// This module has the `doctor` checks for each member's quota, fragmentation and clock.
 
 import {
   hasNoId,
@@ -151,25 +150,4 @@ function checkClock(
     return okFinding('clock', 'in sync with this machine', endpoint)
   const duration = formatRoughDuration(differenceMs)
   return problemFinding({ symptom: 'clockDiffers', facts: { where: endpoint, duration } }, endpoint)
-}
-
-/**
- * The first patch release of etcd 3.5 that repairs the member list in its database. etcd 3.6 relies
- * on that list.
- */
-const membershipFixPatch = 26
-
-/**
- * Returns upgrade advice if a running member is older than the etcd 3.5 release that repairs the
- * member list (`membershipFixPatch`). Only `doctor --from` can detect whether the member's files
- * need that repair, because no RPC returns the member list stored in the database.
- */
-export function getUpgradeAdvice(endpoint: string, version: string): readonly Finding[] {
-  const [, minor, patch] = /^3\.(\d+)\.(\d+)/.exec(version) ?? []
-  const lacksFix = Number(minor) < 5 || (minor === '5' && Number(patch) < membershipFixPatch)
-  if (!lacksFix) return []
-  const advice =
-    `upgrade to etcd 3.5.${membershipFixPatch} or a later 3.5 before 3.6, because those ` +
-    'releases repair the stored member list; to check a stopped member, run `doctor --from DIR`'
-  return [okFinding('version', advice, endpoint)]
 }

@@ -3,19 +3,9 @@
 import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
-import type { Finding } from './finding.js'
+import { condenseFindings, withConsistencyRow } from './brief-report.js'
+import type { FindingRow } from './finding.js'
 import { metricSteps } from './metrics.js'
-
-/** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
-export type FindingRow = Pick<
-  Finding,
-  'result' | 'seen' | 'isIncomplete' | 'incompleteReasons' | 'lacksMetrics' | 'otherMember'
-> & {
-  readonly step: string
-  readonly endpoint?: string
-  readonly problem?: string
-  readonly remedy?: string
-}
 
 interface ReportOptions {
   readonly strict: boolean
@@ -30,21 +20,23 @@ interface ReportOptions {
 /** @throws CommandError if a check has failed */
 export async function reportFindings(
   ctx: CommandContext,
-  findings: readonly FindingRow[],
+  checked: readonly FindingRow[],
   { strict, printsAll, isOfCluster, isMeasured, hasMetricsEndpoints }: ReportOptions,
 ): Promise<void> {
   const isForReader = ctx.terminalWidth !== undefined && ctx.outputFormat === 'simple'
+  const findings = isForReader && isOfCluster ? withConsistencyRow(checked) : checked
   // The checks of files describe them, so they are of interest even if they pass.
   const isBrief = isForReader && !printsAll && isOfCluster
   // Scripts from before the metrics and the other members were checked get no new rows and no new
   // exit code from a cluster that works, unless they ask for them.
   const isRequested = (row: FindingRow): boolean =>
     isMeasured || !(isFromMetrics(row) || row.otherMember !== undefined)
-  const rows = findings.filter((row) => {
+  const isListed = (row: FindingRow): boolean => {
     if (row.result !== 'ok' || row.step === 'backup' || printsAll) return true
     if (row.isIncomplete && (isForReader || hasMetricsEndpoints)) return true
-    return !isBrief && isRequested(row) && row.step !== 'consistency'
-  })
+    return isRequested(row) && row.step !== 'consistency'
+  }
+  const rows = isBrief ? condenseFindings(findings) : findings.filter(isListed)
   await printRows(ctx, rows, { isForReader, isOfCluster })
   const unmeasured = findings.filter(({ isIncomplete }) => isIncomplete)
   const unlisted = unmeasured.filter((row) => !rows.includes(row))
@@ -123,12 +115,8 @@ async function printVerdict(
   const verdict = warningCount === 0 ? 'No problems' : formatNonZero(warningCount, 'warning')
   const passed = `${formatNonZero(examined.length - warningCount, 'check') || 'no check'} passed`
   const summary = `${verdict}; ${passed}${isBrief ? ' (--all lists them)' : ''}`
-  const lines = [
-    isBrief && `Examined: ${listSteps(examined)}`,
-    unmeasured.length > 0 && `Not measured: ${listUnmeasured(unmeasured)}`,
-  ]
   await ctx.writeStyled([
-    ...lines.flatMap((line) => (line === false ? [] : `${line}\n`)),
+    unmeasured.length > 0 ? `Not measured: ${listUnmeasured(unmeasured)}\n` : '',
     [warningCount === 0 ? 'good' : 'changed', summary],
     '\n',
   ])

@@ -13,6 +13,7 @@ import { isMemberRequest } from '../../../storage/v2-request.js'
 import { quoteForLocalShell } from '../../framework/hints/suggested-command.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
 import { type FileFinding, okFileFinding } from './finding.js'
+import { membershipFixRelease, oldRequestsFixRelease } from './next-version.js'
 
 export function* checkMemberUpgrade({
   database,
@@ -30,7 +31,7 @@ export function* checkMemberUpgrade({
   // Every monitored member of etcd 3.4 has v2 reads, and its next version accepts them.
   const isOld = minorVersion(database.clusterVersion) < 5
   if (v2Findings.some(({ problem }) => problem !== 'v2Reads' || !isOld)) return
-  const finding = checkMemberRequests(log)
+  const finding = checkMemberRequests(log, database)
   if (finding.result !== 'ok' || v2Findings.length === 0) yield finding
 }
 
@@ -56,8 +57,7 @@ function checkVersion(
   return okFileFinding('version', seen + upgradeNote)
 }
 
-const membershipRemedy =
-  'before you upgrade to 3.6, run etcd 3.5.26 or a later 3.5 on every member, which repairs this'
+const membershipRemedy = `before 3.6, run ${membershipFixRelease} on every member to repair this`
 
 function* checkMemberList(membership: MembershipFacts): Iterable<FileFinding> {
   const { members, removal, returning, promoted } = membership
@@ -166,19 +166,30 @@ function describeV2Data({ names, hasAccounts }: V2Data, clientUrl: string): File
   }
 }
 
-/** Reports the v2 requests with which members up to 3.5 publish their names and the version. */
-function checkMemberRequests({ v2Requests }: WalInfo): FileFinding {
+/**
+ * Reports the v2 requests with which members up to 3.5 publish their names and the version. Such a
+ * member writes new ones at every start, so they are a warning only when 3.7 is the next step.
+ */
+function checkMemberRequests(
+  { v2Requests }: WalInfo,
+  { clusterVersion }: DatabaseInfo,
+): FileFinding {
   const count = v2Requests.filter(isMemberRequest).length
   if (count === 0)
     return okFileFinding('upgrade', 'later versions of etcd support all requests in the WAL')
+  const seen =
+    `the WAL has ${formatCount(count, 'v2 API request')} of the members themselves, ` +
+    'on which etcd 3.7.0 to 3.7.3 panic'
+  if (minorVersion(clusterVersion) !== 6)
+    return okFileFinding('upgrade', `${seen}; ${oldRequestsFixRelease} does not`)
   return {
     step: 'upgrade',
     result: 'warning',
     problem: 'oldRequests',
-    seen:
-      `the WAL has ${formatCount(count, 'v2 API request')} of the members themselves, ` +
-      'on which etcd 3.7.0 to 3.7.3 panic',
-    remedy: 'skip those versions: upgrade from 3.6 to 3.7.4 or later',
+    seen,
+    remedy:
+      'start this member once with --snapshot-count=1, or ignore this warning and upgrade to ' +
+      oldRequestsFixRelease,
   }
 }
 
@@ -189,19 +200,21 @@ export function* checkSnapshotUpgrade(database: DatabaseInfo): Iterable<FileFind
   const learners = members.filter(({ isLearner }) => isLearner)
   yield okFileFinding('members', `${members.map(formatMember).join(', ')}; a restore replaces them`)
   if (minorVersion(storageVersion) >= 6) return
+  const remedy = `check a stopped member's data directory, or install ${membershipFixRelease} first`
+  if (learners.length === 0) {
+    // This is true of every snapshot of these versions, so no remedy could end a warning.
+    const seen = `a snapshot does not show whether etcd 3.6 brings back removed members; ${remedy}`
+    yield { ...okFileFinding('upgrade', seen), isIncomplete: true }
+    return
+  }
   yield {
     step: 'upgrade',
     result: 'warning',
     problem: 'membersUnknown',
     seen:
-      learners.length > 0
-        ? `the snapshot lists ${formatCount(learners.length, 'learner')}; ` +
-          'if one was already promoted, etcd 3.6 will treat it as a learner again'
-        : 'an upgrade to etcd 3.6 can bring back removed members; ' +
-          'a snapshot does not show whether this cluster is affected',
-    remedy:
-      'check the data directory of a stopped member, or upgrade to etcd 3.5.26 or a later ' +
-      '3.5 first',
+      `the snapshot lists ${formatCount(learners.length, 'learner')}; ` +
+      'if one was already promoted, etcd 3.6 will treat it as a learner again',
+    remedy,
   }
 }
 

@@ -333,6 +333,7 @@ export function withCommandFacts(observation: Observation, ctx: ClusterSettings)
     root,
     anyone: formatSuggestedCommand([], settingsAsUser('', ctx)),
     grant: ` ${root} role grant-permission ROLE readwrite KEY`,
+    tlsFiles: [ctx.settings.options.cacert, ctx.settings.options.cert].join(' '),
     ...observation.facts,
   }
   return { ...observation, facts }

@@ -95,6 +95,7 @@ $ tsctl doctor --from /var/lib/etcd --lost m2 --lost m3
 $ tsctl doctor --where 'problem!=' --columns problem
 ! depends on the cluster
 * The exit code is 1 if a check fails or, with --strict, if there is a warning.
+* A terminal gets one line for each kind of check that passed, and then the problems.
 * A failing endpoint is only a warning if another endpoint works.
 * A member that takes longer than a second to respond counts as down. On a slow link, raise
 --timeout. A login may take up to 15 seconds, and is a failure if it exceeds --dial-timeout.

@@ -1,7 +1,7 @@
 // Tests what `doctor` and the hints of errors report about client and peer certificates, and
 // follows their remedies.
 import { execFileSync, spawn } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -157,7 +157,12 @@ describe('with client certificates', needsOpenssl, () => {
     expect(output).toMatch(/^warning +tls +this client certificate expires soon/m)
     expect(output).toContain(`the peer certificate of ${peerUrl} expires soon`)
     expect(JSON.stringify(proxy.targets)).toContain(new URL(peerUrl).port)
-    expect((await tsctl(admin, 'doctor')).output).not.toContain('this client certificate')
+    expect(output).not.toContain('kubeadm')
+    const kubeadmCert = path.join(folder, 'healthcheck-client.crt')
+    for (const suffix of ['', '.key']) copyFileSync(admin + suffix, kubeadmCert + suffix)
+    const onNode = await tsctl(kubeadmCert, 'doctor')
+    expect(onNode.output).not.toContain('this client certificate')
+    expect(onNode.output).toContain('kubeadm certs renew etcd-peer')
   })
 
   test('a certificate without digitalSignature names a user, and opens the peer port', async () => {

@@ -96,8 +96,18 @@ test('the verdict says what was examined, and what could not be measured', async
   const options = { connection: 'real', terminal: { columns: 200 } } as const
   const { stdout } = await run(['doctor', '--timeout=30s', '--color=never', ...flags], options)
   expect(`${stdout}`).toMatch(/^unknown +disk +.*no metrics/m)
-  expect(`${stdout}`).toMatch(/^Examined: name, .* write, quota, .*history$/m)
+  expect(`${stdout}`).toMatch(/^ok +connection +name, address, tcp, tls, http2$/m)
+  expect(`${stdout}`).toMatch(/^ok +consistency +there is only one member$/m)
+  expect(`${stdout}`).not.toMatch(/^ok +(performance|tcp)/m)
   expect(`${stdout}`).toMatch(/^Not measured: disk, peers, elections, watchers/m)
+})
+
+test('a terminal is told that the data was not compared, and a pipe gets no such row', async () => {
+  const args = ['doctor', '--endpoints=127.0.0.1:1', '--color=never']
+  const onScreen = await run(args, { connection: 'real', terminal: { columns: 200 } })
+  expect(`${onScreen.stdout}`).toMatch(/^unknown +consistency .*not compared; run `doctor` again/m)
+  const piped = await run(args, { connection: 'real' })
+  expect(piped.stdout + piped.stderr).not.toContain('consistency')
 })
 
 test('--strict fails on a warning', async () => {

@@ -53,7 +53,7 @@ describe('doctor --from finds problems that would break an upgrade', () => {
     ['promoted-learners', 'forgottenPromotion', '51a77eeeae778ef (http://127.0.0.1:41715)'],
   ])('in the fixture %s', async (name, problem, member) => {
     const { code, rows } = await runDoctor(fixture(name))
-    expect([code, problems(rows)]).toEqual([1, [problem, 'oldRequests']])
+    expect([code, problems(rows)]).toEqual([1, [problem]])
     expect(rows.find((row) => row.problem === problem)?.seen).toContain(member)
   })
 })

@@ -1,6 +1,23 @@
-// Tests the lines in which `doctor` says what it could not measure.
+// Tests the lines in which `doctor` says what has passed, and what it could not measure.
 import { expect, test } from 'vitest'
+import { condenseFindings } from '../../../../src/cli/commands/doctor/brief-report.js'
 import { explainUnmeasured } from '../../../../src/cli/commands/doctor/report.js'
+
+test('passed checks share a line, which leaves out a check with a problem on any member', () => {
+  const ok = (step: string, seen = 'figures') => ({ step, result: 'ok', seen }) as const
+  const warning = { step: 'quota', result: 'warning', seen: 'nearly full' } as const
+  const rows = [
+    ...[ok('tcp'), ok('tcp'), ok('tls'), ok('version', 'etcd 3.7.5'), ok('version', 'etcd 3.7.5')],
+    ...[ok('consistency', 'same hash'), ok('quota'), warning, ok('alarms')],
+  ]
+  expect(condenseFindings(rows)).toEqual([
+    ok('connection', 'tcp, tls'),
+    ok('version', 'etcd 3.7.5'),
+    ok('consistency', 'same hash'),
+    ok('maintenance', 'alarms'),
+    warning,
+  ])
+})
 
 test('each reason is listed with the checks that it applies to', () => {
   const row = (step: string, incompleteReasons: string[]) =>

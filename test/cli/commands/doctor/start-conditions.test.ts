@@ -77,13 +77,13 @@ test('v2 keys cause a warning, and no later version is recommended', async () =>
 })
 
 test.each([
-  ['PUT', '/0/members/a1/attributes', 0, 'oldRequests'],
-  ['PUT', '/0/version', 0, 'oldRequests'],
-  ['QGET', '', 0, 'v2Reads'],
-  ['DELETE', '/1/network', 0, 'v2Writes'],
-])('the v2 request %s %s in the WAL', async (Method, Path, code, problem) => {
+  ['PUT', '/0/members/a1/attributes', 0, []],
+  ['PUT', '/0/version', 0, []],
+  ['QGET', '', 0, ['v2Reads']],
+  ['DELETE', '/1/network', 0, ['v2Writes']],
+])('the v2 request %s %s in the WAL', async (Method, Path, code, problems) => {
   const member = await createMember([...puts(4), { v2: { ID: '1', Method, Path } }])
-  expect(await runDoctor(member)).toMatchObject({ code, problems: [problem] })
+  expect(await runDoctor(member)).toMatchObject({ code, problems })
 })
 
 test('the remedy for more v2 keys than it names says to repeat it', async () => {
