@@ -145,7 +145,7 @@ export async function runAllChecks(
   const findings = await collectFindings(ctx, { ...options, timeoutMs })
   const isClusterUp = findings.some(({ step, result }) => step === 'quorum' && result !== 'failure')
   const backupFindings = await runCheck('backup', {}, () =>
-    checkBackup(ctx, { isClusterUp }),
+    checkBackup(ctx, { isClusterUp, timeoutMs }),
   )
   return [...findings, ...backupFindings].map((finding) => withRemedy(finding, ctx))
 }

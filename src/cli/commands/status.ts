@@ -60,7 +60,7 @@ export const statusCommand = defineCommand({
         : await (await import('./status/wait.js')).waitForHealth(ctx, { waitMs, timeoutMs })
     const health = await withQuotas(ctx, survey, timeoutMs)
     await printStatus(ctx, health)
-    await printBackupHealth(ctx, await readBackup(ctx, health))
+    await printBackupHealth(ctx, await readBackup(ctx, health, timeoutMs))
     if (health.verdict === 'healthy') return
     const hint = describeRouteRemedy(health)
     if (hint !== undefined) ctx.hint(hint)
@@ -94,7 +94,7 @@ async function watchStatus(ctx: CommandContext, timeoutMs: number): Promise<void
     if (ctx.isInteractive) await ctx.write(clearScreen)
     else if (knownMembers !== undefined && printsHealthSummary(ctx)) await ctx.write('\n')
     await printStatus(ctx, health)
-    if (refresh % refreshesPerBackupRead === 0) backup = await readBackup(ctx, health)
+    if (refresh % refreshesPerBackupRead === 0) backup = await readBackup(ctx, health, timeoutMs)
     await printBackupHealth(ctx, backup)
     knownMembers = health.members.map(({ member }) => member)
     await pause(ctx, refreshIntervalMs, { signal: ctx.signal }).catch(() => {})
@@ -106,8 +106,8 @@ async function withQuotas(ctx: CommandContext, survey: ClusterHealth, timeoutMs:
   return assessCluster({ ...survey.reports, quotas })
 }
 
-const readBackup = (ctx: CommandContext, { members }: ClusterHealth) =>
-  readContextBackupHealth(ctx, { isClusterUp: members.some(({ isLeader }) => isLeader) })
+const readBackup = (ctx: CommandContext, { members }: ClusterHealth, timeoutMs: number) =>
+  readContextBackupHealth(ctx, { isClusterUp: members.some(({ isLeader }) => isLeader), timeoutMs })
 
 /** A problem is a warning. A current backup is part of the report on a terminal. */
 async function printBackupHealth(ctx: CommandContext, health: BackupHealth | undefined) {

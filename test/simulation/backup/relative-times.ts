@@ -294,7 +294,8 @@ class RelativeTimeSimulation {
     const chain = await this.#complete(readChain(store))
     if (chain instanceof Error) throw chain
     const now = wall()
-    const { failure, reachedSample } = summarizeChain(chain, { now, verification: undefined }) ?? {}
+    const { failure, reachedSample } =
+      summarizeChain(chain, { path: 'backup', now, verification: undefined }) ?? {}
     assert.equal(failure, undefined)
     const lagMs = now - (reachedSample?.time ?? 0)
     if (disconnectedAt === undefined) {

@@ -4,7 +4,10 @@
 import { readChain } from '../../../data/backup/chain/chain.js'
 import { hasBackupFiles, openStore } from '../../../data/backup/store/open-store.js'
 import type { Store } from '../../../data/backup/store/store.js'
-import { checkBackupOwner } from '../../../data/keyspace/backups/backup-identity.js'
+import {
+  checkBackupOwner,
+  type OwnerCheck,
+} from '../../../data/keyspace/backups/backup-identity.js'
 import { isBackup } from '../../../data/keyspace/backups/backup-source.js'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
@@ -21,16 +24,41 @@ export function requireFolderArg(args: readonly string[], commandName: string): 
 export const optionalFolderArg = (args: readonly string[], commandName: string) =>
   args.length === 0 ? undefined : requireFolderArg(args, commandName)
 
+interface OwnerCheckOptions {
+  /** The result of the check that is an error. */
+  readonly failsOn: 'mismatch' | 'refusal' | undefined
+}
+
 /**
  * Returns `folder`, or else the backup that the context names, with a warning if that is not the
- * backup of the context's cluster. `failsOn` names the result of that check that is an error.
+ * backup of the context's cluster.
  */
 export async function folderOrDefault(
   ctx: CommandContext,
   folder: string | undefined,
-  { failsOn }: { failsOn: 'mismatch' | 'refusal' | undefined },
+  options: OwnerCheckOptions,
 ): Promise<string> {
-  if (folder !== undefined) return folder
+  const { path, check } = await findFolder(ctx, folder)
+  reportOwnerCheck(ctx, check, options)
+  return path
+}
+
+export function reportOwnerCheck(
+  ctx: CommandContext,
+  check: OwnerCheck,
+  { failsOn }: OwnerCheckOptions,
+): void {
+  for (const warning of check.warnings) ctx.warning(warning)
+  const problem = failsOn && check[failsOn]
+  if (problem !== undefined) throw new CommandError(problem)
+}
+
+/** Like `folderOrDefault`, but returns the result of the check instead of reporting it. */
+export async function findFolder(
+  ctx: CommandContext,
+  folder: string | undefined,
+): Promise<{ path: string; check: OwnerCheck }> {
+  if (folder !== undefined) return { path: folder, check: { warnings: [] } }
   const { path, owner } = contextBackupSpec(ctx) ?? {}
   if (path === undefined || owner === undefined) {
     const advice =
@@ -40,11 +68,7 @@ export async function folderOrDefault(
   }
   const store = await openBackupStore(ctx, path)
   const chain = await readChain(store)
-  const check = await checkBackupOwner({ store, chain }, { path, owner })
-  for (const warning of check.warnings) ctx.warning(warning)
-  const problem = failsOn && check[failsOn]
-  if (problem !== undefined) throw new CommandError(problem)
-  return path
+  return { path, check: await checkBackupOwner({ store, chain }, { path, owner }) }
 }
 
 /** Opens an existing backup. Throws if `folder` was not written by `backup follow`. */

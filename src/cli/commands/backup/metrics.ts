@@ -46,7 +46,7 @@ const metrics: readonly Gauge<BackupStatus>[] = [
   },
   {
     name: 'problems',
-    help: 'The number of problems found in the backup files.',
+    help: 'The number of problems found in the backup files, plus 1 if the cluster started empty.',
     value: ({ problems }) => problems.length,
   },
   {

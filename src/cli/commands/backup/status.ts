@@ -14,7 +14,7 @@ import { CommandError, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
 import { loadTerminal } from '../../output/terminal.js'
-import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
+import { findFolder, openBackupStore, optionalFolderArg, reportOwnerCheck } from './folder.js'
 import { formatRangesTable, printRanges, rangeColumns } from './ranges.js'
 
 interface StatusRow extends BackupStatus {
@@ -38,19 +38,22 @@ export const backupStatusCommand = defineCommand({
   rows: ({ ranges }) => ({ columns: ranges ? rangeColumns : columns, isSimpleText: true }),
   async run(ctx, options) {
     const { maxLagMs, listsRanges } = options
-    const folder = await folderOrDefault(ctx, options.folder, {
-      failsOn: maxLagMs === undefined ? undefined : 'mismatch',
-    })
+    const { path: folder, check } = await findFolder(ctx, options.folder)
     const store = await openBackupStore(ctx, folder)
     const chain = await readChain(store)
     const now = ctx.clock.wall()
-    const status = summarizeChain(chain, { now, verification: await readVerification(store) })
+    const verification = await readVerification(store)
+    const { successor } = check
+    const status = summarizeChain(chain, { path: folder, now, verification, successor })
     if (status === undefined) {
       const [problem] = chain.problems
       const state =
         problem === undefined ? 'contains no revisions yet' : `cannot be read: ${problem}`
       throw new CommandError(`${folder} ${state}`)
     }
+    const { wipe } = status
+    if (wipe !== undefined) ctx.warning(`warning: ${wipe.problem}`)
+    reportOwnerCheck(ctx, check, { failsOn: maxLagMs === undefined ? undefined : 'mismatch' })
     const lagMs = status.reachedSample && now - status.reachedSample.time
     if (listsRanges) await printRanges(ctx, chain)
     else {
@@ -62,6 +65,9 @@ export const backupStatusCommand = defineCommand({
       if (ctx.isInteractive && ctx.outputFormat === 'simple')
         await ctx.write(`\n${formatRangesTable(chain, now, await loadTerminal(ctx.tableWidth))}`)
     }
+    // A liveness probe names the folder, and restarting the agent would not bring the data back.
+    if (wipe !== undefined && maxLagMs !== undefined && options.folder === undefined)
+      throw new CommandError("the context's cluster lacks the data of its backup")
     const problem = maxLagMs === undefined ? undefined : findLagProblem(status, { now, maxLagMs })
     if (problem !== undefined) throw new CommandError(problem)
   },

@@ -10,17 +10,18 @@ const symptoms: Readonly<Record<Exclude<BackupState, 'current'>, Symptom>> = {
   damaged: 'backupDamaged',
   unrestorable: 'backupUnrestorable',
   otherHistory: 'backupOfOtherHistory',
+  wiped: 'startedEmpty',
   unreadable: 'backupUnreadable',
 }
 
 export async function checkBackup(
   ctx: CommandContext,
-  cluster: { isClusterUp: boolean },
+  cluster: { isClusterUp: boolean; timeoutMs: number },
 ): Promise<Finding[]> {
   const health = await readContextBackupHealth(ctx, cluster)
   if (health === undefined) return []
-  const { state, summary } = health
+  const { state, summary, lostData = '' } = health
   if (state === 'current') return [okFinding('backup', summary)]
-  const facts = { path: ctx.settings.context?.backupLocation ?? '' }
+  const facts = { path: ctx.settings.context?.backupLocation ?? '', lostData }
   return [{ ...problemFinding({ symptom: symptoms[state], facts }), seen: summary }]
 }

@@ -9,8 +9,8 @@ tolerate. The members must agree on the cluster, its leader, its members and the
 \`doctor\` compares their data.
 
 If the context names a backup, the output on a terminal also shows how up to date it is. A backup
-that has stopped or cannot be restored causes a warning on standard error, which does not change the
-exit code.
+that has stopped or cannot be restored, or whose cluster has started empty, causes a warning on
+standard error, which does not change the exit code.
 - check whether the cluster is healthy
 $ tsctl status
 - refresh continuously until Ctrl-C

@@ -36,6 +36,8 @@ $ tsctl backup status /backup/prod --max-lag 1m
 $ tsctl backup status /backup/prod --ranges
 ! needs a running backup agent
 * The exit code is 1 if the backup is further behind than --max-lag, or cannot be restored.
+* A cluster that has lost its data and started empty causes a warning. With --max-lag and without
+FOLDER, the exit code is 1.
 
 # backup verify
 Reads the whole backup, rebuilds each snapshot from the previous one and the changes in between, and

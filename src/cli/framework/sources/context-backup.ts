@@ -30,12 +30,12 @@ export function contextBackupSpec(
 /** Returns undefined if there is no such backup. A cluster that is down is not contacted. */
 export async function readContextBackupHealth(
   ctx: CommandContext,
-  { isClusterUp }: { isClusterUp: boolean },
+  { isClusterUp, timeoutMs = 0 }: { isClusterUp: boolean; timeoutMs?: number },
 ): Promise<BackupHealth | undefined> {
   const path = ctx.settings.context?.backupLocation
   if (path === undefined) return undefined
   const { readBackupHealth } = await import('../../../data/keyspace/backups/backup-health.js')
   const connection = isClusterUp ? await ctx.connect().catch(() => undefined) : undefined
   const { clock, files, openBucket } = ctx
-  return readBackupHealth({ clock, files, openBucket, connection }, path)
+  return readBackupHealth({ clock, files, openBucket, connection, timeoutMs }, path)
 }

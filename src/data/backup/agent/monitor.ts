@@ -185,7 +185,7 @@ export class BackupMonitor {
   }
 
   async #updateStatus(chain: Chain): Promise<void> {
-    const { clock, log } = this.#deps
+    const { store, clock, log } = this.#deps
     for (const file of this.#mismatches.keys()) {
       if (!chain.inventory.files.has(file)) this.#mismatches.delete(file)
     }
@@ -196,7 +196,7 @@ export class BackupMonitor {
       }
     }
     const verification = await readVerification(this.#store)
-    this.#status = summarizeChain(checked, { now: clock.wall(), verification })
+    this.#status = summarizeChain(checked, { path: store.name, now: clock.wall(), verification })
   }
 
   async #prune(chain: Chain): Promise<void> {

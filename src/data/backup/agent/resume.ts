@@ -12,6 +12,7 @@
 // restore ends it.
 import type { Log } from '../../../platform/log.js'
 import { type Chain, readChain } from '../chain/chain.js'
+import { findWipe, wipeMessage } from '../chain/wiped-histories.js'
 import { fetchCompactRevision, fetchRevision } from '../cluster/cluster-queries.js'
 import { fetchClusterPosition, findHistoryMismatch } from '../cluster/history-checks.js'
 import { type ChangeFeed, openChangeFeed } from './change-feed.js'
@@ -94,7 +95,7 @@ async function startHistory(
   rejection: Rejection | undefined,
 ): Promise<Resumption> {
   const { reason, isAfterDamage } = rejection ?? {}
-  const { connection, journal, signal, log } = deps
+  const { connection, journal, store, signal, log } = deps
   const revision = await fetchRevision(connection, signal)
   const cluster = await fetchClusterPosition(deps, { revision, recorded: undefined }, signal)
   const compactRevision = await fetchCompactRevision(connection, -1, signal)
@@ -103,5 +104,10 @@ async function startHistory(
   if (reason === undefined) log.info('backup started', fields)
   else log.warn('starting a new history in the backup; earlier data is kept separately', fields)
   await journal.resume(cluster, { isSameHistory: false, isAfterDamage })
+  if (reason !== undefined && !isAfterDamage) {
+    await journal.publish()
+    const wipe = findWipe(await readChain(store), { path: store.name })
+    if (wipe !== undefined) log.error(wipeMessage, { 'earlier-data': wipe.source })
+  }
   return { feed, compactRevision, minSnapshotRevision: cluster.revision, chain: undefined }
 }

@@ -6,26 +6,67 @@
 // empty cluster, and a restore may go far back. The Raft index does. Each revision takes a log
 // entry, so a cluster that started empty has more entries than revisions. A restore keeps the
 // revision and starts a new log.
-import type { Chain } from './chain.js'
+import { type Chain, lastSegment } from './chain.js'
 import { type History, isAfterDamage, isRestorable } from './ranges.js'
+
+/** How far a cluster had advanced when a history began, or would begin. */
+interface HistoryStart {
+  readonly revision: number
+  /** The applied Raft index minus the revision. */
+  readonly appliedIndexOffset: number | undefined
+}
+
+/** A running cluster that does not continue the newest history, and has none of its own yet. */
+export interface Successor extends HistoryStart {
+  readonly clusterId: string
+}
 
 /**
  * Returns the restorable histories whose data the cluster lost by starting empty, newest first. If
  * there are any, only the user can say which state to restore. There are none after a restore,
  * because that was the user's choice.
  */
-export function findWipedHistories({ histories }: Pick<Chain, 'histories'>): History[] {
+export function findWipedHistories(
+  { histories }: Pick<Chain, 'histories'>,
+  successor?: Successor,
+): History[] {
+  if (successor !== undefined && !isEmptiedSuccessor(successor, histories.at(-1))) return []
   const wiped: History[] = []
-  let isBeforeWipe = false
+  let isBeforeWipe = successor !== undefined
   for (const history of histories.toReversed()) {
     if (isBeforeWipe && hasData(history)) wiped.push(history)
     // Such a history continues the same cluster, so the one before it decides.
     if (isAfterDamage(history)) continue
-    if (hasStartedEmpty(history)) isBeforeWipe = true
+    if (beginsEmpty(history)) isBeforeWipe = true
     else if (!isBeforeWipe || wiped.length > 0) break
   }
   return wiped
 }
+
+/** The loss of a cluster's data, as the checks of its backup report it. */
+export interface Wipe {
+  /** A sentence that says what has happened, and which moments have the data. */
+  readonly problem: string
+  /** The newest of those moments, as a source. */
+  readonly source: string
+}
+
+export function findWipe(
+  chain: Pick<Chain, 'histories'>,
+  { path, successor }: { path: string; successor?: Successor | undefined },
+): Wipe | undefined {
+  const sources = findWipedHistories(chain, successor).map(
+    ({ number, ranges }) => `${path}@h${number}:${ranges.findLast(isRestorable)?.to}`,
+  )
+  const [source] = sources
+  if (source === undefined) return undefined
+  // Clusters with equal peer URLs have one ID, so the context may also name the wrong backup.
+  const doubt = successor === undefined ? '' : ", unless this is another cluster's backup"
+  const problem = `${wipeMessage}${doubt}; the earlier data is in ${sources.join(' and ')}`
+  return { problem, source }
+}
+
+export const wipeMessage = 'the cluster has lost its data and started empty'
 
 const emptyRevision = 1
 
@@ -38,12 +79,21 @@ const startupEntriesMin = 3
 /** A busy member reports an index that is older than its revision, by at most this share. */
 const indexLagMax = 0.1
 
-function hasStartedEmpty({ runs }: History): boolean {
+function hasStartedEmpty({ revision, appliedIndexOffset }: HistoryStart): boolean {
+  if (revision <= emptyRevision) return true
+  if (appliedIndexOffset === undefined) return false
+  const writeCount = revision - emptyRevision
+  return revision + appliedIndexOffset >= startupEntriesMin + writeCount * (1 - indexLagMax)
+}
+
+function beginsEmpty({ runs }: History): boolean {
   const header = runs[0]?.segments[0]?.header
   if (header === undefined) return false
-  const { after, appliedIndexOffset } = header
-  if (after <= emptyRevision) return true
-  if (appliedIndexOffset === undefined) return false
-  const writeCount = after - emptyRevision
-  return after + appliedIndexOffset >= startupEntriesMin + writeCount * (1 - indexLagMax)
+  return hasStartedEmpty({ revision: header.after, appliedIndexOffset: header.appliedIndexOffset })
+}
+
+/** Nearly every cluster once started empty, so one with another ID and with keys is unrelated. */
+function isEmptiedSuccessor(successor: Successor, newest: History | undefined): boolean {
+  const isSameCluster = successor.clusterId === (newest && lastSegment(newest)?.header.clusterId)
+  return isSameCluster ? hasStartedEmpty(successor) : successor.revision <= emptyRevision
 }

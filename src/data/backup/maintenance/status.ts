@@ -3,6 +3,7 @@ import { type Chain, lastSegment } from '../chain/chain.js'
 import { findMixedBackups } from '../chain/mixed-backups.js'
 import { type BackupRange, formatRevisions, isRestorable, segmentsOf } from '../chain/ranges.js'
 import { endTimeOf } from '../chain/runs.js'
+import { findWipe, type Successor, type Wipe } from '../chain/wiped-histories.js'
 import type { RevisionSample, SnapshotInfo } from '../format/segment-header.js'
 import type { Verification } from '../format/verification-record.js'
 import { maxClockSkewMs } from '../read/timeline.js'
@@ -28,19 +29,30 @@ export interface BackupStatus {
   readonly verification: Verification | undefined
   /** Why the backup does not protect the cluster's present state, or undefined if it does. */
   readonly failure: string | undefined
-  /** Descriptions of missing and damaged files, and of the failure. */
+  /** Set if the cluster has started empty. It is no `failure`, because the agent cannot end it. */
+  readonly wipe: Wipe | undefined
+  /** Descriptions of missing and damaged files, of the failure and of the wipe. */
   readonly problems: readonly string[]
+}
+
+interface StatusFacts {
+  /** The location of the backup. */
+  readonly path: string
+  readonly now: number
+  readonly verification: Verification | undefined
+  readonly successor?: Successor | undefined
 }
 
 /** Returns the status at the time `now`, or undefined if the backup has no readable segment. */
 export function summarizeChain(
   chain: Chain,
-  { now, verification }: { now: number; verification: Verification | undefined },
+  { path, now, verification, successor }: StatusFacts,
 ): BackupStatus | undefined {
   const segment = lastSegment(chain)
   if (segment === undefined) return undefined
   const { lastRevision: revision, lastSample } = segment
   const { ranges = [] } = chain.histories.at(-1) ?? {}
+  const wipe = findWipe(chain, { path, successor })
   return {
     chain,
     cluster: segment.header.clusterId,
@@ -52,7 +64,8 @@ export function summarizeChain(
     sizeBytes: chain.storedFiles.reduce((sum, { size }) => sum + size, 0),
     verification,
     failure: findFailure(chain, now),
-    problems: findAllProblems(chain, now),
+    wipe,
+    problems: [...findAllProblems(chain, now), ...(wipe ? [wipe.problem] : [])],
   }
 }
 

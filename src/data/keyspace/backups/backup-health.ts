@@ -24,6 +24,7 @@ import { isBackup } from './backup-source.js'
  *     damaged         it is current, but a missing or damaged file has cost an earlier range
  *     unrestorable    its newest state cannot be restored
  *     otherHistory    it belongs to another cluster, or to this one before a restore
+ *     wiped           the cluster has lost its data and started empty
  *     unreadable      it does not exist, or cannot be read from this machine
  */
 export type BackupState =
@@ -32,18 +33,23 @@ export type BackupState =
   | 'damaged'
   | 'unrestorable'
   | 'otherHistory'
+  | 'wiped'
   | 'unreadable'
 
 export interface BackupHealth {
   readonly state: BackupState
   /** One sentence that names the backup, says how far it reaches, and what is wrong with it. */
   readonly summary: string
+  /** In the state `wiped`, the source that has the lost data. */
+  readonly lostData?: string
   /** The last restorable range of the newest history. Times are milliseconds since the epoch. */
   readonly reach?: { readonly fromTime: number; readonly toTime: number; readonly revision: number }
 }
 
 export interface BackupHealthDeps extends StoreDeps {
   readonly clock: Clock
+  /** Allows the cluster more time than `clusterTimeoutMsMin`. */
+  readonly timeoutMs?: number
   /** The cluster of the backup. If it is undefined or fails, only the files are judged. */
   readonly connection: (BackupConnection & Pick<Connection, 'kv' | 'userName'>) | undefined
 }
@@ -70,11 +76,14 @@ export async function readBackupHealth(
     throw error
   }
   const now = deps.clock.wall()
-  const status = summarizeChain(chain, { now, verification: undefined })
-  if (status === undefined) return unreadable(chain.problems[0] ?? 'it has no data yet')
-  const mismatch =
+  const match =
     compactRevision === undefined ? undefined : await findMismatch(deps, { store, chain })
-  const { state, problem } = assess(status, { now, compactRevision, mismatch })
+  const successor = match?.position
+  const status = summarizeChain(chain, { path, now, verification: undefined, successor })
+  if (status === undefined) return unreadable(chain.problems[0] ?? 'it has no data yet')
+  const { wipe } = status
+  if (wipe !== undefined) return { state: 'wiped', summary: wipe.problem, lostData: wipe.source }
+  const { state, problem } = assess(status, { now, compactRevision, mismatch: match?.reason })
   const range = chain.histories.at(-1)?.ranges.findLast(isRestorable)
   const subject = `the backup in ${path}`
   if (range === undefined) return { state, summary: `${subject} ${problem}` }
@@ -123,21 +132,21 @@ function assess(
 }
 
 /** The timeout for the cluster's responses. Its own health is reported separately. */
-const clusterTimeoutMs = 1000
+const clusterTimeoutMsMin = 1000
 
-async function queryCompactRevision({ connection }: BackupHealthDeps): Promise<number | undefined> {
-  if (connection === undefined) return undefined
-  const signal = AbortSignal.timeout(clusterTimeoutMs)
-  return fetchCompactRevision(connection, -1, signal).catch(() => undefined)
+const clusterTimeout = ({ timeoutMs = 0 }: BackupHealthDeps): AbortSignal =>
+  AbortSignal.timeout(Math.max(clusterTimeoutMsMin, Math.ceil(timeoutMs)))
+
+async function queryCompactRevision(deps: BackupHealthDeps): Promise<number | undefined> {
+  if (deps.connection === undefined) return undefined
+  return fetchCompactRevision(deps.connection, -1, clusterTimeout(deps)).catch(() => undefined)
 }
 
-async function findMismatch(
-  { connection, clock }: BackupHealthDeps,
-  backup: { store: Store; chain: Chain },
-) {
+async function findMismatch(deps: BackupHealthDeps, backup: { store: Store; chain: Chain }) {
+  const { connection, clock } = deps
   if (connection === undefined) return undefined
-  const signal = AbortSignal.timeout(clusterTimeoutMs)
+  const signal = clusterTimeout(deps)
   const matching = matchCluster({ ...backup, connection, clock, signal }, { isQuick: true })
   const match = await matching.catch(() => undefined)
-  return match?.kind === 'different' ? match.reason : undefined
+  return match?.kind === 'different' ? match : undefined
 }

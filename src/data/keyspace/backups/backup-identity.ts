@@ -29,6 +29,7 @@ import {
 import type { History } from '../../backup/chain/ranges.js'
 import { requestTimeoutMs } from '../../backup/cluster/cluster-queries.js'
 import {
+  type ClusterPosition,
   fetchClusterPosition,
   findHistoryMismatch,
   type RecordedPosition,
@@ -133,6 +134,7 @@ export type ClusterMatch =
       readonly reason: string
       /** Whether the ID, the revision or the Raft index differ as they do after a restore. */
       readonly isRestorePlausible: boolean
+      readonly position: ClusterPosition
     }
 
 /** With `isQuick`, no snapshot is read, so the result is more often unknown. */
@@ -143,8 +145,10 @@ export async function matchCluster(
   const segment = lastSegment(deps.chain)
   if (segment === undefined)
     return { kind: 'unknown', reason: 'the backup has no readable change log file' }
-  const reason = await findPositionMismatch(deps, recordedPositionOf(segment))
-  if (reason !== undefined) return { kind: 'different', reason, isRestorePlausible: true }
+  const recorded = recordedPositionOf(segment)
+  const position = await fetchSettledPosition(deps, recorded)
+  const reason = findHistoryMismatch(recorded, position)
+  if (reason !== undefined) return { kind: 'different', reason, isRestorePlausible: true, position }
   try {
     const recent = await compareLastPuts(deps)
     const evidence = recent.kind === 'none' && !isQuick ? await compareFirstKeys(deps) : recent
@@ -156,7 +160,7 @@ export async function matchCluster(
       }
     }
     const difference = `the cluster and the backup differ at revision ${evidence.revision}`
-    return { kind: 'different', reason: difference, isRestorePlausible: false }
+    return { kind: 'different', reason: difference, isRestorePlausible: false, position }
   } catch (error) {
     if (!(error instanceof CorruptionError || error instanceof SnapshotError)) throw error
     return { kind: 'unknown', reason: error.message }
@@ -166,19 +170,18 @@ export async function matchCluster(
 /** A member reads its applied index before its revision, so one response may be inconsistent. */
 const statusAttemptsMax = 3
 
-async function findPositionMismatch(
+async function fetchSettledPosition(
   deps: ClusterCheckDeps,
   recorded: RecordedPosition,
-): Promise<string | undefined> {
+): Promise<ClusterPosition> {
   const { connection, timeoutMs = requestTimeoutMs, signal } = deps
-  const compare = async (maxAttempts: number): Promise<string | undefined> => {
-    const query = { revision: 0, recorded, maxAttempts, timeoutMs }
-    return findHistoryMismatch(recorded, await fetchClusterPosition(deps, query, signal))
-  }
-  if ((await compare(1)) === undefined) return undefined
+  const fetchPosition = (maxAttempts: number): Promise<ClusterPosition> =>
+    fetchClusterPosition(deps, { revision: 0, recorded, maxAttempts, timeoutMs }, signal)
+  const position = await fetchPosition(1)
+  if (findHistoryMismatch(recorded, position) === undefined) return position
   // A linearizable read makes a lagging member catch up, even if the user may not read the key.
   await connection.kv.range({ key: openEnd }, { signal, deadlineMs: timeoutMs }).catch(() => {})
-  return compare(statusAttemptsMax)
+  return fetchPosition(statusAttemptsMax)
 }
 
 export const describeUncheckedBackup = (path: string, reason: string): string =>
@@ -188,6 +191,8 @@ export interface OwnerCheck {
   readonly warnings: readonly string[]
   /** Set if the cluster does not continue the backup, so that it is not backed up: a sentence. */
   readonly mismatch?: string
+  /** The position of the cluster, if there is a mismatch. */
+  readonly successor?: ClusterPosition
   /** Set if the backup is that of another cluster: why nothing may be written, and what to do. */
   readonly refusal?: string
 }
@@ -208,15 +213,17 @@ export async function checkBackupOwner(
     if (match.kind === 'unknown') return unchecked(match.reason)
     const { isOtherCluster, verdict } = await explainMismatch(deps, match)
     const warnings = [`the backup in ${path} ${verdict}`]
+    const successor = match.position
     if (!isOtherCluster) {
       const advice = "start `backup follow` for this cluster, or correct the context's --backup"
-      return { warnings, mismatch: `the context's cluster is not backed up in ${path}; ${advice}` }
+      const mismatch = `the context's cluster is not backed up in ${path}; ${advice}`
+      return { warnings, mismatch, successor }
     }
     const advice =
       "correct the context's --backup, or, to use this backup anyway, " +
       'name its path in the command (with --from: PATH@TIME instead of @TIME)'
     const refusal = `${path} is not the backup of the context's cluster; ${advice}`
-    return { warnings, mismatch: refusal, refusal }
+    return { warnings, mismatch: refusal, refusal, successor }
   } catch (error) {
     return unchecked(describeFailure(error))
   }

@@ -10,7 +10,7 @@ import {
   isAfterDamage,
   isRestorable,
 } from '../../backup/chain/ranges.js'
-import { findWipedHistories } from '../../backup/chain/wiped-histories.js'
+import { findWipedHistories, wipeMessage } from '../../backup/chain/wiped-histories.js'
 import { findMissingChanges } from '../../backup/read/key-history.js'
 import {
   filesOf,
@@ -188,12 +188,11 @@ async function resolveMoment(backup: Backup, spec: MomentSpec): Promise<Resolved
     toChoice({ path, history: one }, 'the data from before the cluster started empty'),
   )
   if (wiped.length === 0) return { ...resolved, notices: [...warnings, notice] }
-  const problem = 'the cluster has lost its data and started empty'
   const names = wiped.map((choice) => choice.name).join(' or ')
   const advice = `to read the data from before that, use ${names}`
-  const notices = [...warnings, `${notice}; ${problem}; ${advice}`]
+  const notices = [...warnings, `${notice}; ${wipeMessage}; ${advice}`]
   const choices = [...wiped, ...toChoice({ path, history }, 'only what was written since')]
-  const writeRefusal = new AmbiguousSourceError(`nothing written: ${problem}`, path, choices)
+  const writeRefusal = new AmbiguousSourceError(`nothing written: ${wipeMessage}`, path, choices)
   return { ...resolved, notices, writeRefusal }
 }
 

@@ -155,7 +155,7 @@ test('the metrics are healthy only while the newest state is restorable', async 
     const scrape = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
     expect(await scrape()).toBe('\n')
     const store = createFolderStore(folder, files)
-    const options = { now: Date.now(), verification: undefined }
+    const options = { path: folder, now: Date.now(), verification: undefined }
     status = summarizeChain(await readChain(store), options)
     const text = await scrape()
     expect(text).toMatch(/^# HELP tsctl_backup_reached_timestamp_seconds .*\n# TYPE .* gauge\n/)

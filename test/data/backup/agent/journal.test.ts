@@ -195,7 +195,7 @@ describe('a jump of the clock without the cluster', () => {
     await journal.recordClockJump()
     expect(await recordedJumps()).toEqual([stepMs])
     const [chain, now] = [await readChain(store), clock.wall()]
-    const status = summarizeChain(chain, { now, verification: undefined })
+    const status = summarizeChain(chain, { path: 'backup', now, verification: undefined })
     expect(status?.reachedSample?.time).toBe(now - lagMs)
     expect(chain.histories[0]?.ranges.at(-1)?.toTime).toBe(startTime)
   })

@@ -63,4 +63,14 @@ test.each<[string, Start[], number[]]>([
   const chain = await readChain(store)
   expect(chain.histories).toHaveLength(starts.length)
   expect(findWipedHistories(chain).map(({ number }) => number)).toEqual(expected)
+
+  // The result is the same if the agent has not yet seen the last cluster.
+  const last = starts.at(-1)
+  if (starts.length === 1 || last === undefined || last.isAfterDamage) return
+  const { revision, index } = last
+  const successor = { clusterId: 'c1', revision, appliedIndexOffset: index && index - revision }
+  const earlier = { histories: chain.histories.slice(0, -1) }
+  expect(findWipedHistories(earlier, successor).map(({ number }) => number)).toEqual(expected)
+  const unrelated = findWipedHistories(earlier, { ...successor, clusterId: 'c2' })
+  expect(unrelated.map(({ number }) => number)).toEqual(revision === 1 ? expected : [])
 })

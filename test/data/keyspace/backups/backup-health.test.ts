@@ -14,7 +14,7 @@ test('a backup is current until it falls behind, is overtaken or loses its snaps
   const clock = { ...systemClock, wall: () => now }
   const health = (connection = cluster.connection) =>
     readBackupHealth(
-      { files, clock, connection, openBucket: () => expect.unreachable() },
+      { files, clock, connection, timeoutMs: 60_000, openBucket: () => expect.unreachable() },
       cluster.folder,
     )
   expect(await health()).toMatchObject({ state: 'unreadable' })
@@ -22,6 +22,8 @@ test('a backup is current until it falls behind, is overtaken or loses its snaps
   const end = systemClock.wall()
   now = (await health()).reach?.toTime ?? 0
   expect(await health()).toMatchObject({ state: 'current', reach: { revision: 2 } })
+  expect(await health(other.connection)).toMatchObject({ state: 'wiped' })
+  await other.put('a', 'other')
   expect(await health(other.connection)).toMatchObject({ state: 'otherHistory' })
 
   const reachedTime = now

@@ -12,6 +12,7 @@ const warnings: Readonly<Record<BackupState, string | undefined>> = {
   damaged: 'backup damaged',
   unrestorable: 'backup cannot be restored',
   otherHistory: 'backup is of another cluster, or predates a restore',
+  wiped: 'cluster lost its data and started empty',
   unreadable: 'backup unreadable',
 }
 

@@ -1,0 +1,79 @@
+// Tests that every check of a cluster with a backup reports that it has started empty, whether or
+// not the agent has seen that, and that the report ends with a restore.
+import { mkdir, mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { createFolderStore } from '../../../../src/data/backup/store/store.js'
+import { systemFiles } from '../../../../src/platform/files.js'
+import { connected } from '../../../connection/connecting.js'
+import { startTestAgent } from '../../../data/backup/test-agent.js'
+import { startEmbedded } from '../../../support/embedded.js'
+import { run } from '../../framework/run.js'
+
+const loss = 'the cluster has lost its data and started empty'
+
+test('a cluster that started empty is reported until it is restored', async () => {
+  const dir = await mkdtemp(path.join(tmpdir(), 'started-empty-'))
+  onTestFinished(() => rm(dir, { recursive: true }))
+  const backup = path.join(dir, 'backup')
+  await mkdir(backup)
+  const env = { XDG_CONFIG_HOME: path.join(dir, 'config') }
+  const timeouts = ['--dial-timeout=1m', '--command-timeout=1m']
+  const tsctl = async (...args: string[]) => {
+    const result = await run(['--context', 'prod', ...timeouts, ...args], {
+      env,
+      connection: 'real',
+    })
+    return { code: result.code, text: `${result.stdout}${result.stderr}` }
+  }
+  async function startCluster(name: string) {
+    const server = await startEmbedded({ dataDir: path.join(dir, name) })
+    const fields = ['--endpoints', server.endpoint, '--backup', backup]
+    await run(['context', 'set', 'prod', ...fields], { env })
+    return server
+  }
+  /** Returns whether the agent has logged the loss. */
+  async function runAgent(endpoint: string): Promise<boolean> {
+    await using connection = await connected(endpoint)
+    const agent = startTestAgent(createFolderStore(backup, systemFiles), connection)
+    await agent.waitForLog('took a snapshot')
+    await agent.stop()
+    return agent.logLines.some((line) => line.includes(loss))
+  }
+  const doctor = () => tsctl('doctor', '--timeout=1m')
+  const checkLag = (...folder: string[]) => tsctl('backup', 'status', ...folder, '--max-lag=1h')
+  const reported = (code: number) => ({ code, text: expect.stringContaining(loss) })
+  const notReported = (code: number) => ({ code, text: expect.not.stringContaining(loss) })
+
+  {
+    await using server = await startCluster('real')
+    for (let index = 0; index < 20; index++) await tsctl('put', `/a/${index}`, 'real')
+    expect(await runAgent(server.endpoint)).toBe(false)
+  }
+  {
+    await using server = await startCluster('empty')
+    for (const hasAgentRun of [false, true]) {
+      if (hasAgentRun) expect(await runAgent(server.endpoint)).toBe(true)
+      expect(await tsctl('status', '--timeout=1m')).toEqual(reported(0))
+      expect(await doctor()).toEqual(reported(1))
+      expect(await checkLag()).toEqual(reported(1))
+      // This is the liveness probe of the agent.
+      expect(await checkLag(backup)).toEqual(hasAgentRun ? reported(0) : notReported(0))
+    }
+    const { text } = await tsctl('backup', 'status', backup, '--columns=problems')
+    expect(text).toMatch(/^1$/m)
+    const [, remedy = ''] = /^ +tsctl .* (snapshot save .*)/m.exec((await doctor()).text) ?? []
+    const file = path.join(dir, 'restore.db')
+    const args = remedy
+      .split(' ')
+      .map((arg) => (arg === 'restore.db' ? file : arg.replace(/['"]/g, '')))
+    expect((await tsctl(...args)).code).toBe(0)
+    await run(['snapshot', 'restore', file, '--data-dir', path.join(dir, 'restored')])
+  }
+  await using server = await startCluster('restored')
+  expect(await doctor()).toEqual(notReported(0))
+  expect(await checkLag()).toEqual(notReported(1))
+  expect(await runAgent(server.endpoint)).toBe(false)
+  expect(await checkLag()).toEqual(notReported(0))
+})
