@@ -12,10 +12,15 @@ import { absolutePath } from '../../../platform/absolute-path.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { isLeaderStatus } from '../../../protocol/etcd/leader-status.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { memberTimeoutMs } from '../../framework/cluster/connect-options.js'
 import { connectToMember } from '../../framework/cluster/member-endpoints.js'
+import { readMemberMetrics } from '../../framework/cluster/member-metrics.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import {
+  formatCommandLine,
+  formatSuggestedCommand,
+} from '../../framework/hints/suggested-command.js'
 import { tabSeparated } from '../../output/result.js'
 import { dirArgs } from '../snapshot/restore-steps.js'
 import { refuseProxyList } from './grpc-proxy.js'
@@ -109,7 +114,7 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
   } finally {
     const clientUrls = replacementClientUrls(withStoredUrls(oldMember, directory), peerUrlList)
     const newMember = { id: addResponse.member?.ID ?? '0', name, peerUrls: peerUrlList, clientUrls }
-    printNextSteps(ctx, newMember, {
+    await printNextSteps(ctx, newMember, {
       members: addResponse.members,
       cluster,
       directory,
@@ -188,14 +193,15 @@ export async function repeatNextSteps(
   }
   const clientUrls = replacementClientUrls(withStoredUrls(learner, directory), peerUrls)
   const knownName = owner?.name || (idPattern.test(name) || isUrl(name) ? unknownName : name)
-  printNextSteps(ctx, { id, name: knownName, peerUrls, clientUrls }, { members, directory })
+  const newMember = { id, name: knownName, peerUrls, clientUrls }
+  await printNextSteps(ctx, newMember, { members, directory })
   return true
 }
 
 /** An ID is a hash of 64 bits, so shorter hexadecimal texts, such as `db1`, are names. */
 const idPattern = /^[\da-f]{9,16}$/i
 
-function printNextSteps(
+async function printNextSteps(
   ctx: CommandContext,
   newMember: NewMember,
   {
@@ -207,20 +213,31 @@ function printNextSteps(
     cluster?: { endpoints: readonly string[] } | undefined
     directory: OldDirectory | undefined
   },
-): void {
-  const startCommand = formatSuggestedCommand([
+): Promise<void> {
+  const startCommand = formatCommandLine([
+    ...(await findServerProgram(ctx, members)),
     ...serverStartArgs(newMember, members).map(withNameVariable),
     ...(directory ? absoluteDirArgs(directory) : []),
   ])
   const promoteArgs = ['member', 'promote', BigInt(newMember.id).toString(16)]
   const promoteCommand = formatSuggestedCommand(promoteArgs, ctx, cluster)
   const startStep = directory
-    ? 'start etcd with the --initial-cluster flags of this command, or run it with your TLS flags'
+    ? 'start its service with the --initial-cluster flags of this command, or run it with your TLS flags'
     : 'start the new member with an empty data directory (add TLS flags if needed)'
   if (newMember.name === unknownName)
     ctx.hint("the cluster does not know the member's name, so set MEMBER_NAME to it")
   ctx.hint(`${startStep}:\n  ${startCommand}`)
   ctx.hint(`promote it once it has caught up:\n  ${promoteCommand}`)
+}
+
+/** Returns the bundled server's command only if the metrics show no member that runs etcd. */
+async function findServerProgram(ctx: CommandContext, members: readonly Member[]) {
+  const started = members.filter(({ name }) => name !== '')
+  const timeoutMs = memberTimeoutMs(ctx.globals, statusTimeoutMs)
+  const options = { endpoints: await ctx.endpoints(), timeoutMs }
+  const readings = await readMemberMetrics(ctx, started, options)
+  const known = readings.flatMap(({ sample }) => sample?.metrics ?? [])
+  return known.length > 0 && known.every(({ isEtcd }) => !isEtcd) ? ['tsctl', 'server'] : ['etcd']
 }
 
 const nothingChangedError = (reason: string): CommandError =>

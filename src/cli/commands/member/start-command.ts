@@ -63,7 +63,7 @@ export function serverStartArgs(
     'advertise-client-urls': clientUrls.join(','),
     'listen-client-urls': formatListenUrls(clientUrls),
   }
-  return ['server', ...Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value])]
+  return Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value])
 }
 
 const isUnixUrl = (url: string): boolean => parseMemberUrl(url).scheme.startsWith('unix')

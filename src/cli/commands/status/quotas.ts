@@ -3,7 +3,7 @@
 
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import type { MemberQuotas } from '../../../connection/diagnosis/database-space.js'
-import { transportFromFlags } from '../../framework/cluster/connect-options.js'
+import { readMemberMetrics } from '../../framework/cluster/member-metrics.js'
 import type { CommandContext } from '../../framework/command.js'
 
 export async function readQuotas(
@@ -13,19 +13,8 @@ export async function readQuotas(
 ): Promise<MemberQuotas> {
   const lacking = reports.filter(({ result }) => result?.status.dbSizeQuota === '0')
   if (lacking.length === 0) return new Map()
-  const { MetricsReader } = await import('../../../connection/metrics/metrics-reader.js')
-  const { env, clock, globals, signal } = ctx
-  const reader = new MetricsReader({
-    endpoints: lacking.flatMap(({ result }) => result?.endpoint ?? []),
-    metricsEndpoints: [],
-    ...transportFromFlags(globals),
-    env,
-    clock,
-    timeoutMs,
-  })
-  const readings = await reader.read(
-    lacking.map(({ member }) => member),
-    signal,
-  )
+  const members = lacking.map(({ member }) => member)
+  const endpoints = lacking.flatMap(({ result }) => result?.endpoint ?? [])
+  const readings = await readMemberMetrics(ctx, members, { endpoints, timeoutMs })
   return new Map(readings.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
 }

@@ -25,6 +25,7 @@ import { clusterOf } from '../../../platform/operating-error.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
 import { hasTwoPasswords, transportFromFlags, userNameOf } from '../cluster/connect-options.js'
+import { readMemberMetrics } from '../cluster/member-metrics.js'
 import type { CommandContext } from '../command.js'
 import { CommandExit } from '../command.js'
 import { describeOrigin } from '../flags/settings.js'
@@ -209,7 +210,9 @@ async function diagnoseFullDatabase(
     ctx.connect(),
     import('./database-remedies.js'),
   ])
-  const readings = await readMetrics(ctx, { endpoints, members })
+  // The metrics show open snapshots, and the quotas that older members' statuses lack.
+  const responding = members.flatMap(({ member, result }) => (result === undefined ? [] : member))
+  const readings = await readMemberMetrics(ctx, responding, { endpoints, timeoutMs: keysTimeoutMs })
   const quotas = new Map(readings.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
   const alarm = diagnoseNoSpaceAlarm(members, quotas)
   const remedies = new DatabaseRemedies(
@@ -219,18 +222,6 @@ async function diagnoseFullDatabase(
   const [space] = spacesOf(members, quotas)
   const isFull = alarm.symptom === 'noSpace'
   return remedies.withCommands(isFull ? await remedies.withCause(alarm, space) : alarm)
-}
-
-/** The metrics show open snapshots, and the quotas that older members' statuses lack. */
-async function readMetrics(
-  { env, clock, globals }: CommandContext,
-  { endpoints, members }: { endpoints: readonly string[]; members: readonly MemberView[] },
-) {
-  const responding = members.filter(({ result }) => result !== undefined)
-  const { MetricsReader } = await import('../../../connection/metrics/metrics-reader.js')
-  const options = { env, clock, ...transportFromFlags(globals), timeoutMs: keysTimeoutMs }
-  const reader = new MetricsReader({ ...options, endpoints, metricsEndpoints: [] })
-  return reader.read(responding.map(({ member }) => member))
 }
 
 function probeMembers(endpoints: readonly string[], { connect: open, clock }: CommandContext) {

@@ -46,8 +46,12 @@ export function formatSuggestedCommand(
   const cluster = ctx === undefined ? [] : clusterArgs(ctx, target)
   const hasBucket = args.some((arg) => typeof arg === 'string' && /^s3:/i.test(arg))
   const bucket = ctx && hasBucket ? bucketArgs(ctx) : []
-  return ['tsctl', ...cluster, ...bucket, ...args].map(formatArg).join(' ')
+  return formatCommandLine(['tsctl', ...cluster, ...bucket, ...args])
 }
+
+/** Formats the command of any program for the user's shell. */
+export const formatCommandLine = (args: readonly SuggestedArg[]): string =>
+  args.map(formatArg).join(' ')
 
 /** Returns `argv` without its secrets and the other flags that `formatSuggestedCommand` adds. */
 export function withoutClusterFlags(

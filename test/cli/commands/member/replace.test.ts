@@ -72,8 +72,9 @@ test.for(programs)('replaces a dead member of a %s cluster', async (program, { s
     0,
     expect.stringMatching(/removed from.*added as learner/s),
   ])
-  const [, start = '', promote = ''] =
-    /^ {2}tsctl server (.*)\n.*\n {2}tsctl (.*)$/m.exec(stderr) ?? []
+  const [, printedProgram, start = '', promote = ''] =
+    /^ {2}(etcd|tsctl server) (.*)\n.*\n {2}tsctl (.*)$/m.exec(stderr) ?? []
+  expect(printedProgram).toBe(program === 'etcd' ? 'etcd' : 'tsctl server')
   // etcd does not start if a peer that it queries does not yet know the new member.
   for (const { endpoint } of [first, second].flatMap((member) => member ?? [])) {
     await eventually(`${endpoint} knows of it`, async () => {
@@ -146,7 +147,7 @@ test('--data-dir empties only the stopped directory of the named member', async 
   const unnamed = await tsctl('member', 'replace', learnerIdIn(named))
   expect(unnamed.shown).toMatch(/ETCD_NAME="\$\{MEMBER_NAME:\?\}"/)
   for (const { stderr } of [unnamed, await tsctl('member', 'replace', id)]) {
-    const script = `echo ${/^ {2}tsctl server (.*)$/m.exec(stderr)?.[1]}`
+    const script = `echo ${/^ {2}etcd (.*)$/m.exec(stderr)?.[1]}`
     const expand = (env: NodeJS.ProcessEnv) =>
       `${spawnSync('/bin/sh', ['-c', script], { env }).stdout}`
     expect(expand({})).toBe('')
