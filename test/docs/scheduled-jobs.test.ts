@@ -110,6 +110,7 @@ async function expectAlertsOnlyWithoutCluster(host: JobHost, location: string, e
     ...(host.s3Endpoint !== undefined && { ETCDCTL_S3_ENDPOINT: host.s3Endpoint }),
   }
   await using _agent = host.start({ script: `exec ${command}`, env: environmentFile })
+  await host.succeed({ script: `tsctl context set prod --backup ${location}` })
   const checks = relocate(blocksOf('backup', 'Set up alerts')(0))
   const [status = '', verify = '', ...others] = checks.trimEnd().split('\n')
   expect(others).toEqual([])
