@@ -44,6 +44,12 @@ export function connectToModel(
       if (Number(revision) < cluster.compactRevision) throw new EtcdError('compacted')
       return Buffer.from(RangeResponse.encode(RangeResponse.create({ header: header() })).finish())
     },
+    kv: {
+      async range() {
+        await call()
+        return { kvs: liveWrites(cluster.writes).map((it) => KeyValue.decode(toRecord(it).value)) }
+      },
+    },
     async *watch() {
       await call()
       yield { canceled: true, compact_revision: String(cluster.compactRevision) }

@@ -52,8 +52,9 @@ export const backupStatusCommand = defineCommand({
       throw new CommandError(`${folder} ${state}`)
     }
     const { wipe } = status
+    // The loss explains the mismatch, whose advice would be wrong.
     if (wipe !== undefined) ctx.warning(`warning: ${wipe.problem}`)
-    reportOwnerCheck(ctx, check, { failsOn: maxLagMs === undefined ? undefined : 'mismatch' })
+    else reportOwnerCheck(ctx, check, { failsOn: maxLagMs === undefined ? undefined : 'mismatch' })
     const lagMs = status.reachedSample && now - status.reachedSample.time
     if (listsRanges) await printRanges(ctx, chain)
     else {

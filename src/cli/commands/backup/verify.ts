@@ -114,6 +114,7 @@ async function compareWithLiveCluster(
     connection: await ctx.connect(),
     wall: ctx.clock.wall,
     pause: () => pause(ctx, pollIntervalMs),
+    signal: ctx.signal,
   })
   const { revision } = comparison
   if (comparison.kind === 'different') throw new CommandError(comparison.problem)

@@ -4,10 +4,13 @@
 //
 // The comparison transfers no keys from the cluster. It costs one HashKV request, and two reads of
 // the newest snapshot and the changes since then.
+import { openEnd } from '../../../connection/key-range.js'
 import { pause } from '../../../connection/retry.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
+import { CorruptionError } from '../../../storage/errors.js'
 import { encodeRevision } from '../../../storage/schema.js'
 import { hashRecords } from '../../snapshot/checks/hashkv.js'
+import { SnapshotError } from '../../snapshot/errors.js'
 import { appendRecords } from '../../snapshot/keys/records.js'
 import { type Chain, verifyFiles } from '../chain/chain.js'
 import {
@@ -16,7 +19,9 @@ import {
   fetchCompactRevision,
   fetchHash,
   fetchRevision,
+  requestTimeoutMs,
 } from '../cluster/cluster-queries.js'
+import { compareSample, sampleSize } from '../cluster/key-sample.js'
 import { storedKeyValue } from '../format/records.js'
 import { filesOf, type Moment, momentAt, openMomentRecords } from '../read/moment.js'
 import type { Store } from '../store/store.js'
@@ -33,8 +38,8 @@ export type HistoryVerdict =
   | { readonly kind: 'same'; readonly revision: number }
   /**
    * The cluster has compacted `revision`, the last one that the backup can restore (0 if there is
-   * none), so there is nothing to compare. The history may continue from a new snapshot, because no
-   * state would be built from both parts.
+   * none), and a sample of its keys shows no difference. The history may continue from a new
+   * snapshot, because no state would be built from both parts.
    */
   | { readonly kind: 'disjoint'; readonly revision: number }
   /** The keys differ, or the backup is too damaged for a comparison. */
@@ -61,7 +66,8 @@ export class HistoryVerifier {
     const revision = lastBasedRevision(chain, position)
     const end = { history: position.history, revision }
     const compactRevision = await fetchCompactRevision(deps.connection, -1, deps.signal)
-    if (revision === 0 || compactRevision > revision) return { kind: 'disjoint', revision }
+    if (revision === 0 || compactRevision > revision)
+      return compareAcrossGap(deps, { revision, moment: momentAt(chain, end) })
     if (revision < position.lastRevision || momentAt(chain, end) === undefined) {
       return notComparable(position.lastRevision)
     }
@@ -118,6 +124,26 @@ interface ExpectedHash extends ClusterHash {
   readonly laterChanges: readonly Change[]
 }
 
+/** A cluster that started empty may have passed the end of the backup, and compacted it. */
+async function compareAcrossGap(
+  { connection, store, signal }: VerifierDeps,
+  { revision, moment }: { revision: number; moment: Moment | undefined },
+): Promise<HistoryVerdict> {
+  if (moment === undefined) return { kind: 'disjoint', revision }
+  const request = { key: openEnd, range_end: openEnd, limit: String(sampleSize) }
+  const { kvs } = await connection.kv.range(request, { signal, deadlineMs: requestTimeoutMs })
+  const result = await compareSample(store, moment, kvs).catch((error: unknown) => {
+    // Damaged files must not keep the agent from taking the snapshot that replaces them.
+    if (!(error instanceof CorruptionError || error instanceof SnapshotError)) throw error
+  })
+  return result === 'different' ? keysDiffer(revision) : { kind: 'disjoint', revision }
+}
+
+const keysDiffer = (revision: number): HistoryVerdict => ({
+  kind: 'rejected',
+  reason: `the cluster's keys at revision ${revision} differ from those of the backup`,
+})
+
 const notComparable = (revision: number): HistoryVerdict => ({
   kind: 'rejected',
   reason: `the backup cannot restore revision ${revision} to compare it with the cluster`,
@@ -156,8 +182,7 @@ async function compareWithBackup(
     if (chain.problems.some((problem) => !knownProblems.includes(problem))) continue
     // The files are intact, so a failure to read them says nothing about the cluster.
     await hashing
-    const reason = `the cluster's keys at revision ${end.revision} differ from those of the backup`
-    return { kind: 'rejected', reason }
+    return keysDiffer(end.revision)
   }
 }
 

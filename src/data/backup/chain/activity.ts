@@ -49,7 +49,7 @@ async function awaitNextSample(deps: ActivityDeps): Promise<Chain | undefined> {
 }
 
 /** Returns whether the chain ends where that of a running agent with the same clock would. */
-function endsAt(chain: Chain, now: number): boolean {
+export function endsAt(chain: Chain, now: number): boolean {
   const segment = lastSegment(chain)
   if (segment === undefined) return true
   const lagMs = now - endTimeOf(segment)

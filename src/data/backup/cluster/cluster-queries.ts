@@ -15,6 +15,7 @@ export type BackupConnection = Pick<
   | 'changeStream'
   | 'snapshot'
   | 'rangeRaw'
+  | 'kv'
   | 'maintenance'
   | 'auth'
   | 'lease'

@@ -3,7 +3,6 @@
 // in between, where the backup has them all. The rebuilt and the stored snapshot must have the same
 // hash, which shows that no change is missing. `compareWithCluster` compares the backup's hash with
 // that of the running cluster.
-import type { Connection } from '../../../connection/connection.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { hashRecords } from '../../snapshot/checks/hashkv.js'
 import { verifySnapshot } from '../../snapshot/checks/verify.js'
@@ -18,6 +17,7 @@ import {
   verifyFiles,
 } from '../chain/chain.js'
 import { segmentsOf } from '../chain/ranges.js'
+import { type BackupConnection, fetchRevision } from '../cluster/cluster-queries.js'
 import { openIndex } from '../format/key-index.js'
 import type { SnapshotInfo } from '../format/segment-header.js'
 import { findReplacement } from '../format/snapshot-checks.js'
@@ -172,9 +172,10 @@ export type LiveComparison =
 
 interface CompareDeps {
   store: Store
-  connection: Pick<Connection, 'maintenance'>
+  connection: BackupConnection
   wall(): number
   pause(): Promise<void>
+  signal: AbortSignal
 }
 
 /**
@@ -185,8 +186,17 @@ const maxPolls = 50
 
 /** Compares the cluster's hash with the hash of the same revision in the backup. */
 export async function compareWithCluster(deps: CompareDeps): Promise<LiveComparison> {
-  const { store, connection, wall, pause } = deps
+  const { store, connection, wall, pause, signal } = deps
   const time = wall()
+  // An earlier state of the backup also matches a cluster that was emptied or restored.
+  const backupRevision = lastBackupRevision(await readChain(store))
+  const clusterRevision = await fetchRevision(connection, signal)
+  if (clusterRevision < backupRevision) {
+    const problem =
+      `the cluster is at revision ${clusterRevision}, but the backup has reached ` +
+      `${backupRevision}, so the cluster was restored, started empty or is another one`
+    return { kind: 'different', revision: clusterRevision, problem }
+  }
   const { header, hash, compact_revision } = await connection.maintenance.hashKV({})
   const revision = Number(header?.revision)
   let chain = await readChain(store)

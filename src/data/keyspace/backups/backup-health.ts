@@ -2,6 +2,7 @@
 // and both UIs show the result.
 import type { Connection } from '../../../connection/connection.js'
 import type { Clock } from '../../../platform/clock.js'
+import { endsAt } from '../../backup/chain/activity.js'
 import { type Chain, lastSegment, readChain } from '../../backup/chain/chain.js'
 import { isRestorable } from '../../backup/chain/ranges.js'
 import {
@@ -146,7 +147,9 @@ async function findMismatch(deps: BackupHealthDeps, backup: { store: Store; chai
   const { connection, clock } = deps
   if (connection === undefined) return undefined
   const signal = clusterTimeout(deps)
-  const matching = matchCluster({ ...backup, connection, clock, signal }, { isQuick: true })
+  // A running agent has compared the cluster with the backup itself.
+  const isQuick = endsAt(backup.chain, clock.wall())
+  const matching = matchCluster({ ...backup, connection, clock, signal }, { isQuick })
   const match = await matching.catch(() => undefined)
   return match?.kind === 'different' ? match : undefined
 }

@@ -11,6 +11,7 @@ import { EtcdError, isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { Chain } from '../../backup/chain/chain.js'
 import { type History, isRestorable, segmentsOf } from '../../backup/chain/ranges.js'
 import { requestTimeoutMs } from '../../backup/cluster/cluster-queries.js'
+import { compareSample, isSameKeyValue, sampleSize } from '../../backup/cluster/key-sample.js'
 import { changeAt, readChangeBlocks } from '../../backup/format/records.js'
 import { type Moment, momentAt, openMomentRecords } from '../../backup/read/moment.js'
 import type { Store } from '../../backup/store/store.js'
@@ -31,9 +32,6 @@ export type KeyEvidence =
   | { readonly kind: 'different'; readonly revision: number }
   /** The cluster has none of the revisions and keys any more, or the user may not read them. */
   | { readonly kind: 'none' }
-
-/** The number of keys in a sample. Their values are transferred, so it is small. */
-const sampleSize = 16
 
 /** Compares the last puts of the backup's newest history with the same revisions of the cluster. */
 export async function compareLastPuts(deps: EvidenceDeps): Promise<KeyEvidence> {
@@ -71,10 +69,7 @@ function copyOf(change: Change): Change {
   return { ...change, pair: new KeyValueView(Buffer.from(bytes.subarray(from, to)), 0, to - from) }
 }
 
-/**
- * Compares the cluster's first keys with the end of the backup. This also works after the cluster
- * has compacted that revision, because a key that was created before it must be in the backup.
- */
+/** Compares the cluster's first keys with the end of the backup, even if that is compacted. */
 export async function compareFirstKeys(deps: EvidenceDeps): Promise<KeyEvidence> {
   const { store, chain } = deps
   const history = chain.histories.at(-1)
@@ -83,20 +78,13 @@ export async function compareFirstKeys(deps: EvidenceDeps): Promise<KeyEvidence>
   if (moment === undefined) return { kind: 'none' }
   const ranges = await findSampledRanges(deps)
   const atEnd = await readFirstKeys(deps, ranges, revision)
+  if (atEnd?.length === 0 && ranges.includes(allKeys)) {
+    const [count] = await withState(store, moment, (state) => state.countKeys([allKeys]))
+    return count === 0 ? { kind: 'same' } : { kind: 'different', revision }
+  }
   const sample = atEnd ?? (await readFirstKeys(deps, ranges, 0)) ?? []
-  const kvs = sample.filter(({ create_revision }) => Number(create_revision) <= revision)
-  const isEmpty = atEnd !== undefined && ranges.includes(allKeys)
-  if (kvs.length === 0 && !isEmpty) return { kind: 'none' }
-  const isSame = await withState(store, moment, async (state) => {
-    if (kvs.length === 0) return (await state.countKeys([allKeys]))[0] === 0
-    const stored = await state.get(kvs.map(({ key }) => key))
-    return kvs.every((kv, index) =>
-      Number(kv.mod_revision) <= revision
-        ? isSameKeyValue(kv, stored[index])
-        : Number(kv.create_revision) === stored[index]?.createRevision,
-    )
-  })
-  return isSame ? { kind: 'same' } : { kind: 'different', revision }
+  const kind = await compareSample(store, moment, sample)
+  return kind === 'different' ? { kind, revision } : { kind }
 }
 
 /** What the keys say about the origin of a cluster that does not continue the backup. */
@@ -231,11 +219,3 @@ async function withState<Result>(
   await using records = await openMomentRecords(store, moment)
   return await read(new RecordsSource(store.name, records, moment.revision))
 }
-
-const isSameKeyValue = (kv: KeyValue | undefined, stored: KeyValueView | undefined): boolean =>
-  kv !== undefined &&
-  stored !== undefined &&
-  Number(kv.mod_revision) === stored.modRevision &&
-  Number(kv.create_revision) === stored.createRevision &&
-  BigInt(kv.lease) === stored.lease &&
-  stored.value.equals(kv.value)

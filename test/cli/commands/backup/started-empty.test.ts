@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
+import { systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import { connected } from '../../../connection/connecting.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
@@ -13,16 +14,23 @@ import { run } from '../../framework/run.js'
 
 const loss = 'the cluster has lost its data and started empty'
 
-test('a cluster that started empty is reported until it is restored', async () => {
+const reported = (code: number) => ({ code, text: expect.stringContaining(loss) })
+const notReported = (code: number) => ({ code, text: expect.not.stringContaining(loss) })
+
+/** Backs up a cluster with 20 keys, and stops it. */
+async function backUpCluster() {
   const dir = await mkdtemp(path.join(tmpdir(), 'started-empty-'))
   onTestFinished(() => rm(dir, { recursive: true }))
   const backup = path.join(dir, 'backup')
   await mkdir(backup)
   const env = { XDG_CONFIG_HOME: path.join(dir, 'config') }
   const timeouts = ['--dial-timeout=1m', '--command-timeout=1m']
+  const timing = { aheadMs: 0 }
+  const clock = { ...systemClock, wall: () => systemClock.wall() + timing.aheadMs }
   const tsctl = async (...args: string[]) => {
     const result = await run(['--context', 'prod', ...timeouts, ...args], {
       env,
+      clock,
       connection: 'real',
     })
     return { code: result.code, text: `${result.stdout}${result.stderr}` }
@@ -43,16 +51,21 @@ test('a cluster that started empty is reported until it is restored', async () =
   }
   const doctor = () => tsctl('doctor', '--timeout=1m')
   const checkLag = (...folder: string[]) => tsctl('backup', 'status', ...folder, '--max-lag=1h')
-  const reported = (code: number) => ({ code, text: expect.stringContaining(loss) })
-  const notReported = (code: number) => ({ code, text: expect.not.stringContaining(loss) })
+  await using server = await startCluster('real')
+  for (let index = 0; index < 20; index++) await tsctl('put', `/a/${index}`, 'real')
+  expect(await runAgent(server.endpoint)).toBe(false)
+  return { dir, backup, tsctl, startCluster, runAgent, doctor, checkLag, timing }
+}
 
-  {
-    await using server = await startCluster('real')
-    for (let index = 0; index < 20; index++) await tsctl('put', `/a/${index}`, 'real')
-    expect(await runAgent(server.endpoint)).toBe(false)
-  }
+test('a cluster that started empty is reported until it is restored', async () => {
+  const { dir, backup, tsctl, startCluster, runAgent, doctor, checkLag } = await backUpCluster()
   {
     await using server = await startCluster('empty')
+    expect(await tsctl('backup', 'verify', backup, '--live')).toEqual({
+      code: 1,
+      text: expect.stringContaining('the cluster is at revision 1, but the backup has reached 21'),
+    })
+    expect((await checkLag()).text).not.toContain("correct the context's --backup")
     for (const hasAgentRun of [false, true]) {
       if (hasAgentRun) expect(await runAgent(server.endpoint)).toBe(true)
       expect(await tsctl('status', '--timeout=1m')).toEqual(reported(0))
@@ -76,4 +89,16 @@ test('a cluster that started empty is reported until it is restored', async () =
   expect(await checkLag()).toEqual(notReported(1))
   expect(await runAgent(server.endpoint)).toBe(false)
   expect(await checkLag()).toEqual(notReported(0))
+})
+
+test('the loss is reported after new keys have passed the backup, and were compacted', async () => {
+  const { backup, tsctl, startCluster, runAgent, doctor, checkLag, timing } = await backUpCluster()
+  await using server = await startCluster('empty')
+  for (let index = 0; index < 30; index++) await tsctl('put', `/new/${index}`, 'new')
+  await tsctl('compaction', '30')
+  timing.aheadMs = 60_000
+  expect(await doctor()).toEqual(reported(1))
+  expect(await runAgent(server.endpoint)).toBe(true)
+  expect(await checkLag()).toEqual(reported(1))
+  expect((await tsctl('get', '/a/0', '--from', `${backup}@h1`)).text).toContain('/a/0\nreal\n')
 })
