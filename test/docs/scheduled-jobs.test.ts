@@ -149,6 +149,17 @@ describe('on a machine', needsLinux, () => {
     expect(names).not.toContain('etcd-1999-01-11.db')
   })
 
+  test('the crontab fails and removes nothing if the cluster has lost its keys', async () => {
+    await using host = await startJobHost()
+    const dir = path.join(host.root, 'backup')
+    for (let day = 11; day <= 24; day++)
+      await writeFile(path.join(dir, `etcd-1999-01-${day}.db`), '')
+    await host.succeed({ script: 'tsctl --context prod del /app/name' })
+    const { script, env } = parseCrontab(crontab)
+    expect((await host.run({ script, env: { ...longTimeoutEnv, ...env } })).code).toBe(7)
+    expect(await readdir(dir)).toHaveLength(15)
+  })
+
   test('the checks of the service', async () => {
     await using host = await startJobHost()
     await expectAlertsOnlyWithoutCluster(host, '/backup/prod', {})
