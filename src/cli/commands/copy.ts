@@ -9,7 +9,11 @@ import {
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
 import { planSync, withReplacedPrefix } from '../../data/keyspace/plans/plan.js'
-import { pinRevision, requireNonEmptySource } from '../../data/keyspace/plans/plan-checks.js'
+import {
+  describeEmptySource,
+  pinRevision,
+  requireNonEmptySource,
+} from '../../data/keyspace/plans/plan-checks.js'
 import { isOverlapping, planMove } from '../../data/keyspace/plans/plan-move.js'
 import { reachSameCluster } from '../../data/keyspace/sources/cluster-identity.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
@@ -117,7 +121,8 @@ export const copyCommand = defineCommand({
           planSync({ current: target, desired }, directoryRanges(destination), rules)
         const ttlOf = (lease: bigint) => origin.ttlOf(lease)
         const plan = { destination: to, changes, fetchLeaseTtl: ttlOf, source: origin }
-        await executePlan(ctx, { ...plan, prunesLeasedKeys: prune }, options)
+        const shortfall = options.exitCode ? await describeEmptySource(origin, source) : undefined
+        await executePlan(ctx, { ...plan, shortfall, prunesLeasedKeys: prune }, options)
       }),
     )
   },

@@ -14,7 +14,11 @@ import {
 import { verifyFingerprint } from '../../data/keyspace/plans/fingerprint.js'
 import { requireSameCluster } from '../../data/keyspace/plans/kept-leases.js'
 import { planSync } from '../../data/keyspace/plans/plan.js'
-import { pinRevision, requireNonEmptySource } from '../../data/keyspace/plans/plan-checks.js'
+import {
+  describeEmptySource,
+  pinRevision,
+  requireNonEmptySource,
+} from '../../data/keyspace/plans/plan-checks.js'
 import { isOverlapping, type Move, planMoveBack } from '../../data/keyspace/plans/plan-move.js'
 import {
   type RecordedChanges,
@@ -153,6 +157,10 @@ export const rollbackCommand = defineCommand({
           source,
           changes,
           prunesLeasedKeys: to.prune,
+          shortfall:
+            options.exitCode && !to.prune
+              ? await describeEmptySource(source, restorableDirectory)
+              : undefined,
         }
         await executePlan(ctx, { ...plan, overwrites: 'confirm' }, options)
       })

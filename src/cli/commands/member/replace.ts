@@ -222,7 +222,7 @@ async function printNextSteps(
   const promoteArgs = ['member', 'promote', BigInt(newMember.id).toString(16)]
   const promoteCommand = formatSuggestedCommand(promoteArgs, ctx, cluster)
   const startStep = directory
-    ? 'start its service with the --initial-cluster flags of this command, or run it with your TLS flags'
+    ? 'give the service the --initial-cluster flags of this command, or run it with your TLS flags'
     : 'start the new member with an empty data directory (add TLS flags if needed)'
   if (newMember.name === unknownName)
     ctx.hint("the cluster does not know the member's name, so set MEMBER_NAME to it")

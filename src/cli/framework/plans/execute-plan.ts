@@ -153,7 +153,7 @@ export async function executePlan(
     changeCount: total,
     skipReasons: [...summary.skipped.keys()],
     hasEndedLeases: endedLeaseKeys.count > 0,
-    shortfall: plan.shortfall,
+    shortfall: plan.source?.mayLackWrites ? 'the source may lack writes' : plan.shortfall,
   }
   if (flags.dryRun) {
     checkExitCode(outcome, flags)

@@ -170,6 +170,17 @@ export async function pinRevision(
   await source.countKeys(ranges)
 }
 
+/** Returns a sentence if the source has no keys in `directory`. */
+export async function describeEmptySource(
+  source: Pick<Source, 'name' | 'countKeys'>,
+  directory: KeyDirectory,
+): Promise<string | undefined> {
+  const counts = await source.countKeys(directoryRanges(directory))
+  if (counts.some((count) => count > 0)) return undefined
+  const location = directory.prefix.length === 0 ? '' : ` below ${quoteGoString(directory.prefix)}`
+  return `${source.name} has no keys${location}`
+}
+
 /**
  * Throws if the source has no keys under the prefix. With --prune, an empty source (after a typo,
  * for example) would delete every key in the target.
@@ -178,10 +189,9 @@ export async function requireNonEmptySource(
   source: Pick<Source, 'name' | 'countKeys' | 'writeRefusal'>,
   directory: KeyDirectory,
 ): Promise<void> {
-  const counts = await source.countKeys(directoryRanges(directory))
-  if (counts.some((count) => count > 0)) return
+  const emptiness = await describeEmptySource(source, directory)
+  if (emptiness === undefined) return
   requireIntendedSource(source)
-  const location = directory.prefix.length === 0 ? '' : ` below ${quoteGoString(directory.prefix)}`
-  const problem = `${source.name} has no keys${location}, so --prune could only delete keys`
+  const problem = `${emptiness}, so --prune could only delete keys`
   throw new SourceError(`nothing written: ${problem}; if that is intended, use \`tsctl del\``)
 }

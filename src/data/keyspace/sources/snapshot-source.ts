@@ -147,6 +147,7 @@ export function toInterval({ key, range_end: end }: KeyRange): Interval {
 
 interface SnapshotContent {
   revision: number
+  /** The warnings about writes that were left out. */
   notices: readonly string[]
   /** Returns a description of the mismatch if the file has a digest and it is wrong. */
   findProblem(): Promise<string | undefined>
@@ -158,6 +159,7 @@ interface SnapshotContent {
  */
 class SnapshotSource extends RecordsSource {
   readonly notices: readonly string[]
+  readonly mayLackWrites: boolean
   readonly #records: Records
   readonly #oldestRevision: number
   readonly #findProblem: SnapshotContent['findProblem']
@@ -166,6 +168,7 @@ class SnapshotSource extends RecordsSource {
   constructor(name: string, records: Records, { revision, notices, findProblem }: SnapshotContent) {
     super(name, records, revision)
     this.notices = notices
+    this.mayLackWrites = notices.length > 0
     this.#records = records
     this.#oldestRevision = Math.max(1, records.compactRevision)
     this.#findProblem = findProblem

@@ -90,6 +90,8 @@ export interface Source {
   readonly earlierHistory?: number | undefined
   /** Sentences that tell the user which state was opened, where the argument leaves that open. */
   readonly notices?: readonly string[]
+  /** Whether the source is a crashed member whose last writes were left out. */
+  readonly mayLackWrites?: boolean
   /** Returns the revision at which everything is read, or 0 if the source has no revisions. */
   revision(): Promise<number>
   /**

@@ -169,7 +169,9 @@ export async function readUnappliedRequests(
   files: Files,
 ): Promise<{ committed: LoggedRequest[]; uncommitted: InternalRaftRequest[] }> {
   if (!(await files.exists(walDir))) {
-    const hint = `to read without those changes, specify ${database.file} instead of the directory`
+    const hint =
+      'if the member has a --wal-dir, read the file that `snapshot save --from` saves with ' +
+      `--salvage and that flag; to read without those changes, specify ${database.file}`
     throw new SnapshotError(
       `the WAL, which holds the newest changes, was not found at ${walDir}; ${hint}`,
     )

@@ -1,6 +1,7 @@
 // Tests that the readers of a data directory warn exactly when they leave out writes of its WAL.
 import { expect, test } from 'vitest'
 import { createMember, grant, puts } from '../../../data/salvage/member.js'
+import { startEmbedded } from '../../../support/embedded.js'
 import { run } from '../run.js'
 
 const addRole = { auth_role_add: { name: 'reader' } }
@@ -22,4 +23,15 @@ test.for([
   const { code, stderr } = await run(argv)
   const [, reported = 0] = /last writes may be missing.* (\d+) request/.exec(stderr) ?? []
   expect([code, Number(reported)]).toEqual([0, count])
+})
+
+test.for([
+  [3, 7],
+  [5, 0],
+])('with %i committed entries, `copy --exit-code` exits with %i', async ([committed, code]) => {
+  const { dir } = await createMember(puts(6), { ...crashed, committed })
+  await using server = await startEmbedded({ storage: 'memory' })
+  const argv = ['copy', '', '--from', dir, '--exit-code', '--endpoints', server.endpoint]
+  const result = await run(argv, { connection: 'real' })
+  expect([result.code, `${result.stdout}`]).toEqual([code, expect.stringMatching(/^\d+ written/)])
 })
