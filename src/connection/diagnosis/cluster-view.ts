@@ -122,15 +122,38 @@ export async function queryEndpoint(
   // needs a leader.
   const needsUser = isEtcdError(anonymousView.error, 'userEmpty')
   if (!needsUser) return anonymousView
-  let view = await fetchEndpointStatus(endpoint, deps, {})
+  let view = await fetchStatusAsUser(endpoint, deps, deps.timeoutMs)
   if (!isLoginTimeout(view.error)) return view
   const hasLeader = await reportsLeader(endpoint, deps)
   if (hasLeader && deps.slowLoginTimeoutMs !== undefined) {
-    view = await fetchEndpointStatus(endpoint, deps, { dialTimeoutMs: deps.slowLoginTimeoutMs })
+    view = await fetchStatusAsUser(endpoint, deps, deps.slowLoginTimeoutMs)
     if (!isLoginTimeout(view.error)) return view
   }
   return { ...view, error: new LoginTimeoutError({ hasLeader }, view.error) }
 }
+
+/** A learner refuses a login, but accepts the token that a voter has issued. */
+async function fetchStatusAsUser(
+  endpoint: string,
+  deps: StatusQueryDeps,
+  dialTimeoutMs: number,
+): Promise<EndpointView> {
+  const view = await fetchEndpointStatus(endpoint, deps, { dialTimeoutMs })
+  if (!isRefusedByLearner(view.error)) return view
+  let cluster: Connection | undefined
+  try {
+    cluster = await deps.open({ dialTimeoutMs })
+    await cluster.login({ deadlineMs: dialTimeoutMs })
+    return await fetchEndpointStatus(endpoint, deps, { user: undefined, token: cluster.token })
+  } catch (error) {
+    return { ...view, error }
+  } finally {
+    await cluster?.close()
+  }
+}
+
+const isRefusedByLearner = (error: unknown): boolean =>
+  isEtcdError(error instanceof ConnectionError ? error.cause : error, 'notSupportedForLearner')
 
 const anonymous = { user: undefined, token: undefined }
 
@@ -193,9 +216,10 @@ async function fetchEndpointStatus(
     const result = { status, roundTripMs, endpoint, isServing }
     return { endpoint, result, error: undefined, members: await membersPromise, ...login }
   } catch (thrown) {
-    const error = signal.aborted
-      ? connection?.lastConnectError
-      : await withTokenCause(thrown, { connection, timeoutMs })
+    // A token in `overrides` was just issued, so a learner that ignores it is merely behind.
+    const explain = () =>
+      overrides.token ? thrown : withTokenCause(thrown, { connection, timeoutMs })
+    const error = signal.aborted ? connection?.lastConnectError : await explain()
     // An etcd proxy serves its member list even if the cluster behind it is down.
     return { endpoint, result: undefined, error, members: (await membersPromise) ?? [] }
   } finally {
@@ -409,6 +433,8 @@ async function queryThrough(
   if (urls.some((url) => isSameAddress(url, endpoint))) return undefined
   const target = { member: { ID: member.ID, clientURLs: [] }, members, endpoints: [endpoint] }
   const open: OpenConnection = async (options) => {
+    // The login for a learner names no endpoint, because any voter may serve it.
+    if (options.endpoints === undefined) return deps.open(options)
     const openWithOptions: OpenConnection = (more) => deps.open({ ...options, ...more })
     return (await reachMember(target, { ...deps, open: openWithOptions })).connection
   }
