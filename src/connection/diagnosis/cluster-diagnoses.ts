@@ -221,7 +221,7 @@ export const clusterDiagnoses = {
     memberDown: warning(
       'member {member} does not respond; the cluster works without it',
       'restart it with its existing data directory; if it does not start, check that with ' +
-        '`doctor --from`, or let it join again with `member replace {id} --data-dir DATA_DIR`',
+        '`doctor --from`, or let it join again: {tsctl} member replace {id} --data-dir DATA_DIR',
     ),
     memberDownFromHere: variant(
       'memberDown',
@@ -261,14 +261,15 @@ export const clusterDiagnoses = {
     separateCluster: permanent(
       'member {member} runs a cluster of its own, so its clients read and write other data',
       'stop it, and keep its data directory, which has the writes that it has accepted; if the ' +
-        'other members have the right data and a leader, add it again with `member replace`',
+        'other members have the right data and a leader, add it again: ' +
+        '{tsctl} member replace {id} --data-dir DATA_DIR',
     ),
     otherClusterAtUrl: variant(
       'separateCluster',
       permanent(
         'another cluster responds at {url}, the URL of member {member}',
         `${completeOrUndoRestore}\nif there was no restore, stop that server, and let the member ` +
-          'join again with `member replace {id} --data-dir DATA_DIR`',
+          'join again: {tsctl} member replace {id} --data-dir DATA_DIR',
       ),
     ),
   }),

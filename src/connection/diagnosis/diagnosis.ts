@@ -44,6 +44,7 @@ const placeholderDefaults: Readonly<Record<string, string>> = {
   voter: 'HOST:PORT',
   peers: 'see member list',
   member: 'a member',
+  release: 'the next one',
   user: 'NAME',
   givePassword: 'set ETCDCTL_PASSWORD',
   keysHint: '`du` shows their size',

@@ -291,7 +291,7 @@ export const endpointDiagnoses = {
     ),
     oldServer: warning(
       '{where} runs etcd {version}, which no longer receives fixes',
-      'upgrade member by member, one minor version at a time, to 3.6 or newer',
+      'upgrade member by member, one minor version at a time, beginning with {release}',
     ),
   }),
 }

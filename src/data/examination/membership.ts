@@ -16,6 +16,13 @@ export interface MembershipFacts {
   readonly returning: readonly MemberRecord[]
   /** The promoted members that the database still lists as learners. */
   readonly promoted: readonly MemberRecord[]
+  /** The current members that the database marks as removed, and that etcd 3.6 shuts out. */
+  readonly markedRemoved: readonly MemberRecord[]
+  /**
+   * The members that etcd 3.4 has stored ahead of its index. etcd 3.5.26 and later apply the
+   * entries before their addition again, take them for leftovers, and mark them as removed.
+   */
+  readonly storedEarly: readonly MemberRecord[]
 }
 
 export function examineMembership(database: DatabaseInfo, wal: WalInfo): MembershipFacts {
@@ -40,6 +47,9 @@ export function examineMembership(database: DatabaseInfo, wal: WalInfo): Members
   const removedIds = trustsDatabase ? database.removedIds : (wal.snapFile?.tree.removedIds ?? [])
   const isRemoved =
     removedIds.includes(wal.memberId) || (ownRemoval && ownRemoval.index <= commitIndex)
+  const staying = current.filter(({ id }) => !changes.some((it) => it.isRemoval && it.id === id))
+  const afterNextEntry =
+    wal.snapshotMembers && applyConfChanges(wal.snapshotMembers, between(0, consistentIndex + 1))
   return {
     members: [...applyConfChanges(current, between(consistentIndex, commitIndex)).values()],
     removal: isRemoved ? 'committed' : ownRemoval && 'proposed',
@@ -47,5 +57,9 @@ export function examineMembership(database: DatabaseInfo, wal: WalInfo): Members
     promoted: settled.filter(
       ({ id, isLearner }) => isLearner && logged?.get(id)?.isLearner === false,
     ),
+    markedRemoved: staying.filter(({ id }) => database.removedIds.includes(id)),
+    storedEarly: trustsDatabase
+      ? []
+      : staying.filter(({ id }) => afterNextEntry?.has(id) === false),
   }
 }

@@ -3,6 +3,7 @@
 import {
   type EndpointView,
   findPermanentProblem,
+  hasNoId,
   LoginTimeoutError,
   queryEndpoint,
   type StatusQueryDeps,
@@ -19,7 +20,19 @@ import type { ReadMembers } from './read-members.js'
 
 type StoredCluster = Pick<ReadMembers, 'members' | 'local' | 'clusterId' | 'ownWrites'>
 
+/** The running cluster does not accept the member of the files. */
+export interface Exclusion {
+  /** A restore gives the cluster a new ID, and usually its members too. */
+  readonly cause: 'removal' | 'restore'
+  /** The member as its files describe it. */
+  readonly former: MemberRecord
+  /** The member that has its peer URL now. */
+  readonly successor: MemberRecord | undefined
+  readonly members: readonly MemberRecord[]
+}
+
 export interface QueriedCluster {
+  readonly exclusion: Exclusion | undefined
   readonly members: readonly Omit<MemberSituation, 'data'>[]
   readonly local: MemberRecord | undefined
   /** Whether the operator's endpoints lead to this cluster. */
@@ -55,7 +68,8 @@ export async function queryCluster(
     .filter((view) => hasLeader(view) && isRelated(view) && isSuccessor(view, stored))
     .sort((a, b) => b.members.length - a.members.length)[0]
   const members = current?.members.length ? current.members.map(toRecord) : stored.members
-  const local = members.find(({ peerUrls }) => hasOwnUrl(peerUrls)) ?? stored.local
+  const successor = members.find(({ peerUrls }) => hasOwnUrl(peerUrls))
+  const local = successor ?? stored.local
 
   const givenViews = firstViews.slice(0, givenEndpoints.length)
   const describe = async (record: MemberRecord): Promise<Omit<MemberSituation, 'data'>> => {
@@ -98,11 +112,25 @@ export async function queryCluster(
     return givenViews.some((it) => isRelated(it) || hosts.includes(withoutScheme(it.endpoint)))
   }
   return {
+    exclusion: current && findExclusion(stored, current, successor),
     members: described,
     local: local ?? findOnlyStopped(described),
     hasGivenEndpoint: leadsTo(described),
     hasLiveEndpoint: leadsTo(described.filter(isRunning)),
   }
+}
+
+function findExclusion(
+  { local: former, clusterId }: StoredCluster,
+  { result, members: listed }: EndpointView,
+  successor: MemberRecord | undefined,
+): Exclusion | undefined {
+  // Only a WAL has the IDs for certain. A learner and a proxy do not list the members.
+  if (former === undefined || clusterId === undefined || listed.every(hasNoId)) return undefined
+  const members = listed.map(toRecord)
+  const isRestored = result?.status.header?.cluster_id !== `${clusterId}`
+  if (!isRestored && members.some(({ id }) => id === former.id)) return undefined
+  return { cause: isRestored ? 'restore' : 'removal', former, successor, members }
 }
 
 /** A directory without a WAL does not name its member, but a member that runs is another one. */

@@ -26,10 +26,10 @@ const remove = (index: number, id: bigint) =>
   change(index, ConfChangeType.ConfChangeRemoveNode, member(id))
 
 /** Examines member 1 of two, whose database is at entry 10 and whose WAL is committed up to 20. */
-function examine(confChanges: WalInfo['confChanges'], stored: Partial<DatabaseInfo> = {}) {
+function factsOf(confChanges: WalInfo['confChanges'], stored: Partial<DatabaseInfo> = {}) {
   const members = [member(1n), member(2n)]
   const versions = { storageVersion: undefined, clusterVersion: '3.4.0' }
-  const facts = examineMembership(
+  return examineMembership(
     { alarms: [], consistentIndex: 10, ...versions, members, removedIds: [], ...stored },
     {
       ...{ lastIndex: 30, commitIndex: 20, snapshotIndex: 2, memberId: 1n, v2Requests: [] },
@@ -37,7 +37,12 @@ function examine(confChanges: WalInfo['confChanges'], stored: Partial<DatabaseIn
       ...{ snapshotMembers: members, snapFile: undefined, confChanges },
     },
   )
-  const ids = (list: readonly { id: bigint }[]) => list.map(({ id }) => id)
+}
+
+const ids = (list: readonly { id: bigint }[]) => list.map(({ id }) => id)
+
+function examine(...args: Parameters<typeof factsOf>) {
+  const facts = factsOf(...args)
   return { removal: facts.removal, members: ids(facts.members), returning: ids(facts.returning) }
 }
 
@@ -45,6 +50,20 @@ test('a member that etcd 3.4 has stored ahead of its index is not a removed one'
   const members = [1n, 2n, 3n].map((id) => member(id))
   expect(examine([add(15, 3n)], { members })).toEqual({ members: [1n, 2n, 3n], returning: [] })
   expect(examine([], { members })).toEqual({ members: [1n, 2n], returning: [3n] })
+})
+
+test.each([
+  ['after another change', [remove(11, 2n), add(12, 3n)], [3n]],
+  ['in the first entry that etcd applies again', [add(11, 3n)], []],
+  ['before the last write', [remove(8, 2n), add(9, 3n)], []],
+])('whether etcd 3.5 may mark a member as removed that was added %s', (_, changes, expected) => {
+  const members = [member(1n), member(3n)]
+  expect(ids(factsOf(changes, { members }).storedEarly)).toEqual(expected)
+})
+
+test('only a current member counts as wrongly marked as removed', () => {
+  const stored = { members: [1n, 2n, 3n, 4n].map((id) => member(id)), removedIds: [2n, 3n, 4n, 5n] }
+  expect(ids(factsOf([add(5, 3n), remove(25, 2n)], stored).markedRemoved)).toEqual([3n])
 })
 
 test('only committed changes that etcd accepts count', () => {

@@ -32,7 +32,18 @@ export function condenseFindings(findings: readonly FindingRow[]): FindingRow[] 
     const seen = [...new Set(texts)].join(kind in kinds ? ', ' : '; ')
     return { step: kind, result: 'ok', seen }
   })
-  return [...lines, ...findings.filter((row) => !hasPassed(row))]
+  return [...lines, ...mergeOldVersions(findings.filter((row) => !hasPassed(row)))]
+}
+
+/** Replaces the warnings about the same old version with one that lists their endpoints. */
+function mergeOldVersions(rows: readonly FindingRow[]): FindingRow[] {
+  return rows.flatMap((row) => {
+    const equal = rows.filter((it) => it.problem === 'oldServer' && it.version === row.version)
+    if (equal.length < 2 || !equal.includes(row)) return row
+    if (row !== equal[0]) return []
+    const endpoints = equal.map(({ endpoint }) => endpoint).join(', ')
+    return { ...row, seen: `${endpoints} run etcd ${row.version}, which no longer receives fixes` }
+  })
 }
 
 /** Adds a row that says why the members' data was not compared, if that check did not run. */

@@ -16,8 +16,14 @@ import { openBackupStore } from '../backup/folder.js'
 import { asksForRecovery, type CheckedPaths } from './checked-paths.js'
 import { type FileFinding, okFileFinding, runFileCheck } from './finding.js'
 import { checkIntegrity } from './integrity.js'
+import { formatReplaceOnMachine } from './other-members.js'
 import { planMemberRecovery } from './recovery.js'
-import { checkAlarms, checkRemoval, checkStartConditions } from './start-conditions.js'
+import {
+  checkAlarms,
+  checkRemoval,
+  checkStartConditions,
+  describeExclusion,
+} from './start-conditions.js'
 import { checkStoredTypes } from './stored-types.js'
 import { checkMemberUpgrade, checkSnapshotUpgrade } from './upgrade-problems.js'
 
@@ -54,7 +60,9 @@ async function checkDataDir(ctx: CommandContext, paths: CheckedPaths): Promise<F
     ...checkStartConditions(paths, member),
     ...checkAlarms(member),
     ...(removal.length > 0 ? removal : others),
-    ...checkMemberUpgrade(member),
+    ...checkMemberUpgrade(member, (id) =>
+      formatReplaceOnMachine(id, member.database?.members ?? [], ctx),
+    ),
   ]
   if (member.database === undefined) return findings
   if (walDir !== undefined && !hasFailure(integrity))
@@ -75,10 +83,15 @@ async function checkOtherMembers(
   const isRequested = asksForRecovery(paths)
   const isPlanned = integrity.some(({ remedy }) => remedy !== undefined)
   if (isPlanned || !(isRequested || hasClusterFlag(ctx))) return []
-  const { plan, steps } = await planMemberRecovery(ctx, paths)
+  const { plan, steps, exclusion } = await planMemberRecovery(ctx, paths)
   const failure = (problem: string, seen: string): FileFinding[] => [
     { step: 'members', result: 'failure', problem, seen, remedy: steps },
   ]
+  // A plan that compares or restores the members may still need the data in these files.
+  const mayNeedFiles =
+    plan.kind !== 'replaceMember' &&
+    (isRequested || plan.kind === 'queryAgain' || plan.doubt !== undefined)
+  if (exclusion !== undefined && !mayNeedFiles) return [describeExclusion(ctx, paths, exclusion)]
   if (plan.kind === 'replaceMember') {
     const seen = 'the other members have a quorum, so nothing needs a recovery; start this member'
     return [okFileFinding('members', seen)]

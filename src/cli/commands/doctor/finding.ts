@@ -117,7 +117,13 @@ export interface FileFinding {
 /** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
 export type FindingRow = Pick<
   Finding,
-  'result' | 'seen' | 'isIncomplete' | 'incompleteReasons' | 'lacksMetrics' | 'otherMember'
+  | 'result'
+  | 'seen'
+  | 'isIncomplete'
+  | 'incompleteReasons'
+  | 'lacksMetrics'
+  | 'otherMember'
+  | 'version'
 > & {
   readonly step: string
   readonly endpoint?: string

@@ -21,6 +21,13 @@ function isBefore({ version = '' }: Finding, step: { minor: number; patch: numbe
   return Number(minor) < step.minor || (Number(minor) === step.minor && Number(patch) < step.patch)
 }
 
+/** Lets the remedy for an old version name the same release as the row that follows it. */
+function withRelease(finding: Finding, release: string): Finding {
+  const { observation } = finding
+  if (observation === undefined) return finding
+  return { ...finding, observation: { ...observation, facts: { ...observation.facts, release } } }
+}
+
 /**
  * Adds the next version to the findings of the members that lack it. The oldest member decides,
  * because all members must finish one step before any takes the next.
@@ -35,6 +42,9 @@ export function withNextVersion(findings: readonly Finding[]): Finding[] {
     // No RPC returns the member list in the database, so only the files show if it needs repair.
     const check = 'before 3.6, check each stopped member with `doctor --from DIR`'
     const row = okFinding('version', `${advice}; ${check}`, endpoint)
-    return [finding, { ...row, ...(otherMember !== undefined && { otherMember }) }]
+    return [
+      withRelease(finding, step.release),
+      { ...row, ...(otherMember !== undefined && { otherMember }) },
+    ]
   })
 }

@@ -2,6 +2,7 @@
 import { findCluster, type MemberCluster } from '../../../data/salvage/log/cluster.js'
 import { surveyLog } from '../../../data/salvage/log/survey.js'
 import type { DatabaseInfo } from '../../../data/snapshot/checks/examine.js'
+import type { MemberRecord } from '../../../storage/schema.js'
 import type { CommandContext } from '../../framework/command.js'
 import {
   formatSuggestedCommand,
@@ -20,10 +21,20 @@ export async function readCluster(
   return findCluster(survey, { snapDir: `${path}/member/snap`, stored }, files)
 }
 
+/** Formats the command that replaces any member, on whose machine it is to be run. */
+export function formatReplaceOnMachine(
+  id: bigint,
+  members: readonly MemberRecord[],
+  ctx: CommandContext,
+): string {
+  const args = ['member', 'replace', id.toString(16), '--data-dir', { variable: 'DATA_DIR' }]
+  return formatCommandOfOthers(args, { members, local: { id } }, ctx)
+}
+
 /** Formats a command for the context, or else for the other voters of the cluster. */
 export function formatCommandOfOthers(
   args: readonly SuggestedArg[],
-  { members, local }: MemberCluster,
+  { members, local }: { members: readonly MemberRecord[]; local: { id: bigint } | undefined },
   ctx: CommandContext,
 ): string {
   if (ctx.settings.context !== undefined) return formatSuggestedCommand(args, ctx)

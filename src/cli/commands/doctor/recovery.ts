@@ -7,7 +7,7 @@ import {
   planRecovery,
   type RecoveryPlan,
 } from '../../../data/recovery/plan.js'
-import { queryCluster } from '../../../data/recovery/query-members.js'
+import { type Exclusion, queryCluster } from '../../../data/recovery/query-members.js'
 import { readBackupSources } from '../../../data/recovery/read-backup.js'
 import {
   combineSources,
@@ -29,6 +29,7 @@ export interface PlannedRecovery {
   readonly plan: RecoveryPlan
   /** The steps, as lines of text. Each command is on an indented line of its own. */
   readonly steps: string
+  readonly exclusion: Exclusion | undefined
 }
 
 export async function planMemberRecovery(
@@ -45,7 +46,7 @@ export async function planMemberRecovery(
   })
   // The members are queried last, so that no source is newer than a cluster that works.
   const names = copies.map(({ name }) => name)
-  const { members, local, ...endpoints } = await queryCluster(
+  const { members, local, exclusion, ...endpoints } = await queryCluster(
     { ...stored, local: stored.local ?? findOnlyUnnamed(stored.members, [...names, ...lost]) },
     hasNamedCluster(ctx) ? await ctx.endpoints() : [],
     { open: ctx.connect, clock: ctx.clock, timeoutMs },
@@ -81,7 +82,7 @@ export async function planMemberRecovery(
     ],
     withoutWal: stored.withoutWal,
   })
-  return { plan, steps }
+  return { plan, steps, exclusion }
 }
 
 /** The check reads all files again, so it is limited to the sources that may be tied. */

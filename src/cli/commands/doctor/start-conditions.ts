@@ -7,6 +7,7 @@ import { formatCommandLines } from '../../../connection/diagnosis/diagnosis-entr
 import type { MemberExamination } from '../../../data/examination/examine-member.js'
 import type { FileAccess, OwnedFile } from '../../../data/examination/file-access.js'
 import type { VolumeSpace } from '../../../data/examination/free-space.js'
+import type { Exclusion } from '../../../data/recovery/query-members.js'
 import { AlarmType } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'
 import { quoteForLocalShell as quote } from '../../framework/hints/suggested-command.js'
@@ -165,6 +166,32 @@ export function* checkAlarms({ alarms }: MemberExamination): Iterable<FileFindin
   }
 }
 
+const formatRejoin = (replace: string): string =>
+  `add it again; the command keeps its old files, and prints how to start it:\n  ${replace}`
+
+/** Describes files that do not record their member's removal, which the running cluster shows. */
+export function describeExclusion(
+  ctx: CommandContext,
+  paths: CheckedPaths,
+  { cause, former, successor, members }: Exclusion,
+): FileFinding {
+  const local = successor ?? former
+  const steps = formatRejoin(
+    formatCommandOfOthers(replaceArgs(local, paths), { members, local }, ctx),
+  )
+  const event =
+    cause === 'restore'
+      ? 'the cluster was restored without these files, and has a new ID'
+      : `the cluster no longer lists this member's ID ${former.id.toString(16)}`
+  const remedy =
+    successor === undefined
+      ? `if it should be a member, ${steps}`
+      : `member ${successor.id.toString(16)} has its peer URL now; if that member has its own ` +
+        `files, use those\notherwise, ${steps}`
+  const seen = `${event}, so the other members refuse it`
+  return { step: 'members', result: 'failure', problem: 'removedMember', seen, remedy }
+}
+
 /** Returns a finding if the member was removed from its cluster, or may have been. */
 export async function checkRemoval(
   ctx: CommandContext,
@@ -174,8 +201,7 @@ export async function checkRemoval(
   if (membership?.removal === undefined) return []
   const cluster = await readCluster(ctx, paths, database)
   const replace = formatCommandOfOthers(replaceArgs(cluster.localRecord, paths), cluster, ctx)
-  const effect = 'the command keeps its old files, and prints how to start it'
-  const steps = `add it again; ${effect}:\n  ${replace}`
+  const steps = formatRejoin(replace)
   if (membership.removal === 'committed') {
     const seen = 'this member was removed from its cluster, so etcd exits at every start'
     const remedy = `if it should be a member, ${steps}`

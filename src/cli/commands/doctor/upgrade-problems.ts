@@ -3,6 +3,7 @@
 // on an affected directory.
 //
 // The member still starts on its own version, so what v2 clients have left is only a warning.
+import { formatCommandLines } from '../../../connection/diagnosis/diagnosis-entry.js'
 import type { MemberExamination } from '../../../data/examination/examine-member.js'
 import type { MembershipFacts } from '../../../data/examination/membership.js'
 import type { DatabaseInfo, WalInfo } from '../../../data/snapshot/checks/examine.js'
@@ -15,17 +16,20 @@ import { escapeControlCharacters } from '../../output/display-text.js'
 import { type FileFinding, okFileFinding } from './finding.js'
 import { membershipFixRelease, oldRequestsFixRelease } from './next-version.js'
 
-export function* checkMemberUpgrade({
-  database,
-  wal,
-  membership,
-}: MemberExamination): Iterable<FileFinding> {
+/** Formats the command that replaces the member with this ID. */
+type FormatReplace = (id: bigint) => string
+
+export function* checkMemberUpgrade(
+  { database, wal, membership }: MemberExamination,
+  formatReplace: FormatReplace,
+): Iterable<FileFinding> {
   if (database === undefined) return
   const log = wal === undefined || 'problem' in wal ? undefined : wal
   const v2Findings = log === undefined ? [] : [...checkV2Clients(log, database)]
   yield checkVersion(database, { endsWith35: v2Findings.length > 0 })
   if (log === undefined || membership === undefined) return
   yield* checkMemberList(membership)
+  yield* checkRemovalMarks(membership, database, formatReplace)
   yield* v2Findings
   // The advice on etcd 3.7 leads through 3.6, so it waits until no v2 client prevents that step.
   // Every monitored member of etcd 3.4 has v2 reads, and its next version accepts them.
@@ -89,6 +93,41 @@ function* checkMemberList(membership: MembershipFacts): Iterable<FileFinding> {
   const voters = formatCount(members.length - learnerCount, 'voter')
   const caveat = members.length > 1 ? '; later changes of the cluster are not in these files' : ''
   yield okFileFinding('members', `${voters}, ${formatCount(learnerCount, 'learner')}${caveat}`)
+}
+
+/** Reports the current members that the database marks as removed, or will on etcd 3.5. */
+function* checkRemovalMarks(
+  { markedRemoved, storedEarly }: MembershipFacts,
+  { clusterVersion }: DatabaseInfo,
+  formatReplace: FormatReplace,
+): Iterable<FileFinding> {
+  const effect = 'on etcd 3.6 they exit with "the member has been permanently removed"'
+  if (markedRemoved.length > 0) {
+    const names = markedRemoved.map(formatMember).join(', ')
+    const commands = markedRemoved.map(({ id }) => formatReplace(id))
+    yield {
+      step: 'upgrade',
+      result: 'failure',
+      problem: 'markedRemoved',
+      seen: `the database marks current members as removed: ${names}; ${effect}`,
+      remedy:
+        // etcd 3.6 copies the mark to its Raft snapshot, and that member then rejects the removal.
+        'if a member has already run on 3.6, stop it, start the others, and replace it first, ' +
+        'on 3.5\non 3.5, replace the marked members one at a time: stop the member, run this on ' +
+        `its machine, and start and promote it as printed:${formatCommandLines(commands)}`,
+    }
+  }
+  if (storedEarly.length === 0 || minorVersion(clusterVersion) >= 5) return
+  const added = storedEarly.map(formatMember).join(', ')
+  yield {
+    step: 'upgrade',
+    result: 'warning',
+    problem: 'recentMembers',
+    seen:
+      `no key was written since these members were added: ${added}; ` +
+      `${membershipFixRelease} can then mark them as removed, and ${effect}`,
+    remedy: 'before you upgrade to 3.5, start this member once with --snapshot-count=1',
+  }
 }
 
 /** A Raft snapshot makes the member skip the entries before it. */

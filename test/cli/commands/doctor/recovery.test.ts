@@ -2,7 +2,7 @@
 // test/simulation/recovery/ follows such plans on a real etcd.
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { Member as Listed, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { createMember, del, grant, type Member, put, puts } from '../../../data/salvage/member.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
@@ -112,10 +112,13 @@ const updated = { ...putAt(400), create_revision: '9' }
 
 /** Returns connections to members with a leader, whose range requests get these responses. */
 const serving =
-  (responses: readonly ('compacted' | 'lost' | readonly object[])[]) =>
+  (
+    responses: readonly ('compacted' | 'lost' | readonly object[])[],
+    { members = [] as Listed[], clusterId = '1' } = {},
+  ) =>
   ({ endpoints }: { endpoints: readonly string[] }) => {
     const memberId = `${0xa0 + Number(endpoints[0]?.at(-1))}`
-    const header = { cluster_id: '1', member_id: memberId, revision: '500' }
+    const header = { cluster_id: clusterId, member_id: memberId, revision: '500' }
     const pending = [...responses]
     const range = async () => {
       const kvs = pending.shift() ?? []
@@ -125,7 +128,7 @@ const serving =
     }
     return {
       kv: { range },
-      cluster: { memberList: async () => ({ header: undefined, members: [] }) },
+      cluster: { memberList: async () => ({ header: undefined, members }) },
       maintenance: { status: async () => StatusResponse.fromPartial({ header, leader: '162' }) },
     }
   }
@@ -169,6 +172,41 @@ test.for([
   expect(`${stdout}`.includes('restore the cluster from the files of m1')).toBe(code === 1)
   const env = { ETCDCTL_ENDPOINTS: '127.0.0.1:2' }
   expect(await run(args, { ...options, env })).toMatchObject({ code: 0, dialled: [] })
+})
+
+test.for([
+  ['lists it', { ids: [0xa1, 0xa2, 0xa3] }, [lastPut], undefined, ''],
+  ['has replaced it', { ids: [0xb1, 0xa2, 0xa3] }, [lastPut], 'removedMember', 'replace b1'],
+  ['has removed it', { ids: [0xa2, 0xa3] }, [lastPut], 'removedMember', 'replace a1'],
+  [
+    'was restored',
+    { ids: [0xb1, 0xa2, 0xa3], clusterId: '2' },
+    [lastPut],
+    'removedMember',
+    'was restored',
+  ],
+  [
+    'was restored without its writes',
+    { ids: [0xb1, 0xa2, 0xa3], clusterId: '2' },
+    [],
+    'otherHistory',
+    '',
+  ],
+] as const)('an intact member of a cluster that %s', async ([, cluster, kvs, problem, text]) => {
+  const { dir } = await voter(0, 9)
+  const members = cluster.ids.map((id) =>
+    Listed.fromPartial({
+      ID: `${id}`,
+      name: `m${id % 16}`,
+      peerURLs: [`http://127.0.0.${id % 16}:2380`],
+      clientURLs: [`http://127.0.0.1:${id % 16}`],
+    }),
+  )
+  const args = ['doctor', '--from', dir, '--endpoints=127.0.0.1:2', '-w=json']
+  const { code, stdout } = await run(args, { connection: serving([kvs], { ...cluster, members }) })
+  const rows: { problem?: string }[] = JSON.parse(`${stdout}`)
+  expect([code, rows.find((row) => row.problem)?.problem]).toEqual([problem ? 1 : 0, problem])
+  expect(`${stdout}`).toContain(text)
 })
 
 test.for([

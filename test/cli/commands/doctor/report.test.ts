@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { condenseFindings } from '../../../../src/cli/commands/doctor/brief-report.js'
 import { explainUnmeasured } from '../../../../src/cli/commands/doctor/report.js'
+import { diagnose } from '../../../../src/connection/diagnosis/diagnosis.js'
 
 test('passed checks share a line, which leaves out a check with a problem on any member', () => {
   const ok = (step: string, seen = 'figures') => ({ step, result: 'ok', seen }) as const
@@ -18,6 +19,14 @@ test('passed checks share a line, which leaves out a check with a problem on any
     warning,
   ])
 })
+
+test.each(['memberDown', 'separateCluster', 'otherClusterAtUrl'] as const)(
+  '%s has a whole command',
+  (symptom) => {
+    const { remedy } = diagnose({ symptom, facts: { tsctl: 'tsctl --context a', id: 'a3' } })
+    expect(remedy).toContain('tsctl --context a member replace a3 --data-dir')
+  },
+)
 
 test('each reason is listed with the checks that it applies to', () => {
   const row = (step: string, incompleteReasons: string[]) =>
