@@ -49,7 +49,10 @@ export async function simulateKind(
 const describe = (rows: readonly Row[]): string =>
   rows.map(({ problem, seen }) => `${problem}: ${seen}`).join('; ')
 
-/** Returns the failures and warnings, except the one that every member up to etcd 3.5 gets. */
+/** Working members get these warnings about a later upgrade, which the drill does not make. */
+const upgradeWarnings = ['oldRequests', 'recentMembers']
+
+/** Returns the failures and warnings, except `upgradeWarnings`. */
 async function runDoctor({ dataDir, walDir }: Member): Promise<Row[]> {
   const walArgs = walDir === undefined ? [] : ['--wal-dir', walDir]
   const { code, stdout, stderr } = await run([
@@ -62,7 +65,9 @@ async function runDoctor({ dataDir, walDir }: Member): Promise<Row[]> {
   ])
   if (stdout.length === 0) throw new Error(stderr)
   const rows: Row[] = JSON.parse(`${stdout}`)
-  const problems = rows.filter(({ problem }) => problem !== undefined && problem !== 'oldRequests')
+  const problems = rows.filter(
+    ({ problem }) => problem !== undefined && !upgradeWarnings.includes(problem),
+  )
   if (code !== Number(rows.some(({ result }) => result === 'failure')))
     throw new Error(`exit code ${code}: ${describe(rows)}`)
   return problems
