@@ -52,9 +52,12 @@ export const backupStatusCommand = defineCommand({
       throw new CommandError(`${folder} ${state}`)
     }
     const { wipe } = status
-    // The loss explains the mismatch, whose advice would be wrong.
     if (wipe !== undefined) ctx.warning(`warning: ${wipe.problem}`)
-    else reportOwnerCheck(ctx, check, { failsOn: maxLagMs === undefined ? undefined : 'mismatch' })
+    // Until the agent has seen the loss, it looks like the backup of a cluster with the same ID.
+    const alternative = 'if the cluster has lost its data, `doctor` prints the remedy; otherwise, '
+    const mismatch = check.mismatch && `${wipe === undefined ? '' : alternative}${check.mismatch}`
+    const failsOn = maxLagMs === undefined ? undefined : 'mismatch'
+    reportOwnerCheck(ctx, { ...check, ...(mismatch && { mismatch }) }, { failsOn })
     const lagMs = status.reachedSample && now - status.reachedSample.time
     if (listsRanges) await printRanges(ctx, chain)
     else {

@@ -65,7 +65,7 @@ test('a cluster that started empty is reported until it is restored', async () =
       code: 1,
       text: expect.stringContaining('the cluster is at revision 1, but the backup has reached 21'),
     })
-    expect((await checkLag()).text).not.toContain("correct the context's --backup")
+    expect((await checkLag()).text).toContain('`doctor` prints the remedy')
     for (const hasAgentRun of [false, true]) {
       if (hasAgentRun) expect(await runAgent(server.endpoint)).toBe(true)
       expect(await tsctl('status', '--timeout=1m')).toEqual(reported(0))
