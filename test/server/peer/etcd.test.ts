@@ -5,6 +5,7 @@ import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.j
 import { PutRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { getMembers, getVersion } from '../../../src/server/peer/client.js'
 import { encodeLogEntry, requestField } from '../../../src/server/proposer.js'
+import { waitForSnapshots } from '../../support/etcd-snapshots.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/real-etcd.js'
 import {
   raftMessage,
@@ -53,6 +54,8 @@ describeWithEtcd('with a real etcd leader', () => {
       ],
     })
     for (let i = 0; i < 12; i++) await etcd.etcdctl(['put', `k${i}`, 'v'.repeat(1_000)])
+    // etcd compacts its log after it has recorded a snapshot, so this waits for the next one.
+    await waitForSnapshots(etcd, 2)
     await etcd.etcdctl(['member', 'add', 't', '--learner', `--peer-urls=${ownUrl}`])
     const { clusterId, members } = await getMembers([realUrl], { timeoutMs })
     const ownId = members.find(({ isLearner }) => isLearner)?.id ?? 0n

@@ -7,6 +7,7 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
 import { connected, failure } from '../../connection/connecting.js'
 import { copyLiveDataDir, startEmbedded } from '../../support/embedded.js'
+import { waitForSnapshots } from '../../support/etcd-snapshots.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { allowSlowTests } from '../../support/timeouts.js'
 
@@ -106,6 +107,7 @@ describeWithEtcd('a directory of a real etcd', () => {
   test('opens after etcd has taken snapshots and logged further entries', async () => {
     await using etcd = await startRealEtcd({ flags: ['--snapshot-count=20'] })
     await withConnection(etcd.endpoint, fill)
+    await waitForSnapshots(etcd, 1)
     const before = await withConnection(etcd.endpoint, readVisibleState)
     await etcd.stop('SIGKILL')
     const embedded = await startEmbedded({ dataDir: `${etcd.dir}/data` })

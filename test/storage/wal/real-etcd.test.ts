@@ -15,6 +15,7 @@ import { RecordType, RecordWriter } from '../../../src/storage/wal/record.js'
 import { scanSegment } from '../../../src/storage/wal/scan.js'
 import { connected } from '../../connection/connecting.js'
 import { eventually } from '../../support/cluster.js'
+import { waitForSnapshots } from '../../support/etcd-snapshots.js'
 import { installedClusterVersion, isEtcdSince } from '../../support/etcd-version.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { metadata, origin } from './small-log.js'
@@ -71,6 +72,7 @@ describeWithEtcd('a real etcd', () => {
       const value = Buffer.alloc(1 + at * 100, 'x')
       await connection.kv.put({ key: Buffer.from(`key${at}`), value })
     }
+    await waitForSnapshots(etcd, 2)
     await etcd.stop('SIGKILL')
     const walDir = memberPath(etcd, 'wal')
     const [first = ''] = (await readdir(walDir)).filter((name) => name.endsWith('.wal'))
