@@ -10,6 +10,8 @@
 //
 // At least a third of the writes that a hung member has received are applied late, on etcd too. The
 // cost of the condition is a read before the write.
+
+import { ifModRevision } from '../protocol/etcd/comparisons.js'
 import type { KeyValue } from '../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import type { CallOptions } from './calls.js'
@@ -46,7 +48,7 @@ interface CompareAndSwapResult {
 
 /**
  * Reads a key and writes the computed value if the key is unchanged, repeating until there is no
- * conflict. In the comparison, `target: 2` selects the modification revision (MOD).
+ * conflict.
  */
 export async function compareAndSwap(
   { kv }: Pick<Connection, 'kv'>,
@@ -64,7 +66,7 @@ export async function compareAndSwap(
     const isAlreadyWritten = isRetry && isRepeatable && matchesNewValue(stored, newValue)
     if (isAlreadyWritten) return { isWritten: true, header, previous }
     previous = stored
-    const compare = [{ key, target: 2, mod_revision: stored?.mod_revision ?? '0' } as const]
+    const compare = [ifModRevision(key, stored?.mod_revision ?? 0)]
     const success = [{ request_put: { key, ...newValue } }]
     const response = await kv.txn({ compare, success }, { ...options, isRepeatable })
     if (response.succeeded) return { isWritten: true, header: response.header, previous }

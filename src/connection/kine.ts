@@ -2,12 +2,14 @@
 // others in the few forms that it accepts. Each decision depends on the request and the status
 // code, because kine's error texts differ between its releases.
 
+import { ifModRevision } from '../protocol/etcd/comparisons.js'
 import {
   DeleteRangeRequest,
   DeleteRangeResponse,
   PutRequest,
   RangeRequest,
   RangeResponse,
+  Compare_CompareTarget as Target,
   TxnRequest,
   TxnResponse,
 } from '../protocol/etcd/gen/rpc_kv.js'
@@ -112,14 +114,15 @@ export function isMisreadTxn(request: Uint8Array): boolean {
 function toKineTxn({ compare: [compare, ...more], success, failure }: TxnRequest) {
   if (compare === undefined || more.length > 0) return undefined
   const { key, target, mod_revision = '0', create_revision = '0' } = compare
-  // A key has the CREATE revision (target 1) 0 exactly if it has the MOD revision 0.
-  if (target !== 2 && (target !== 1 || create_revision !== '0')) return undefined
+  // A key has the CREATE revision 0 exactly if it has the MOD revision 0.
+  if (target !== Target.MOD && (target !== Target.CREATE || create_revision !== '0'))
+    return undefined
   const { value, lease } = success[0]?.request_put ?? {}
   // kine would take the revision 0 of a deletion to mean that there is no condition.
   if (value === undefined && mod_revision === '0') return undefined
   const kineTxn = createKineTxn(key, mod_revision, value && { value, lease: lease ?? '0' })
   const given = {
-    compare: [{ ...compare, target: 2, create_revision: undefined, mod_revision } as const],
+    compare: [{ ...compare, target: Target.MOD, create_revision: undefined, mod_revision }],
     success,
     failure: failure.length > 0 ? failure : [{ request_range: { key } }],
   }
@@ -130,7 +133,7 @@ function toKineTxn({ compare: [compare, ...more], success, failure }: TxnRequest
 /** Encodes "put or delete the key if it has this mod revision, and otherwise read it". */
 function createKineTxn(key: Buffer, mod_revision: string, put?: { value: Buffer; lease: string }) {
   const txn = TxnRequest.fromPartial({
-    compare: [{ key, target: 2, mod_revision }],
+    compare: [ifModRevision(key, mod_revision)],
     success: [put ? { request_put: { key, ...put } } : { request_delete_range: { key } }],
     failure: [{ request_range: { key } }],
   })

@@ -5,6 +5,7 @@
 // resumes after the last key received.
 
 import type { Clock } from '../platform/clock.js'
+import { keyAfter } from '../protocol/etcd/key-order.js'
 import { KeyValueView } from '../protocol/etcd/key-value-view.js'
 import { type RangeSummary, summarizeRange } from '../protocol/etcd/range-summary.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
@@ -78,7 +79,7 @@ function rangeAfterPage(
 ): KeyRange {
   if (kvCount === 0) return range
   const { key } = new KeyValueView(message, lastKvFrom, lastKvTo)
-  return { ...range, key: Buffer.concat([key, Buffer.of(0)]) }
+  return { ...range, key: keyAfter(key) }
 }
 
 interface PagesOptions {
@@ -175,7 +176,7 @@ class PageReader {
     const { metadata, lastKvFrom, lastKvTo, kvCount } = page
     if (kvCount === 0) return { ...page, metadata: { ...metadata, more: false } }
     const { key } = new KeyValueView(message, lastKvFrom, lastKvTo)
-    this.#range = { ...this.#range, key: Buffer.concat([key, Buffer.of(0)]) }
+    this.#range = { ...this.#range, key: keyAfter(key) }
     const durationMs = clock.now() - start
     this.#firstPageMs ??= durationMs
     const byTime = targetPageMs / Math.max(1, durationMs - this.#firstPageMs)

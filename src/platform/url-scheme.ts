@@ -6,6 +6,9 @@ import { withoutUserInfo } from './user-info.js'
 export const urlSchemeOf = (text: string): string | undefined =>
   /^([a-z][a-z\d+.-]+):\/\//i.exec(text)?.[1]?.toLowerCase()
 
+/** Returns whether `text` is meant for S3. `parseS3Location()` checks the rest of the URL. */
+export const isBucketPath = (text: string): boolean => /^s3:/i.test(text)
+
 /** Throws RangeError if one of `paths` is a URL. The library supports only local files. */
 export function requireLocalPaths(...paths: readonly (string | undefined)[]): void {
   const url = paths.find((path) => path !== undefined && urlSchemeOf(path) !== undefined)

@@ -6,6 +6,7 @@ import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
 import { LeaseCheckpointRequest } from '../protocol/etcd/gen/raft_internal.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
+import { hexId } from '../protocol/etcd/ids.js'
 import { revokerIdentity } from '../storage/apply/permission.js'
 import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
 import type { WatchHub } from '../storage/mvcc/watch-hub.js'
@@ -174,7 +175,7 @@ function startLeaseExpiry(deps: ServiceDeps): Timer {
       })
       stats.leasesExpired.add()
     } catch (error) {
-      log.warn('failed to revoke lease', { 'lease-id': id.toString(16), error: String(error) })
+      log.warn('failed to revoke lease', { 'lease-id': hexId(id), error: String(error) })
     } finally {
       pending.delete(id)
     }

@@ -10,11 +10,12 @@
 
 import type { Clock } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
+import { hexId } from '../protocol/etcd/ids.js'
 import { quorumSize } from '../protocol/etcd/quorum-size.js'
 import { isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { RevisionHash } from '../storage/mvcc/hash.js'
 import type { Store } from '../storage/mvcc/store.js'
-import { formatMemberHex, type MemberRecord } from '../storage/schema.js'
+import type { MemberRecord } from '../storage/schema.js'
 import { fetchPeerHashKv } from './peer/client.js'
 import type { PeerHashKv } from './peer/transport.js'
 import type { ServiceDeps } from './rpc/service-deps.js'
@@ -79,7 +80,7 @@ async function queryPeerHash(
     } catch (error) {
       lastError = error as Error
       log.warn('failed hash kv request', {
-        'local-member-id': formatMemberHex(memberId),
+        'local-member-id': hexId(memberId),
         'requested-revision': revision,
         'remote-peer-endpoint': url,
         error: lastError.message,
@@ -98,14 +99,14 @@ async function queryPeerHash(
 export async function runInitialCorruptionCheck(deps: CorruptionCheckDeps): Promise<void> {
   const { memberId, log } = deps
   const localHash = await deps.hashKv(0)
-  const localIdField = { 'local-member-id': formatMemberHex(memberId) }
+  const localIdField = { 'local-member-id': hexId(memberId) }
   log.info('starting initial corruption check', localIdField)
   let mismatches = 0
   for (const { id: peerId, hash, error } of await queryPeerHashes(deps, localHash.hashRevision)) {
     const fields = {
       ...localIdField,
       ...comparisonLogFields(localHash, hash),
-      'remote-peer-id': formatMemberHex(peerId),
+      'remote-peer-id': hexId(peerId),
     }
     if (hash === undefined) {
       const isSlow = isEtcdError(error, 'futureRevision')
@@ -117,8 +118,7 @@ export async function runInitialCorruptionCheck(deps: CorruptionCheckDeps): Prom
       log.warn('found different compact revision values from remote peer', fields)
     }
   }
-  if (mismatches > 0)
-    throw new Error(`${formatMemberHex(memberId)} found data inconsistency with peers`)
+  if (mismatches > 0) throw new Error(`${hexId(memberId)} found data inconsistency with peers`)
   log.info('initial corruption checking passed; no corruption', localIdField)
 }
 
@@ -156,7 +156,7 @@ export async function runPeriodicCorruptionCheck(deps: LeaderCheckDeps): Promise
     if (problem === undefined) continue
     log.warn(problem, {
       ...comparisonLogFields(before, hash),
-      'follower-peer-id': formatMemberHex(id),
+      'follower-peer-id': hexId(id),
     })
     corruptIds.push(id)
   }
@@ -212,7 +212,7 @@ export class CompactionCheck {
 
   async run(): Promise<void> {
     const { log, memberId, compactionHashes } = this.#deps
-    log.info('starting compact hash check', { 'local-member-id': formatMemberHex(memberId) })
+    log.info('starting compact hash check', { 'local-member-id': hexId(memberId) })
     const hashes = compactionHashes()
       .filter(({ hashRevision }) => hashRevision > this.#checkedRevision)
       .reverse()
@@ -237,7 +237,7 @@ export class CompactionCheck {
     for (const { id, hash } of results) {
       if (hash === undefined || hash.compactRevision !== localHash.compactRevision) {
         const reason = hash === undefined ? 'no response' : 'different compact revision'
-        log.warn("Skipped peer's hash", { 'peer-id': formatMemberHex(id), reason })
+        log.warn("Skipped peer's hash", { 'peer-id': hexId(id), reason })
         continue
       }
       checkedCount++
@@ -278,7 +278,7 @@ export class CompactionCheck {
         'leader-compact-revision': localHash.compactRevision,
         'leader-hash': localHash.hash,
         'peer-hash': hash,
-        'peer-ids': ids.map(formatMemberHex),
+        'peer-ids': ids.map(hexId),
         'quorum-exist': hasQuorum,
       })
     }

@@ -6,10 +6,10 @@
 import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
+import { hexId } from '../protocol/etcd/ids.js'
 import { quorumSize } from '../protocol/etcd/quorum-size.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import { formatMemberHex } from '../storage/schema.js'
 import type { Membership } from './membership/membership.js'
 import type { Node } from './node.js'
 import type { PeerTransport } from './peer/transport.js'
@@ -49,7 +49,7 @@ export class Leadership {
     this.#leader = leader
     if (leader !== 0n) this.#electedAtMs = this.#deps.clock.now()
     for (const wake of this.#leaderWaiters) wake()
-    const [localId, from, to] = [this.#deps.memberId, previousLeader, leader].map(formatMemberHex)
+    const [localId, from, to] = [this.#deps.memberId, previousLeader, leader].map(hexId)
     if (leader === 0n) return `raft.node: ${localId} lost leader ${from} at term ${term}`
     if (previousLeader === 0n) return `raft.node: ${localId} elected leader ${to} at term ${term}`
     return `raft.node: ${localId} changed leader from ${from} to ${to} at term ${term}`
@@ -92,7 +92,7 @@ export class Leadership {
     if (!node.isLeader || node.hasFailed) return
     const target = chooseSuccessor(this.#deps, node.status().progress)
     if (target === undefined) return
-    const fields = { 'local-member-id': formatMemberHex(memberId) }
+    const fields = { 'local-member-id': hexId(memberId) }
     const startedMs = clock.now()
     try {
       await this.#transfer(target, () => node.leader !== 0n && node.leader !== memberId)
@@ -102,7 +102,7 @@ export class Leadership {
     }
     log.info('leadership transfer finished', {
       ...fields,
-      'new-leader-member-id': formatMemberHex(node.leader),
+      'new-leader-member-id': hexId(node.leader),
       took: formatMilliseconds(clock.now() - startedMs),
     })
     // Followers forward proposals to this member until they learn of the election. etcd members do

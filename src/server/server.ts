@@ -1,10 +1,11 @@
 // `startServer` assembles one member: it creates every component and supplies its dependencies. It
 // opens the storage first and the listeners last, and they are closed in reverse order. If a step
 // fails, everything that is already open is closed.
+
+import { hexId } from '../protocol/etcd/ids.js'
 import { clusterVersion, etcdVersion } from '../protocol/etcd/version.js'
 import type { Handler, OpenCounts } from '../protocol/grpc/server/server.js'
 import { openDataDir } from '../storage/data-dir.js'
-import { formatMemberHex } from '../storage/schema.js'
 import { createTokenProvider } from './auth-tokens.js'
 import { ClientPort, type EmbedOptions } from './client-port.js'
 import {
@@ -108,8 +109,8 @@ export async function startServer(
     const dropConnections = () => port.dropConnections()
     platform.log.info('ready to serve client requests', {
       'etcd-version': etcdVersion,
-      'local-member-id': formatMemberHex(memberId),
-      'cluster-id': formatMemberHex(clusterId),
+      'local-member-id': hexId(memberId),
+      'cluster-id': hexId(clusterId),
       'client-urls': endpoints,
     })
     port.logAddresses()

@@ -236,11 +236,7 @@ export interface MemberRecord {
 /** The value of every entry in the `members_removed` bucket, whose keys are member IDs. */
 export const removedMemberValue: Buffer = Buffer.from('removed')
 
-/** Formats a member ID for keys and paths, as lowercase hexadecimal without leading zeros. */
-export function formatMemberHex(id: bigint): string {
-  return id.toString(16)
-}
-
+/** Parses a member ID of a key or path: lowercase hexadecimal without leading zeros. */
 export function parseMemberHex(text: string): bigint | undefined {
   return /^(0|[1-9a-f][0-9a-f]{0,15})$/.test(text) ? BigInt(`0x${text}`) : undefined
 }

@@ -18,11 +18,13 @@
 import { errorMessage } from '../platform/error-message.js'
 import type { Files } from '../platform/files.js'
 import type { Log } from '../platform/log.js'
+import { replaceFileWith } from '../platform/replace-file.js'
 import { type ConfState, Snapshot } from '../protocol/etcd/gen/raft.js'
 import { SnapFile as SnapFileMessage } from '../protocol/etcd/gen/wal.js'
+import { hexId } from '../protocol/etcd/ids.js'
 import { crc32c } from './crc32c.js'
 import { CorruptionError } from './errors.js'
-import { formatMemberHex, parseMemberHex } from './schema.js'
+import { parseMemberHex } from './schema.js'
 import type { SnapshotPosition } from './wal/record.js'
 
 export interface SnapMember {
@@ -97,16 +99,7 @@ export async function writeRaftSnapshot(
 ): Promise<void> {
   const name = snapFileName(snapshot.metadata ?? { term: 0, index: 0 })
   const tempFile = `${dir}/tmp-${name}`
-  await files.remove(tempFile)
-  const handle = await files.open(tempFile, 'create')
-  try {
-    await handle.write([encodeSnapshot(snapshot)], 0)
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
-  await files.rename(tempFile, `${dir}/${name}`)
-  await files.syncDir(dir)
+  await replaceFileWith(`${dir}/${name}`, encodeSnapshot(snapshot), { files, tempFile })
 }
 
 /**
@@ -241,13 +234,11 @@ function decodeOrThrow<T>(
  * crash etcd.
  */
 function encodeTree({ members, removedIds, version }: SnapTree, index: number): string {
-  const memberNodes = members.map(
-    (member): NamedNode => [formatMemberHex(member.id), memberNode(member)],
-  )
+  const memberNodes = members.map((member): NamedNode => [hexId(member.id), memberNode(member)])
   const children: NamedNode[] = [['members', (nodePath) => dirNode(nodePath, memberNodes)]]
   if (removedIds.length > 0) {
     const nodes = removedIds.map(
-      (id): NamedNode => [formatMemberHex(id), (nodePath) => fileNode(nodePath, '')],
+      (id): NamedNode => [hexId(id), (nodePath) => fileNode(nodePath, '')],
     )
     children.push(['removed_members', (nodePath) => dirNode(nodePath, nodes)])
   }

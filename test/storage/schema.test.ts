@@ -3,6 +3,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { systemFiles } from '../../src/platform/files.js'
+import { hexId } from '../../src/protocol/etcd/ids.js'
 import { openDatabase } from '../../src/storage/bbolt/reader.js'
 import {
   authKey,
@@ -25,7 +26,6 @@ import {
   encodeRole,
   encodeUint64,
   encodeUser,
-  formatMemberHex,
   metaKey,
   parseMemberHex,
 } from '../../src/storage/schema.js'
@@ -163,7 +163,7 @@ test('invalid member JSON decodes to undefined', () => {
 })
 
 test('member IDs are hexadecimal without leading zeros', () => {
-  expect(formatMemberHex(0xb39767d7bb8680en)).toBe('b39767d7bb8680e')
+  expect(hexId(0xb39767d7bb8680en)).toBe('b39767d7bb8680e')
   expect(parseMemberHex('b39767d7bb8680e')).toBe(0xb39767d7bb8680en)
   for (const text of ['', '0b', 'B3', 'g', '1'.repeat(17)])
     expect(parseMemberHex(text)).toBeUndefined()
@@ -200,9 +200,7 @@ test('every item thon a real etcd wrote re-encodes to the same bytes', async () 
     },
     members(_, value) {
       const decoded = decodeMember(value.toString())
-      return (
-        decoded && [Buffer.from(formatMemberHex(decoded.id)), Buffer.from(encodeMember(decoded))]
-      )
+      return decoded && [Buffer.from(hexId(decoded.id)), Buffer.from(encodeMember(decoded))]
     },
     members_removed: (key, value) => [key, value],
     meta(key, value) {

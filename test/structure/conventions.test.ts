@@ -74,6 +74,17 @@ const bans: readonly Ban[] = [
     appliesTo: (file) => isSource(file) && file.name !== 'src/platform/plural.ts',
   },
   {
+    pattern: /(\b(id|ID|memberId)|BigInt[^;]*\))\.toString\(16\)/,
+    advice: 'use hexId() of src/protocol/etcd/ids.ts',
+    appliesTo: (file) =>
+      isSource(file) && !/^src\/(protocol\/etcd\/ids|server\/raft)/.test(file.name),
+  },
+  {
+    pattern: /\b(sort_)?(target|order): \d/,
+    advice: 'use src/protocol/etcd/comparisons.ts or the generated enum',
+    appliesTo: isSource,
+  },
+  {
     pattern: /\bas Error\)\.message|instanceof Error \? \w+\.message : String\(/,
     advice: 'use errorMessage',
     appliesTo: isSource,

@@ -42,7 +42,7 @@ export const compactionCommand = defineCommand({
     // Like etcdctl, the command never asks about a revision that the user has named.
     await checkBackup(ctx, revision, { mayAsk: keep !== undefined && !yes })
     try {
-      await kv.compact({ revision: String(revision), physical }, ctx.startCommandTimeout()())
+      await kv.compact({ revision: String(revision), physical }, ctx.commandTimeout())
     } catch (error) {
       // --keep names a goal, which an earlier compaction has reached. With --physical, the server
       // sends this error only after that compaction has finished.

@@ -192,7 +192,7 @@ async function checkOwnKey(
   if (childPrefix(source).equals(key)) return
   const { kv } = await ctx.connect()
   const response = await kv
-    .range({ key, count_only: true }, ctx.startCommandTimeout()())
+    .range({ key, count_only: true }, ctx.commandTimeout())
     .catch((error) => {
       if (!isEtcdError(error, 'permissionDenied')) throw error
       ctx.warning(

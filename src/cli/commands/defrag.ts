@@ -63,7 +63,7 @@ export const defragCommand = defineCommand({
       let { endpoint } = target
       const failure = await withEndpoint(ctx, target, ({ maintenance }, usedEndpoint) => {
         endpoint = usedEndpoint
-        return maintenance.defragment(ctx.startCommandTimeout()())
+        return maintenance.defragment(ctx.commandTimeout())
       }).then(
         () => undefined,
         (error) => {

@@ -39,7 +39,7 @@ export const editCommand = defineCommand({
     const { key: name, isDecoded } = options
     const key = argToBytes(name)
     const destination = await openDestination(ctx)
-    const { kvs } = await destination.connection.kv.range({ key }, ctx.startCommandTimeout()())
+    const { kvs } = await destination.connection.kv.range({ key }, ctx.commandTimeout())
     const [kv] = kvs
     if (kv === undefined) {
       throw new CommandError(`there is no key ${displayText(key)}; create it with \`tsctl put\``)

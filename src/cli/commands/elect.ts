@@ -99,13 +99,13 @@ async function runCampaign(
   } catch (error) {
     if (session.lost.aborted) throw sessionExpiredError()
     // Report the original error. If resigning fails too, the key is deleted when the lease ends.
-    await candidacy.resign(ctx.startCommandTimeout()()).catch(() => undefined)
+    await candidacy.resign(ctx.commandTimeout()).catch(() => undefined)
     throw error
   } finally {
     interrupts.stop()
   }
   if (!interrupts.signal.aborted) throw sessionExpiredError()
-  await candidacy.resign(ctx.startCommandTimeout()())
+  await candidacy.resign(ctx.commandTimeout())
 }
 
 const sessionExpiredError = (): CommandError => new CommandError('elect: session expired')

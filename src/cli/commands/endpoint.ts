@@ -13,6 +13,7 @@ import type {
   ResponseHeader,
   StatusResponse,
 } from '../../protocol/etcd/gen/rpc.js'
+import { AlarmRequest_AlarmAction as Action } from '../../protocol/etcd/gen/rpc_maintenance.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseBool, parseInt64 } from '../framework/arguments/flag-values.js'
 import {
@@ -74,7 +75,7 @@ async function listTargets(ctx: CommandContext, options: EndpointOptions) {
   // Kine lists itself in the same way, but has no members behind it.
   if (
     isUnlisted &&
-    (await (await ctx.connect()).abilities.has('administration', ctx.startCommandTimeout()()))
+    (await (await ctx.connect()).abilities.has('administration', ctx.commandTimeout()))
   )
     ctx.warning('Warning: the endpoint is a proxy that lists itself instead of the members')
   return targets
@@ -135,13 +136,10 @@ const alarmNames = new Map<AlarmMember['alarm'], string>([
   [2, 'CORRUPT'],
 ])
 
-/**
- * Returns etcdctl's text for the active alarms, or an empty string if there are none. Alarm action
- * 0 is GET.
- */
+/** Returns etcdctl's text for the active alarms, or an empty string if there are none. */
 async function describeAlarms({ maintenance }: Connection, budget: Budget): Promise<string> {
   try {
-    const { alarms } = await maintenance.alarm({ action: 0 }, budget())
+    const { alarms } = await maintenance.alarm({ action: Action.GET }, budget())
     if (alarms.length === 0) return ''
     const names = alarms.map(({ alarm }) => `${alarmNames.get(alarm) ?? 'UNKNOWN'} `)
     return `Active Alarm(s): ${names.join('')}`

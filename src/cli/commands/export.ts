@@ -13,6 +13,7 @@ import {
 import { fetchTtls, type LeaseTtls } from '../../data/keyspace/export/lease-ttls.js'
 import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-directory.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
+import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import { parseChoice, parseLocalPath } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/flags/deleted-flags.js'
@@ -280,7 +281,7 @@ async function* readExportRows(
       await fetchTtls(ttls, leases, (lease) => source.ttlOf(lease))
       yield kvs.map(({ key, value }, index): StoredExportRow => {
         const id = leases[index] ?? 0n
-        const lease = id === 0n ? undefined : BigInt.asUintN(64, id).toString(16)
+        const lease = id === 0n ? undefined : unsignedHexId(id)
         return { key, value, lease, ttl: ttls.get(id) }
       })
     }

@@ -151,7 +151,7 @@ export const findCommand = defineCommand({
         )
       }
       if (order === 'version') {
-        const call = ctx.startCommandTimeout()()
+        const call = ctx.commandTimeout()
         await source.liveCluster?.connection.abilities.require('keyVersions', call)
       }
       if (options.deleted === undefined) {

@@ -125,7 +125,7 @@ async function connectAndCall<T>(
 ): Promise<T> {
   const connection = await ctx.connect()
   try {
-    return await call(connection, ctx.startCommandTimeout()())
+    return await call(connection, ctx.commandTimeout())
   } catch (error) {
     throw new CommandError(errorMessage(error), {
       code: 'noConnection',

@@ -177,7 +177,7 @@ async function acquire(
   } catch (error) {
     // Revoking the lease deletes the key too, even if its write is still under way.
     await session.close()
-    const revoked = revokeLease(connection, session.leaseId, ctx.startCommandTimeout()())
+    const revoked = revokeLease(connection, session.leaseId, ctx.commandTimeout())
     if (!(error instanceof LockTimeout)) {
       await revoked.catch(() => undefined)
       throw error
@@ -201,8 +201,7 @@ async function unlockOnFailure<T>(
   try {
     return await work()
   } catch (error) {
-    if (!session.lost.aborted)
-      await mutex.unlock(ctx.startCommandTimeout()()).catch(() => undefined)
+    if (!session.lost.aborted) await mutex.unlock(ctx.commandTimeout()).catch(() => undefined)
     throw error
   }
 }
@@ -240,7 +239,7 @@ async function holdLock(ctx: CommandContext, lockState: LockState): Promise<void
   })
   await waitForAbort(interrupts.signal, session.lost)
   if (!interrupts.signal.aborted) throw sessionExpiredError()
-  await mutex.unlock(ctx.startCommandTimeout()())
+  await mutex.unlock(ctx.commandTimeout())
 }
 
 async function runLocked(
@@ -256,7 +255,7 @@ async function runLocked(
   const exitStatus = await supervise(ctx, command, env, { stdin, termination: loss.detected })
   // If the machine slept, the command may have finished without the lock.
   if (loss.isDetected || !(await session.confirm())) throw sessionExpiredError()
-  const unlockPromise = mutex.unlock(ctx.startCommandTimeout()())
+  const unlockPromise = mutex.unlock(ctx.commandTimeout())
   const failure = describeChildFailure(exitStatus)
   if (failure === undefined) {
     return unlockPromise.catch((error: unknown) => {

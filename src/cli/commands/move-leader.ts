@@ -53,7 +53,7 @@ export const moveLeaderCommand = defineCommand({
     }
     const leader = await reachLeaderBehindBalancer(ctx, leaderId)
     if (leader === undefined) throw failure
-    await transfer(leader.connection, ctx.startCommandTimeout()())
+    await transfer(leader.connection, ctx.commandTimeout())
   },
 })
 

@@ -73,7 +73,7 @@ export const roleCommand = defineGroup({
     async run(ctx, { role }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
-      const response = await auth.roleAdd({ name: role }, ctx.startCommandTimeout()())
+      const response = await auth.roleAdd({ name: role }, ctx.commandTimeout())
       await ctx.print({ kind: 'roleAdd', role, response })
     },
   }),
@@ -84,7 +84,7 @@ export const roleCommand = defineGroup({
     async run(ctx, { role }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
-      const response = await auth.roleDelete({ role }, ctx.startCommandTimeout()())
+      const response = await auth.roleDelete({ role }, ctx.commandTimeout())
       await ctx.print({ kind: 'roleDelete', role, response })
     },
   }),
@@ -94,7 +94,7 @@ export const roleCommand = defineGroup({
     rows: { kind: 'roleGet', isSimpleText: true },
     async run(ctx, { role }) {
       const { auth } = await ctx.connect()
-      const response = await auth.roleGet({ role }, ctx.startCommandTimeout()())
+      const response = await auth.roleGet({ role }, ctx.commandTimeout())
       await ctx.print({ kind: 'roleGet', role, response })
     },
   }),
@@ -107,7 +107,7 @@ export const roleCommand = defineGroup({
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
       const request = { name: role, perm: { permType, ...range } }
-      const response = await auth.roleGrantPermission(request, ctx.startCommandTimeout()())
+      const response = await auth.roleGrantPermission(request, ctx.commandTimeout())
       await ctx.print({ kind: 'roleGrantPermission', role, response })
     },
   }),
@@ -120,7 +120,7 @@ export const roleCommand = defineGroup({
       const { auth } = await ctx.connect()
       await ctx.print({
         kind: 'roleList',
-        response: await auth.roleList(ctx.startCommandTimeout()()),
+        response: await auth.roleList(ctx.commandTimeout()),
       })
     },
   }),
@@ -131,10 +131,7 @@ export const roleCommand = defineGroup({
     async run(ctx, { role, range, typedKey: key }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
-      const response = await auth.roleRevokePermission(
-        { role, ...range },
-        ctx.startCommandTimeout()(),
-      )
+      const response = await auth.roleRevokePermission({ role, ...range }, ctx.commandTimeout())
       const rangeEnd = range.range_end
       await ctx.print({ kind: 'roleRevokePermission', role, key, rangeEnd, response })
     },

@@ -26,6 +26,7 @@ import {
   readRecordedChanges,
 } from '../../data/keyspace/plans/revert.js'
 import { requireIntendedSource, type Source } from '../../data/keyspace/sources/source.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { onceForEach } from '../framework/command-run/once.js'
@@ -46,7 +47,6 @@ import {
   parseSeparator,
   withSource,
 } from '../framework/sources/sources.js'
-import { hexId } from '../output/numbers.js'
 
 export const rollbackCommand = defineCommand({
   declareArgs: (command) =>

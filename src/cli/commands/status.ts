@@ -11,6 +11,7 @@ import {
 import { pause } from '../../connection/retry.js'
 import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import { memberTimeoutMs } from '../framework/cluster/connect-options.js'
 import { surveyHealth } from '../framework/cluster/member-survey.js'
@@ -174,6 +175,6 @@ const healthStyle = ({ name }: TextColumn, cell: string): TextStyle | undefined 
 
 function problemLines({ member, problem }: StatusRow, { wrapAtSpaces, width }: Terminal): string[] {
   if (problem === undefined) return []
-  const name = member.name || BigInt(member.ID).toString(16)
+  const name = member.name || hexId(member.ID)
   return wrapAtSpaces(cellFormatter.text(`${name}: ${problem}`), width)
 }

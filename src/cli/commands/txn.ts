@@ -81,7 +81,7 @@ export const txnCommand = defineCommand({
       failure: await promptAndReadSection('failure requests (get, put, del)', parseOperationLine),
     }
     // As in etcdctl, the default timeout does not apply.
-    const call = ctx.globals.isCommandTimeoutSet ? ctx.startCommandTimeout()() : {}
+    const call = ctx.globals.isCommandTimeoutSet ? ctx.commandTimeout() : {}
     await ctx.print({ kind: 'txn', response: await kv.txn(request, call) })
   },
 })
@@ -125,7 +125,7 @@ async function runFromFlags(
     failure: await parseOperations(failure),
   }
   const { kv } = await ctx.connect()
-  const response = await kv.txn(request, ctx.startCommandTimeout()())
+  const response = await kv.txn(request, ctx.commandTimeout())
   await ctx.print({ kind: 'txn', response })
   const executed = response.succeeded ? request.success : request.failure
   if (ctx.outputFormat === 'simple' && executed.some((it) => it.request_range?.count_only)) {

@@ -105,7 +105,7 @@ export const userCommand = defineGroup({
       const noPassword = options.password === 'nowhere'
       const { auth } = await ctx.connect()
       const request = { name: user, password, options: { no_password: noPassword } }
-      const response = await auth.userAdd(request, ctx.startCommandTimeout()())
+      const response = await auth.userAdd(request, ctx.commandTimeout())
       await ctx.print({ kind: 'userAdd', user, response })
     },
   }),
@@ -116,7 +116,7 @@ export const userCommand = defineGroup({
     async run(ctx, { user }) {
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
-      const response = await auth.userDelete({ name: user }, ctx.startCommandTimeout()())
+      const response = await auth.userDelete({ name: user }, ctx.commandTimeout())
       await ctx.print({ kind: 'userDelete', user, response })
     },
   }),
@@ -150,7 +150,7 @@ export const userCommand = defineGroup({
       await requireSingleCluster(ctx)
       const { user, role } = options
       const { auth } = await ctx.connect()
-      const response = await auth.userGrantRole({ user, role }, ctx.startCommandTimeout()())
+      const response = await auth.userGrantRole({ user, role }, ctx.commandTimeout())
       await ctx.print({ kind: 'userGrantRole', user, role, response })
     },
   }),
@@ -163,7 +163,7 @@ export const userCommand = defineGroup({
       const { auth } = await ctx.connect()
       await ctx.print({
         kind: 'userList',
-        response: await auth.userList(ctx.startCommandTimeout()()),
+        response: await auth.userList(ctx.commandTimeout()),
       })
     },
   }),
@@ -201,7 +201,7 @@ export const userCommand = defineGroup({
       }
       const { auth } = await ctx.connect()
       const request = { name: options.user, password }
-      const response = await auth.userChangePassword(request, ctx.startCommandTimeout()())
+      const response = await auth.userChangePassword(request, ctx.commandTimeout())
       await ctx.print({ kind: 'userPasswd', response })
     },
   }),
@@ -215,7 +215,7 @@ export const userCommand = defineGroup({
       await requireSingleCluster(ctx)
       const { user, role } = options
       const { auth } = await ctx.connect()
-      const response = await auth.userRevokeRole({ name: user, role }, ctx.startCommandTimeout()())
+      const response = await auth.userRevokeRole({ name: user, role }, ctx.commandTimeout())
       await ctx.print({ kind: 'userRevokeRole', user, role, response })
     },
   }),

@@ -103,6 +103,7 @@ export function createCommandRun(
       const end = clock.now() + globals().commandTimeoutMs
       return () => ({ deadlineMs: Math.max(0, end - clock.now()) })
     },
+    commandTimeout: () => ({ deadlineMs: globals().commandTimeoutMs }),
     write: writer.write,
     writeStderr,
     warning: (text, command) => notify({ kind: 'warning', text, command }),

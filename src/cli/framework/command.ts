@@ -10,6 +10,7 @@ import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
 import type { ClusterName } from '../../platform/operating-error.js'
 import type { Random } from '../../platform/random.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { Paint, StyledText } from '../output/colors.js'
 import type { Column } from '../output/column.js'
 import type { ValueDecoder } from '../output/decode.js'
@@ -84,6 +85,8 @@ export interface CommandContext extends HostDeps {
    * timeout, or after it to cover only the RPCs.
    */
   startCommandTimeout(): () => { deadlineMs: number }
+  /** Returns the call options that give one RPC all of --command-timeout. */
+  commandTimeout(): { deadlineMs: number }
   /**
    * Prints a result in the --write-out format. Resolves when standard output can accept more data.
    */
@@ -405,7 +408,7 @@ export function parseLeaseId(text: string, errorPrefix = 'bad lease ID arg'): bi
 export function describeHexForm(text: string): string | undefined {
   if (!/^(\d{1,20}|0x[\da-f]{1,16})$/i.test(text)) return undefined
   const reason = /x/i.test(text) ? 'an ID has no 0x' : '-w json prints IDs in decimal'
-  return `${reason}; the hexadecimal form of this one is ${BigInt(text).toString(16)}`
+  return `${reason}; the hexadecimal form of this one is ${hexId(text)}`
 }
 
 /**

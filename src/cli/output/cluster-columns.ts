@@ -1,8 +1,9 @@
 // This module defines the columns of etcdctl's tables for endpoints and snapshot files. The simple
 // format prints the same cells on one line, separated by commas.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { Column } from './column.js'
-import { hexId, humanSize, notInUsePercent } from './numbers.js'
+import { humanSize, notInUsePercent } from './numbers.js'
 import type { ResultOf } from './result.js'
 import { parseInteger } from './value.js'
 

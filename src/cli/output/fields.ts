@@ -14,6 +14,7 @@ import type {
   ResponseHeader,
   TxnResponse,
 } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import {
   emptyRangeResponse,
@@ -21,7 +22,7 @@ import {
   summarizeRange,
 } from '../../protocol/etcd/range-summary.js'
 import { type FieldSpan, locateField, rangeTag } from '../../protocol/etcd/wire.js'
-import { hexId, zeroPaddedId } from './numbers.js'
+import { zeroPaddedId } from './numbers.js'
 import { OutputBuffer } from './output-buffer.js'
 import {
   alarmName,

@@ -8,7 +8,7 @@
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { encodeJsonString } from '../../protocol/etcd/exact-json.js'
 import type { Member, RangeResponse, ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
-import { hexId } from './numbers.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { JsonRangePrinter } from './raw-range-json.js'
 import { formatUserDetail, progressLine } from './response-text.js'
 import type { Format, Result, ResultKind, ResultOf } from './result.js'

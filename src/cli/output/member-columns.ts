@@ -1,7 +1,7 @@
 // This module defines the columns of `member list`, which match those of etcdctl.
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { Column } from './column.js'
-import { hexId } from './numbers.js'
 
 export const memberColumns: readonly Column<Member>[] = [
   { name: 'id', value: ({ ID }) => hexId(ID) },

@@ -8,8 +8,7 @@
 //     hexId          member lists, lock keys   "1f"
 //     zeroPaddedId   lease commands            "000000000000001f"
 //     spacePaddedId  member commands           "              1f"
-
-export const hexId = (id: string): string => BigInt(id).toString(16)
+import { hexId } from '../../protocol/etcd/ids.js'
 
 export function zeroPaddedId(id: string): string {
   const hex = hexId(id)
@@ -28,7 +27,7 @@ const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB']
  */
 export function humanSize(bytes: number | string): string {
   const size = Number(bytes)
-  if (size < 10) return `${size} B`
+  if (size < 10) return `${Math.round(size)} B`
   const exponent = Math.floor(Math.log(size) / Math.log(1000))
   const value = Math.floor((size / 1000 ** exponent) * 10 + 0.5) / 10
   const unit = units[exponent]

@@ -10,6 +10,7 @@ import type {
   AuthRoleGetResponse,
   LeaseTimeToLiveResponse,
 } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import {
   endpointColumn,
   hashKvColumns,
@@ -27,7 +28,7 @@ import {
   watchColumns,
 } from './key-value-columns.js'
 import { memberColumns } from './member-columns.js'
-import { hexId, zeroPaddedId } from './numbers.js'
+import { zeroPaddedId } from './numbers.js'
 import { alarmName, isOpenEnd, permissionName, rolePermissions } from './response-text.js'
 import type { EndpointHealth, FormatSettings, Result, ResultKind, ResultOf } from './result.js'
 import { selectRows } from './selection/select-rows.js'

@@ -7,9 +7,10 @@ import type {
   ResponseOp,
   TxnResponse,
 } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { Column } from './column.js'
 import { type KeyValueSettings, toKeyValueObject } from './key-value-columns.js'
-import { hexId, zeroPaddedId } from './numbers.js'
+import { zeroPaddedId } from './numbers.js'
 import type { Result, ResultKind, ResultOf } from './result.js'
 import { parseInteger, type Value } from './value.js'
 

@@ -10,8 +10,14 @@
 // these. Each client watches only the key directly before its own, so that a release wakes one
 // client instead of all.
 import { OperatingError } from '../../platform/operating-error.js'
+import { ifAbsent } from '../../protocol/etcd/comparisons.js'
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { PutRequest, RangeRequest, ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
+import {
+  RangeRequest_SortOrder as SortOrder,
+  RangeRequest_SortTarget as SortTarget,
+} from '../../protocol/etcd/gen/rpc_kv.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
@@ -39,7 +45,7 @@ export const queuePrefix = (name: Buffer): Buffer => Buffer.concat([name, Buffer
 
 /** Returns a session's key in the queue: the name, a slash and the lease ID in hexadecimal. */
 export const queueKey = (name: Buffer, { leaseId }: Pick<Session, 'leaseId'>): Buffer =>
-  Buffer.concat([queuePrefix(name), Buffer.from(BigInt(leaseId).toString(16))])
+  Buffer.concat([queuePrefix(name), Buffer.from(hexId(leaseId))])
 
 /** Returns the keys of the queue that a put joins, or undefined for any other put. */
 export function queueRangeOf({ key, lease }: PutRequest): KeyRange | undefined {
@@ -48,21 +54,17 @@ export function queueRangeOf({ key, lease }: PutRequest): KeyRange | undefined {
   return isEntry ? prefixRange(queuePrefix(name)) : undefined
 }
 
-/**
- * Returns the request for the oldest key under a prefix. It sorts by creation revision
- * (`sort_target` 2) in ascending order (`sort_order` 1).
- */
+/** Returns the request for the oldest key under a prefix. */
 export const oldestKeyRequest = (prefix: Buffer): Partial<RangeRequest> => ({
   ...prefixRange(prefix),
-  sort_target: 2,
-  sort_order: 1,
+  sort_target: SortTarget.CREATE,
+  sort_order: SortOrder.ASCEND,
   limit: '1',
 })
 
 /**
  * Joins the queue. A session that is already in the queue keeps its position, because the key is
- * written only if it does not exist, that is, if its creation revision is 0. In the comparison,
- * `target: 1` is CREATE and `result: 0` is EQUAL.
+ * written only if it does not exist.
  */
 export async function joinQueue(
   { kv }: QueueConnection,
@@ -73,7 +75,7 @@ export async function joinQueue(
   const readOldest = { request_range: oldestKeyRequest(queuePrefix(name)) }
   const { header, succeeded, responses } = await kv.txn(
     {
-      compare: [{ key, target: 1, result: 0, create_revision: '0' }],
+      compare: [ifAbsent(key)],
       success: [{ request_put: { key, value, lease: session.leaseId } }, readOldest],
       failure: [{ request_range: { key } }, readOldest],
     },
@@ -122,12 +124,11 @@ export async function waitUntilFirst(
   { name, entry }: { name: Buffer; entry: QueueEntry },
   signal: AbortSignal,
 ): Promise<QueueEntry | undefined> {
-  // One read returns our key and the one before it, so that both are of the same history. It sorts
-  // by creation revision (`sort_target` 2) in descending order (`sort_order` 2).
+  // One read returns our key and the one before it, so that both are of the same history.
   const request = {
     ...prefixRange(queuePrefix(name)),
-    sort_target: 2,
-    sort_order: 2,
+    sort_target: SortTarget.CREATE,
+    sort_order: SortOrder.DESCEND,
     limit: '2',
     max_create_revision: String(entry.createRevision),
   } as const

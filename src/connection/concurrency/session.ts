@@ -2,6 +2,7 @@
 // lease are deleted when the session is lost, so a lock or leadership that they represent passes to
 // the next client automatically.
 
+import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
 import { readClocks } from '../clock-jumps.js'
@@ -175,13 +176,13 @@ export async function revokeLease(
 }
 
 function leaseLostError(id: string, expiry: LeaseExpiry, cause: unknown): EtcdError {
-  const hexId = BigInt.asUintN(64, BigInt(id)).toString(16)
+  const idText = unsignedHexId(id)
   const { hasTtlElapsed, hasTtlElapsedByJump } = expiry
   let reason = 'it was revoked, the cluster was restored without it, or the client was closed'
   if (hasTtlElapsedByJump)
     reason = 'not renewed in time after the machine slept or its clock was set'
   else if (hasTtlElapsed) reason = 'not renewed in time'
   const hasCause = hasTtlElapsed && cause !== undefined
-  const message = `lease ${hexId} is lost: ${reason}`
+  const message = `lease ${idText} is lost: ${reason}`
   return new EtcdError('leaseNotFound', { message, ...(hasCause && { cause }) })
 }

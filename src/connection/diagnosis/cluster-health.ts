@@ -17,6 +17,7 @@
 // a moment. Such a violation has a `confirmMs`, and `confirmHealth` queries the members again.
 
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { isKineHeader } from '../known-server.js'
 import { isSameAddress, routeAdvice } from '../reach-member.js'
@@ -280,7 +281,7 @@ function findFault(
   { members, earlierMembers }: ClusterReports,
 ): Fault | undefined {
   const { ID, clientURLs } = view.member
-  const facts = { member: memberLabel(view), id: BigInt(ID).toString(16) }
+  const facts = { member: memberLabel(view), id: hexId(ID) }
   const fault = (state: MemberState, symptom: Symptom, more: Partial<Violation> = {}): Fault => ({
     state,
     violation: { symptom, facts, memberIds: [ID], ...more },

@@ -7,6 +7,7 @@ import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, etcdErrorCode, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Connection, ConnectOptions } from '../connection.js'
 import { ConnectionError, ContextError, serverMessageOf } from '../errors.js'
@@ -264,7 +265,7 @@ export function compareClusterIds(ids: readonly EndpointCluster[]): Observation 
   }
   if (clusters.size < 2) return undefined
   const descriptions = [...clusters].map(
-    ([id, endpoints]) => `${endpoints.join(', ')} (cluster ${BigInt(id).toString(16)})`,
+    ([id, endpoints]) => `${endpoints.join(', ')} (cluster ${hexId(id)})`,
   )
   const facts = { count: String(clusters.size), clusters: descriptions.join('; ') }
   return { symptom: 'severalClusters', facts }

@@ -1,6 +1,7 @@
 // This module decides what fills a database that is full or nearly full, because current keys,
 // leases, old revisions and free pages each need a different remedy. It does no I/O.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { MemberView } from './cluster-view.js'
 import type { Observation } from './diagnosis.js'
 import { memberLabel, shortageOf } from './member-status.js'
@@ -17,7 +18,7 @@ export interface DatabaseSpace {
 }
 
 export function spaceOf(status: StatusResponse, quotas: MemberQuotas): DatabaseSpace {
-  const id = BigInt(status.header?.member_id ?? '0').toString(16)
+  const id = hexId(status.header?.member_id ?? '0')
   const reported = Number(status.dbSizeQuota)
   return {
     sizeBytes: Number(status.dbSize),

@@ -4,6 +4,7 @@
 import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { TlsSettings } from '../connection.js'
 import { hasNoId } from '../diagnosis/cluster-view.js'
 import { HttpGetError, httpGet } from '../diagnosis/http-get.js'
@@ -110,7 +111,7 @@ export class MetricsReader {
     scrape: (endpoint: string) => Promise<Scrape>,
     search: () => Promise<readonly MetricsSample[]>,
   ): Promise<MemberReading> {
-    const id = BigInt(member.ID).toString(16)
+    const id = hexId(member.ID)
     const name = member.name || id
     const { endpoints, metricsEndpoints } = this.#options
     const hasMetricsEndpoints = metricsEndpoints.length > 0

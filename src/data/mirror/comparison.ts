@@ -4,6 +4,7 @@
 import type { CallOptions } from '../../connection/calls.js'
 import { prefixRange, rangesOverlap } from '../../connection/key-range.js'
 import { readRangePages } from '../../connection/whole-range.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { startsWith } from '../keyspace/key-directory.js'
@@ -136,7 +137,7 @@ export async function fetchHeader(
 ) {
   const { header } = await connection.kv.range({ key: watchRange.key, count_only: true }, call)
   return {
-    clusterId: BigInt(header?.cluster_id ?? 0).toString(16),
+    clusterId: hexId(header?.cluster_id ?? '0'),
     memberId: header?.member_id,
     revision: Number(header?.revision),
   }

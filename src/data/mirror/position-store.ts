@@ -2,6 +2,8 @@
 // has the expected value, apply the changes and put the next position. A crash therefore cannot
 // separate the data from the position, and a repeated or late transaction changes nothing. The
 // value is compared instead of the mod revision, because a restored cluster reuses revisions.
+
+import { ifAbsent, ifValue } from '../../protocol/etcd/comparisons.js'
 import type { DeepPartial, RequestOp, ResponseOp } from '../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
@@ -93,7 +95,7 @@ export async function deletePosition(deps: PositionDeps, expected: StoredPositio
  */
 export async function probeWrite(deps: PositionDeps, sizeBytes = 1): Promise<void> {
   const { destination, positionKey: key, call } = deps
-  const compare = [{ key, target: 3, value: Buffer.alloc(sizeBytes) } as const]
+  const compare = [ifValue(key, Buffer.alloc(sizeBytes))]
   const request = { compare, success: [{ request_put: { key } }] }
   await destination.connection.kv.txn(request, { ...call, isRepeatable: true })
 }
@@ -102,11 +104,8 @@ export const isTooLarge = (error: unknown): boolean =>
   isEtcdError(error, 'tooManyOps', 'requestTooLarge') ||
   (error instanceof RpcError && error.code === Status.resourceExhausted)
 
-/** Requires that the VALUE (target 3) is as expected, or that the VERSION (target 0) is 0. */
 const compareWith = (key: Buffer, expected: StoredPosition | undefined) =>
-  expected === undefined
-    ? ({ key, target: 0, version: '0' } as const)
-    : ({ key, target: 3, value: expected.value } as const)
+  expected === undefined ? ifAbsent(key) : ifValue(key, expected.value)
 
 /**
  * Groups operations into nested transactions. etcd applies --max-txn-ops to the number of groups

@@ -1,6 +1,7 @@
 // This module describes a continuous backup as sources for a recovery: the end of its newest
 // history, and of each earlier one that may be the right one instead.
 import { join } from 'node:path'
+import { isBucketPath } from '../../platform/url-scheme.js'
 import { clusterId as deriveClusterId } from '../../storage/initial-cluster.js'
 import { highestRevisionOf, lastSegment, readChain } from '../backup/chain/chain.js'
 import { type History, isRestorable, type RestorableRange } from '../backup/chain/ranges.js'
@@ -65,7 +66,7 @@ export async function readBackupSources(
         moment: `h${history.number}:${range.to}`,
         revision: range.to,
         timeMs: range.toTime,
-        snapshotPath: snapshot && !/^s3:/i.test(path) ? join(path, snapshot.file) : undefined,
+        snapshotPath: snapshot && !isBucketPath(path) ? join(path, snapshot.file) : undefined,
         highestRevision: highestRevisionOf(chain),
         relation: relationOf(candidate),
         hasDiverged: candidate === candidates[0] && candidate.agrees === false,

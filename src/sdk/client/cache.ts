@@ -16,6 +16,10 @@ import { createClusterSource } from '../../data/keyspace/sources/cluster-source.
 import { backoffMs } from '../../platform/backoff.js'
 import { systemClock } from '../../platform/clock.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import {
+  RangeRequest_SortOrder as SortOrder,
+  RangeRequest_SortTarget as SortTarget,
+} from '../../protocol/etcd/gen/rpc_kv.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'
@@ -427,8 +431,8 @@ export class Cache<T = string> {
   async #fetchMatchingRevision(revision: bigint): Promise<number | undefined> {
     const { connection, range, prefixLength } = this.#deps
     const newestFirst = {
-      sort_target: 3,
-      sort_order: 2,
+      sort_target: SortTarget.MOD,
+      sort_order: SortOrder.DESCEND,
       limit: String(comparedKeyCount),
       keys_only: true,
     } as const

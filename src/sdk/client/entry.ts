@@ -3,6 +3,7 @@
 // getters.
 
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
+import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { parseJson } from './json-values.js'
@@ -54,7 +55,7 @@ export class Entry {
     this.createRevision = toRevisionNumber(numbers.createRevision)
     this.modRevision = toRevisionNumber(numbers.modRevision)
     this.version = numbers.version
-    this.lease = numbers.lease === 0n ? undefined : BigInt.asUintN(64, numbers.lease).toString(16)
+    this.lease = numbers.lease === 0n ? undefined : unsignedHexId(numbers.lease)
   }
 
   /** The key as raw bytes, for keys that are not UTF-8 text. */

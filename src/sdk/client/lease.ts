@@ -2,6 +2,7 @@
 // lease expires, which deletes its keys, once the program has exited or has been unable to reach
 // the cluster for longer than the TTL.
 import { openSession, revokeLease, type Session } from '../../connection/concurrency/session.js'
+import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import { type Duration, parseTtlSeconds } from './duration.js'
 import type { CallSettings, ClientLink, Release } from './link.js'
 import { createDisposer, createReleaser } from './releasing.js'
@@ -67,15 +68,12 @@ export async function openLease(
     settings,
   )
   return {
-    id: leaseIdToHex(session.leaseId),
+    id: unsignedHexId(session.leaseId),
     lost: session.publicLost,
     revoke: end,
     [Symbol.asyncDispose]: createDisposer(link, end),
   }
 }
-
-/** Converts a signed decimal lease ID to unsigned hexadecimal. */
-const leaseIdToHex = (id: string): string => BigInt.asUintN(64, BigInt(id)).toString(16)
 
 /**
  * Converts a hexadecimal lease ID to the signed decimal form of the API. Throws a TypeError if it

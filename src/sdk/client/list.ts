@@ -6,6 +6,7 @@ import { toCallSignal } from '../../connection/lease-signal.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
 import type { DeepPartial, RangeRequest } from '../../protocol/etcd/gen/rpc.js'
+import { keyAfter } from '../../protocol/etcd/key-order.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Data, Entry, type StoredKey, toBuffer, toStoredKey } from './entry.js'
 import type { CallSettings, ClientLink } from './link.js'
@@ -64,7 +65,7 @@ export function toKeyRange(prefix: Buffer, keys: Keys): KeyRange {
   if (end.equals(openEnd) || key.compare(end) < 0) return { key, range_end: end }
   // To etcd, an empty end means a single key. It permits a range without keys only if its bounds
   // are strictly inside a granted range, so both are placed directly after `from`.
-  const bound = Buffer.concat([key, Buffer.of(0)])
+  const bound = keyAfter(key)
   return { key: bound, range_end: bound }
 }
 
@@ -184,6 +185,6 @@ function rangeAfter(
     const isBeyondRange = !range.range_end.equals(openEnd) && after.compare(range.range_end) >= 0
     return isBeyondRange ? range : { ...range, range_end: after }
   }
-  const key = Buffer.concat([after, Buffer.of(0)])
+  const key = keyAfter(after)
   return key.compare(range.key) > 0 ? { ...range, key } : range
 }

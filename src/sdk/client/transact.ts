@@ -6,6 +6,7 @@
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
+import { ifLease, ifModRevision } from '../../protocol/etcd/comparisons.js'
 import type { RangeResponse, TxnResponse } from '../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type Data, type StoredKey, toBuffer, toStoredKey } from './entry.js'
@@ -161,7 +162,7 @@ class TransactionAttempt implements Transacting {
 
   /**
    * Commits the writes, on condition that every key that was read still has the same modification
-   * revision (`target: 2` in a comparison).
+   * revision.
    *
    * Returns undefined without sending anything if an earlier attempt has already applied the
    * writes, or if there are no writes. Reads alone need no check, since they were all made at one
@@ -182,19 +183,16 @@ class TransactionAttempt implements Transacting {
     const reads = await Promise.all(
       [...this.#reads].map(async ([mapKey, read]) => [mapKey, await read] as const),
     )
-    const compare = reads.map(([mapKey, read]) => {
-      const mod_revision = String(read?.modRevision ?? 0)
-      return { key: toKeyBytes(mapKey), target: 2, mod_revision } as const
-    })
+    const compare = reads.map(([mapKey, read]) =>
+      ifModRevision(toKeyBytes(mapKey), read?.modRevision ?? 0),
+    )
     const stored = new Map(reads)
     const unread = await this.#fetchUnreadPuts()
-    // Only the lease (`target: 4`) of such a key is compared, so that writes without a read do not
+    // Only the lease of such a key is compared, so that writes without a read do not
     // conflict. A transaction that is within etcd's limit must not exceed it because of these.
     const compareLeases = [...unread]
       .slice(0, Math.max(0, maxComparisons - compare.length))
-      .map(([mapKey, read]) => {
-        return { key: toKeyBytes(mapKey), target: 4, lease: String(read?.lease ?? 0n) } as const
-      })
+      .map(([mapKey, read]) => ifLease(toKeyBytes(mapKey), read?.lease ?? 0))
     const isAlreadyApplied = [...this.#writes].every(([mapKey, write]) =>
       matchesWrite(stored.get(mapKey), write),
     )

@@ -5,6 +5,7 @@ import { type CompareAndSwapParams, compareAndSwap } from '../../connection/comp
 import { revokeLease } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
+import { putConditions } from '../../protocol/etcd/comparisons.js'
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Duration, parseTtlSeconds } from './duration.js'
@@ -162,25 +163,9 @@ export async function deleteKeys(
   })
 }
 
-/**
- * Returns the comparisons for the conditions of a put. `result` 0 means equal, and `target` selects
- * the creation revision (1), the modification revision (2) or the value (3).
- */
-function buildConditions(key: Buffer, { ifAbsent, ifRevision, ifValue }: PutSettings) {
-  return [
-    ...(ifAbsent ? [{ key, target: 1, result: 0, create_revision: '0' } as const] : []),
-    ...(ifRevision === undefined
-      ? []
-      : [
-          {
-            key,
-            target: 2,
-            result: 0,
-            mod_revision: String(toRevisionNumber(ifRevision)),
-          } as const,
-        ]),
-    ...(ifValue === undefined
-      ? []
-      : [{ key, target: 3, result: 0, value: toBuffer(ifValue) } as const]),
-  ]
-}
+const buildConditions = (key: Buffer, { ifAbsent, ifRevision, ifValue }: PutSettings) =>
+  putConditions(key, {
+    isAbsent: ifAbsent,
+    revision: ifRevision === undefined ? undefined : toRevisionNumber(ifRevision),
+    value: ifValue === undefined ? undefined : toBuffer(ifValue),
+  })

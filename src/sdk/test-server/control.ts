@@ -7,6 +7,7 @@
 // through Raft proposals. Its revision keeps increasing, and its users and roles remain.
 
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
+import { AlarmRequest_AlarmAction as Action } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Handler, ServerCall } from '../../protocol/grpc/server/server.js'
 import { requestField } from '../../server/proposer.js'
@@ -42,7 +43,11 @@ export async function resetOnDisk(deps: ServiceDeps): Promise<void> {
     await proposer.propose(requestField.leaseRevoke, request, { identity: rootIdentity })
   }
   for (const { memberId, alarm } of alarms.list()) {
-    const request = rpc.AlarmRequest.encode({ action: 2, memberID: memberId.toString(), alarm })
+    const request = rpc.AlarmRequest.encode({
+      action: Action.DEACTIVATE,
+      memberID: memberId.toString(),
+      alarm,
+    })
     await proposer.propose(requestField.alarm, request.finish(), { identity: rootIdentity })
   }
   const allKeysRange = { key: Buffer.from([0]), range_end: Buffer.from([0]), prev_kv: false }
@@ -69,10 +74,12 @@ async function compactHistory({ store, proposer, auth, size }: ServiceDeps): Pro
 
 /**
  * Waits until all earlier proposals are applied, by proposing a request that changes nothing: it
- * lists the alarms (`action` 0).
+ * lists the alarms.
  */
 async function waitForPendingProposals({ proposer, auth }: ServiceDeps): Promise<void> {
-  const noOpRequest = rpc.AlarmRequest.encode({ action: 0, memberID: '0', alarm: 0 }).finish()
+  const noOpRequest = rpc.AlarmRequest.encode(
+    rpc.AlarmRequest.fromPartial({ action: Action.GET }),
+  ).finish()
   await proposer.propose(requestField.alarm, noOpRequest, { identity: auth.rootIdentity })
 }
 

@@ -5,11 +5,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../platform/clock.js'
 import { ownValue } from '../../platform/own-value.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
 import type { HttpRequest } from '../../protocol/grpc/h2/http1-adapter.js'
 import { readOpenFileLimit } from '../../protocol/grpc/server/connection-limiter.js'
 import { type Handler, identifyPeer } from '../../protocol/grpc/server/server.js'
-import { formatMemberHex } from '../../storage/schema.js'
 import { requestOverheadBytes } from '../config.js'
 import type { MetricsRegistry } from '../metrics/registry.js'
 import type { ServiceDeps } from '../rpc/service-deps.js'
@@ -223,7 +223,7 @@ interface ProgressJson {
 function debugVars({ node, config }: ServiceDeps): string {
   const { id, term, vote, commit, leader, role, leadTransferee, progress } = node.status()
   const followers = [...progress].map(([member, { match, next, state }]) => [
-    formatMemberHex(member),
+    hexId(member),
     { match, next, state: String(state) } satisfies ProgressJson,
   ])
   const vars = {
@@ -231,15 +231,15 @@ function debugVars({ node, config }: ServiceDeps): string {
     file_descriptor_limit: readOpenFileLimit() ?? 0,
     memstats: { Sys: process.memoryUsage().rss, HeapAlloc: process.memoryUsage().heapUsed },
     'raft.status': {
-      id: formatMemberHex(id),
+      id: hexId(id),
       term,
-      vote: formatMemberHex(vote),
+      vote: hexId(vote),
       commit,
-      lead: formatMemberHex(leader),
+      lead: hexId(leader),
       raftState: stateNames[role],
       applied: node.appliedIndex,
       progress: Object.fromEntries(followers),
-      leadtransferee: formatMemberHex(leadTransferee),
+      leadtransferee: hexId(leadTransferee),
     },
   }
   return `${JSON.stringify(vars, null, 1)}\n`

@@ -11,8 +11,9 @@
 
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { Store } from '../../storage/mvcc/store.js'
-import { formatMemberHex, type MemberRecord } from '../../storage/schema.js'
+import type { MemberRecord } from '../../storage/schema.js'
 import { ConfigError } from '../config.js'
 import type { MemoryStorage } from '../raft/storage.js'
 import type { Membership } from './membership.js'
@@ -90,7 +91,7 @@ const hasStarted = ({ clientUrls }: MemberRecord): boolean => clientUrls.length 
 /** Returns the error for a member that has lost its data. The message begins with etcd's text. */
 export function alreadyBootstrappedError(id: bigint): ConfigError {
   return new ConfigError(
-    `member ${formatMemberHex(id)} has already been bootstrapped, but its data is missing; ` +
+    `member ${hexId(id)} has already been bootstrapped, but its data is missing; ` +
       'remove it from the cluster, add it again, and start it on an empty directory with ' +
       '--initial-cluster-state=existing',
   )

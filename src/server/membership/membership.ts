@@ -5,14 +5,10 @@
 
 import type { LogFields } from '../../platform/log.js'
 import { type ConfChange, ConfChangeType, ConfState } from '../../protocol/etcd/gen/raft.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { clusterVersion } from '../../protocol/etcd/version.js'
-import {
-  type DowngradeRecord,
-  decodeMember,
-  formatMemberHex,
-  type MemberRecord,
-} from '../../storage/schema.js'
+import { type DowngradeRecord, decodeMember, type MemberRecord } from '../../storage/schema.js'
 import { compareVersions } from './cluster-version.js'
 
 export class Membership {
@@ -195,14 +191,14 @@ export function confChangeLogLine(
 ): { msg: string; fields: LogFields } {
   const { msg, fields } = describeConfChange(change)
   const ids = {
-    'cluster-id': formatMemberHex(localIds.clusterId),
-    'local-member-id': formatMemberHex(localIds.memberId),
+    'cluster-id': hexId(localIds.clusterId),
+    'local-member-id': hexId(localIds.memberId),
   }
   return { msg, fields: { ...ids, ...fields } }
 }
 
 function describeConfChange(change: ConfChange): { msg: string; fields: LogFields } {
-  const id = formatMemberHex(change.node_id)
+  const id = hexId(change.node_id)
   const { peerUrls = [], isLearner = false, promote = false } = decodeChangedMember(change) ?? {}
   if (change.type === ConfChangeType.ConfChangeRemoveNode) {
     return { msg: 'removed member', fields: { 'removed-remote-peer-id': id } }

@@ -15,9 +15,10 @@ import {
   ClusterMemberAttrSetRequest,
   ClusterVersionSetRequest,
 } from '../../protocol/etcd/gen/membership.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
-import { formatMemberHex, type MemberRecord } from '../../storage/schema.js'
+import type { MemberRecord } from '../../storage/schema.js'
 import { clusterVersionPath } from '../../storage/v2-request.js'
 import type { Node } from '../node.js'
 import { getFirstVersion, type PeerRequestOptions } from '../peer/client.js'
@@ -88,9 +89,9 @@ export class Publication {
   #onPublished(clientUrls: readonly string[]): void {
     const { memberId, name, membership, log, requestTimeoutMs } = this.#deps
     log.info('published local member to cluster through raft', {
-      'local-member-id': formatMemberHex(memberId),
+      'local-member-id': hexId(memberId),
       'local-member-attributes': `{Name:${name} ClientURLs:[${clientUrls.join(' ')}]}`,
-      'cluster-id': formatMemberHex(membership.clusterId),
+      'cluster-id': hexId(membership.clusterId),
       'publish-timeout': formatMilliseconds(requestTimeoutMs),
     })
     this.#becomeReady()
@@ -143,7 +144,7 @@ export async function publishAttributes(
   }
   const urls = clientUrls.map(encodeJsonString).join(',')
   const value = `{"name":${encodeJsonString(name)},"clientURLs":[${urls}]}`
-  await proposer.proposeV2(`/0/members/${formatMemberHex(id)}/attributes`, value)
+  await proposer.proposeV2(`/0/members/${hexId(id)}/attributes`, value)
 }
 
 async function publishVersion(proposer: Pick<Proposer, 'propose' | 'proposeV2'>, version: string) {

@@ -6,7 +6,7 @@ import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import { formatMilliseconds } from '../../protocol/etcd/duration.js'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
-import { formatMemberHex } from '../../storage/schema.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { Platform } from '../platform.js'
 import { Counter, exponentialBuckets, Histogram } from './registry.js'
 
@@ -125,7 +125,7 @@ export class LateHeartbeatDetector {
   #onLate(to: bigint, exceededMs: number): void {
     this.#count++
     this.#log.warn(lateHeartbeatMessage, {
-      to: formatMemberHex(to),
+      to: hexId(to),
       'heartbeat-interval': formatMilliseconds(this.#limitMs / 2),
       'expected-duration': formatMilliseconds(this.#limitMs),
       'exceeded-duration': formatMilliseconds(exceededMs),

@@ -4,9 +4,9 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { etcdVersion } from '../../protocol/etcd/version.js'
 import { readOpenFileLimit } from '../../protocol/grpc/server/connection-limiter.js'
-import { formatMemberHex } from '../../storage/schema.js'
 import { defaultQuotaBytes } from '../config.js'
 import type { ServiceDeps } from '../rpc/service-deps.js'
 import type { MetricsRegistry, Sample } from './registry.js'
@@ -32,7 +32,7 @@ function registerServer(metrics: MetricsRegistry, deps: ServiceDeps): void {
     etcd_server_proposals_failed_total: () => proposer.timedOutCount,
     etcd_server_quota_backend_bytes: () =>
       config.quotaBackendBytes === 0 ? defaultQuotaBytes : config.quotaBackendBytes,
-    etcd_server_id: () => [[{ server_id: formatMemberHex(memberId) }, 1]],
+    etcd_server_id: () => [[{ server_id: hexId(memberId) }, 1]],
     etcd_server_version: () => [[{ server_version: etcdVersion }, 1]],
     etcd_cluster_version: () => [
       [{ cluster_version: minorVersion(membership.agreedVersion ?? etcdVersion) }, 1],
@@ -44,7 +44,7 @@ function registerServer(metrics: MetricsRegistry, deps: ServiceDeps): void {
     etcd_debugging_server_alarms: () =>
       alarms.list().map(({ memberId: id, alarm }): Sample => {
         const type = alarm === AlarmType.CORRUPT ? 'CORRUPT' : 'NOSPACE'
-        return [{ server_id: formatMemberHex(id), alarm_type: type }, 1]
+        return [{ server_id: hexId(id), alarm_type: type }, 1]
       }),
   })
 }
@@ -69,7 +69,7 @@ function registerClusterHealth(metrics: MetricsRegistry, deps: ServiceDeps): voi
     etcd_server_heartbeat_send_failures_total: () => stats.lateHeartbeats.count,
     etcd_network_known_peers: () => {
       return membership.list().map(({ id }): Sample => {
-        return [{ Local: formatMemberHex(memberId), Remote: formatMemberHex(id) }, 1]
+        return [{ Local: hexId(memberId), Remote: hexId(id) }, 1]
       })
     },
   })

@@ -1,6 +1,7 @@
 // This module exposes the traffic between members under etcd's Prometheus metric names. A peer has
 // no samples until the transport has created its counters.
-import { formatMemberHex } from '../../storage/schema.js'
+
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { PeerMetrics, PeerTraffic, SnapshotMetrics } from '../peer/traffic.js'
 import type { Histogram, MetricsRegistry, Sample } from './registry.js'
 
@@ -11,14 +12,12 @@ export function registerPeerMetrics(
 ): void {
   const perPeer = (label: 'To' | 'From', getValue: (peer: PeerMetrics) => number) =>
     function* (): Generator<Sample> {
-      for (const [id, peer] of traffic.all())
-        yield [{ [label]: formatMemberHex(id) }, getValue(peer)]
+      for (const [id, peer] of traffic.all()) yield [{ [label]: hexId(id) }, getValue(peer)]
     }
   const perLink = (getValue: (peer: PeerMetrics) => number) =>
     function* (): Generator<Sample> {
-      const Local = formatMemberHex(localId)
-      for (const [id, peer] of traffic.all())
-        yield [{ Local, Remote: formatMemberHex(id) }, getValue(peer)]
+      const Local = hexId(localId)
+      for (const [id, peer] of traffic.all()) yield [{ Local, Remote: hexId(id) }, getValue(peer)]
     }
   metrics.register({
     etcd_network_peer_sent_bytes_total: perPeer('To', (peer) => peer.sentBytes),
@@ -28,8 +27,7 @@ export function registerPeerMetrics(
     etcd_network_disconnected_peers_total: perLink((peer) => peer.disconnections),
     etcd_network_active_peers: perLink((peer) => Number(peer.isActive)),
     etcd_network_peer_round_trip_time_seconds: function* () {
-      for (const [id, peer] of traffic.all())
-        yield [{ To: formatMemberHex(id) }, peer.roundTripSeconds]
+      for (const [id, peer] of traffic.all()) yield [{ To: hexId(id) }, peer.roundTripSeconds]
     },
   })
   registerSnapshots(metrics, traffic, { direction: 'send', label: 'To' })
@@ -49,7 +47,7 @@ function registerSnapshots(
       for (const [id, { snapshotsSent, snapshotsReceived }] of traffic.all()) {
         const snapshotMetrics = direction === 'send' ? snapshotsSent : snapshotsReceived
         if (snapshotMetrics.inflight + snapshotMetrics.successes + snapshotMetrics.failures > 0) {
-          yield [{ [label]: formatMemberHex(id) }, getValue(snapshotMetrics)]
+          yield [{ [label]: hexId(id) }, getValue(snapshotMetrics)]
         }
       }
     }

@@ -7,8 +7,9 @@ import { errorMessage } from '../../platform/error-message.js'
 import { type Json, parseJson } from '../../protocol/etcd/exact-json.js'
 import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
-import { formatMemberHex, type MemberRecord, memberFromJson } from '../../storage/schema.js'
+import { type MemberRecord, memberFromJson } from '../../storage/schema.js'
 import { clusterIdMismatch, headerName, isFromOtherCluster, parseId } from './identity.js'
 import { promotePath, promotionErrors } from './member-routes.js'
 import type { PeerTlsSource } from './peer-url.js'
@@ -238,7 +239,7 @@ async function requestPeer(
   const headers = {
     ...(type !== undefined && { 'Content-Type': type }),
     ...(token !== undefined && { Authorization: token }),
-    ...(clusterId !== undefined && { [headerName.clusterId]: formatMemberHex(clusterId) }),
+    ...(clusterId !== undefined && { [headerName.clusterId]: hexId(clusterId) }),
   }
   const limits = { clock, idleMs: timeoutMs, signal: AbortSignal.timeout(timeoutMs) }
   const target = { url, path, method, tls, agents: undefined } as const

@@ -8,9 +8,9 @@ import type { Duplex } from 'node:stream'
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { type HttpListener, listenHttp } from '../../protocol/grpc/server/http1.js'
 import type { ListenTarget } from '../../protocol/grpc/server/server.js'
-import { formatMemberHex } from '../../storage/schema.js'
 import { sendError, sendJsonError } from './http-io.js'
 import type { PeerIdentity } from './identity.js'
 import { findMemberRoute, type MemberRouteDeps, serveProbing } from './member-routes.js'
@@ -122,7 +122,7 @@ export class HttpTransport implements PeerTransport {
     const peer = new Peer(id, pipeline, this.#peerDeps)
     this.#peers.set(id, peer)
     if (this.#paused.has(id)) peer.pause()
-    this.#deps.log.info('added peer', { 'remote-peer-id': formatMemberHex(id), urls })
+    this.#deps.log.info('added peer', { 'remote-peer-id': hexId(id), urls })
   }
 
   updatePeer(id: bigint, urls: readonly string[]): void {
@@ -134,7 +134,7 @@ export class HttpTransport implements PeerTransport {
     if (peer === undefined) return
     this.#peers.delete(id)
     peer.close()
-    this.#deps.log.info('removed peer', { 'remote-peer-id': formatMemberHex(id) })
+    this.#deps.log.info('removed peer', { 'remote-peer-id': hexId(id) })
   }
 
   removeAll(): void {

@@ -2,7 +2,7 @@
 // members. Requests from another cluster or from an incompatible version are rejected before their
 // body is read.
 import type { IncomingHttpHeaders } from 'node:http'
-import { formatMemberHex } from '../../storage/schema.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { compareVersions } from '../membership/cluster-version.js'
 
 /** The information that a member sends about itself in request headers. */
@@ -36,10 +36,10 @@ export const removedSenderText = 'cannot process message from removed member'
 
 export function buildIdentityHeaders(identity: PeerIdentity): Record<string, string> {
   return {
-    [headerName.from]: formatMemberHex(identity.localId),
+    [headerName.from]: hexId(identity.localId),
     [headerName.version]: identity.version,
     'X-Min-Cluster-Version': oldestPeerVersion,
-    [headerName.clusterId]: formatMemberHex(identity.clusterId),
+    [headerName.clusterId]: hexId(identity.clusterId),
     'X-PeerURLs': identity.peerUrls.join(','),
   }
 }
@@ -62,8 +62,7 @@ export function incompatibilityReason(
   ) {
     return 'incompatible version'
   }
-  const isSameCluster =
-    firstHeaderValue(headers['x-etcd-cluster-id']) === formatMemberHex(clusterId)
+  const isSameCluster = firstHeaderValue(headers['x-etcd-cluster-id']) === hexId(clusterId)
   return isSameCluster ? undefined : clusterIdMismatch
 }
 
@@ -72,7 +71,7 @@ export function incompatibilityReason(
  */
 export function isFromOtherCluster(clusterId: bigint, headers: IncomingHttpHeaders): boolean {
   const peerClusterId = firstHeaderValue(headers['x-etcd-cluster-id'])
-  return peerClusterId !== undefined && peerClusterId !== formatMemberHex(clusterId)
+  return peerClusterId !== undefined && peerClusterId !== hexId(clusterId)
 }
 
 export const senderVersion = (headers: IncomingHttpHeaders): string =>

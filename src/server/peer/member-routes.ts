@@ -7,8 +7,9 @@ import { errorMessage } from '../../platform/error-message.js'
 import { parseJson } from '../../protocol/etcd/exact-json.js'
 import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { encodeMember, formatMemberHex, type MemberRecord } from '../../storage/schema.js'
+import { encodeMember, type MemberRecord } from '../../storage/schema.js'
 import {
   readWholeBody,
   sendError,
@@ -67,8 +68,7 @@ export function findMemberRoute(path: string): RouteHandler | undefined {
     if (request.method !== route.method) return sendMethodNotAllowed(response, route.allow)
     if (isFromOtherCluster(deps.clusterId, request.headers))
       return sendError(response, 412, clusterIdMismatch)
-    if (route.sendsClusterId)
-      response.setHeader(headerName.clusterId, formatMemberHex(deps.clusterId))
+    if (route.sendsClusterId) response.setHeader(headerName.clusterId, hexId(deps.clusterId))
     return route.serve(deps, request, response)
   }
 }
@@ -147,7 +147,7 @@ const serveHashKv: RouteHandler = async ({ handlers, clock, clusterId }, request
   if (typeof revision !== 'bigint') return sendError(response, 400, 'error unmarshalling request')
   try {
     const responseJson = hashJson(await handlers.hashKv(Number(revision)))
-    response.setHeader(headerName.clusterId, formatMemberHex(clusterId))
+    response.setHeader(headerName.clusterId, hexId(clusterId))
     sendJson(response, 200, responseJson)
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error

@@ -8,7 +8,7 @@
 //     any other         the message stream, a POST request (Pipeline)
 import type { ServerResponse } from 'node:http'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
-import { formatMemberHex } from '../../storage/schema.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import {
   createAppendEncoder,
   createMessageEncoder,
@@ -96,7 +96,7 @@ export class Peer {
     this.#version = version
     if (!isOutdatedRelease(version)) return
     this.#deps.log.warn(outdatedReleaseWarning, {
-      'remote-peer-id': formatMemberHex(this.#id),
+      'remote-peer-id': hexId(this.#id),
       'remote-peer-version': version,
     })
   }
@@ -201,6 +201,6 @@ export class Peer {
   }
 
   #logFields(kind: StreamKind, side: 'reader' | 'writer') {
-    return { 'remote-peer-id': formatMemberHex(this.#id), [`stream-${side}-type`]: kind }
+    return { 'remote-peer-id': hexId(this.#id), [`stream-${side}-type`]: kind }
   }
 }

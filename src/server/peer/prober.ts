@@ -3,7 +3,7 @@
 // also keeps the connections for messages from idling out.
 import type { Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
-import { formatMemberHex } from '../../storage/schema.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { PeerContext } from './pipeline.js'
 import { operationTimeoutMs, type PeerAgents, sendRequest } from './request.js'
 
@@ -83,7 +83,7 @@ export class Prober {
 
   #warn(msg: string, fields: Record<string, string | number>): void {
     this.#context.log.warn(msg, {
-      'remote-peer-id': formatMemberHex(this.#context.peerId),
+      'remote-peer-id': hexId(this.#context.peerId),
       ...fields,
     })
   }

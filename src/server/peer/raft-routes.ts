@@ -5,7 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock } from '../../platform/clock.js'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
-import { formatMemberHex } from '../../storage/schema.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import {
   bodyChunks,
   closeAfterResponse,
@@ -61,7 +61,7 @@ export const serveStream: RouteHandler = (deps, request, response) => {
   }
   const localIdentity = deps.identity()
   response.setHeader(headerName.version, localIdentity.version)
-  response.setHeader(headerName.clusterId, formatMemberHex(localIdentity.clusterId))
+  response.setHeader(headerName.clusterId, hexId(localIdentity.clusterId))
   const stream = parseStreamRequest(deps, request, localIdentity)
   if ('reason' in stream) {
     sendError(response, stream.status, stream.reason)
@@ -98,7 +98,7 @@ function parseStreamRequest(
     registerSender(deps, request)
     return { status: 404, reason: 'error sender not found' }
   }
-  if (request.headers['x-raft-to'] !== formatMemberHex(localIdentity.localId)) {
+  if (request.headers['x-raft-to'] !== hexId(localIdentity.localId)) {
     return { status: 412, reason: 'to field mismatch' }
   }
   return { peer, from, kind }
@@ -166,7 +166,7 @@ function acceptPost(deps: RaftRouteDeps, request: IncomingMessage, response: Ser
     return false
   }
   const localIdentity = deps.identity()
-  response.setHeader(headerName.clusterId, formatMemberHex(localIdentity.clusterId))
+  response.setHeader(headerName.clusterId, hexId(localIdentity.clusterId))
   const problem = incompatibilityReason(request.headers, localIdentity)
   if (problem !== undefined) {
     sendError(response, 412, problem)

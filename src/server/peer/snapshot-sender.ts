@@ -10,7 +10,7 @@
 
 import { errorMessage } from '../../platform/error-message.js'
 import type { Message } from '../../protocol/etcd/gen/raft.js'
-import { formatMemberHex } from '../../storage/schema.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { buildIdentityHeaders } from './identity.js'
 import { encodeFramed } from './message-stream.js'
 import type { PeerContext } from './pipeline.js'
@@ -50,7 +50,7 @@ export class SnapshotSender {
     const abort = new AbortController()
     this.#abort = abort
     const index = message.snapshot?.metadata?.index
-    const fields = { 'to-member-id': formatMemberHex(peerId), 'snapshot-index': index }
+    const fields = { 'to-member-id': hexId(peerId), 'snapshot-index': index }
     log.info('sending database snapshot', { ...fields, bytes: database.sizeBytes })
     const recordEnd = metrics.snapshotsSent.start(clock.now())
     let error: string | undefined

@@ -5,7 +5,7 @@ import http from 'node:http'
 import https from 'node:https'
 import type { Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
-import { formatMemberHex } from '../../storage/schema.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { buildIdentityHeaders, clusterIdMismatch, headerName } from './identity.js'
 import { ByteFeed, type ByteParser } from './message-stream.js'
 import { buildRequestTarget } from './peer-url.js'
@@ -103,11 +103,11 @@ export class StreamReader {
   #openRequest(url: string): http.ClientRequest {
     const { kind, peerId, tls, identity, isBackground } = this.#deps
     const localIdentity = identity()
-    const path = `/raft/stream/${kind}/${formatMemberHex(localIdentity.localId)}`
+    const path = `/raft/stream/${kind}/${hexId(localIdentity.localId)}`
     const { isTls, options } = buildRequestTarget(url, path, tls)
     const headers = {
       ...buildIdentityHeaders(localIdentity),
-      [headerName.to]: formatMemberHex(peerId),
+      [headerName.to]: hexId(peerId),
     }
     // A stream needs a dedicated connection, so do not use a pool.
     const request = (isTls ? https : http).get({ ...options, headers, agent: false })
@@ -175,7 +175,7 @@ export class StreamReader {
     if (this.#loggedReasons.has(reason) || this.#loggedReasons.size >= loggedReasonsMax) return
     this.#loggedReasons.add(reason)
     const fields = {
-      'remote-peer-id': formatMemberHex(peerId),
+      'remote-peer-id': hexId(peerId),
       'stream-type': kind,
       url,
       error: reason,

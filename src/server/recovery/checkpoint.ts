@@ -4,6 +4,8 @@
 //
 // A capture is a view that later writes do not change, so it can be written to disk while requests
 // are being served.
+
+import { hexId } from '../../protocol/etcd/ids.js'
 import type { AppliedState } from '../../storage/apply/state.js'
 import type { Bucket, Item } from '../../storage/bbolt/writer.js'
 import { encodeAuthBuckets, encodeLeaseBucket, sortByKey } from '../../storage/bucket-items.js'
@@ -107,7 +109,7 @@ function clusterItems({ agreedVersion, downgrade }: Membership): Item[] {
 function memberItems(membership: Membership): Item[] {
   return sortByKey(
     membership.list().map((member) => ({
-      key: Buffer.from(schema.formatMemberHex(member.id)),
+      key: Buffer.from(hexId(member.id)),
       value: Buffer.from(schema.encodeMember(member)),
     })),
   )
@@ -116,7 +118,7 @@ function memberItems(membership: Membership): Item[] {
 function removedItems(membership: Membership): Item[] {
   return sortByKey(
     membership.removedIds().map((id) => ({
-      key: Buffer.from(schema.formatMemberHex(id)),
+      key: Buffer.from(hexId(id)),
       value: schema.removedMemberValue,
     })),
   )

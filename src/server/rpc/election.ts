@@ -1,6 +1,8 @@
 // This module implements the Election service. Each candidate creates a key under the election's
 // prefix, and the candidate with the oldest key is the leader. The value of that key is what the
 // leader proclaims. The key layout is the same as in etcd's client libraries.
+
+import { ifCreateRevision } from '../../protocol/etcd/comparisons.js'
 import * as election from '../../protocol/etcd/gen/election.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type {
@@ -113,8 +115,7 @@ function txnIfOwner(
   { key, rev }: election.LeaderKey,
   op: DeepPartial<RequestOp>,
 ) {
-  const compare = [{ key, target: 1, result: 0, create_revision: rev } as const]
-  return client.txn({ compare, success: [op] })
+  return client.txn({ compare: [ifCreateRevision(key, rev)], success: [op] })
 }
 
 /**

@@ -2,6 +2,8 @@
 // implementation of their own. The key layout is the same as in etcd's client libraries, so both
 // kinds of lock exclude each other. The module also exports the queue of keys and the in-process
 // client that the Election service uses.
+
+import { ifAbsent } from '../../protocol/etcd/comparisons.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import {
   LockRequest,
@@ -10,6 +12,7 @@ import {
   UnlockResponse,
 } from '../../protocol/etcd/gen/lock.js'
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { type Handler, type ServerCall, toRpcError } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { WatchEvent } from '../../storage/mvcc/watch-event.js'
@@ -87,14 +90,8 @@ export function queueRange(name: Buffer): { key: Buffer; range_end: Buffer } {
   }
 }
 
-/**
- * Returns `name/` followed by the lease ID in hexadecimal, formatted as Go prints a signed number.
- */
-function queueKey(name: Buffer, lease: string): Buffer {
-  const id = BigInt(lease)
-  const hex = id < 0n ? `-${(-id).toString(16)}` : id.toString(16)
-  return Buffer.concat([name, Buffer.from(`/${hex}`)])
-}
+const queueKey = (name: Buffer, lease: string): Buffer =>
+  Buffer.concat([name, Buffer.from(`/${hexId(lease)}`)])
 
 interface QueueEntry {
   key: Buffer
@@ -110,10 +107,7 @@ interface QueueEntry {
   owner: KeyValue | undefined
 }
 
-/**
- * Adds a key for `lease` to the queue, or finds the key that the lease already has there. In the
- * comparison, target 1 is CREATE and result 0 is EQUAL.
- */
+/** Adds a key for `lease` to the queue, or finds the key that the lease already has there. */
 export async function enqueue(
   client: LocalClient,
   { name, lease, value }: { name: Buffer; lease: string; value: Buffer },
@@ -121,7 +115,7 @@ export async function enqueue(
   const key = queueKey(name, lease)
   const getOwner = { request_range: { ...queueRange(name), ...oldestFirst } }
   const { header, succeeded, responses } = await client.txn({
-    compare: [{ key, target: 1, result: 0, create_revision: '0' }],
+    compare: [ifAbsent(key)],
     success: [{ request_put: { key, value, lease } }, getOwner],
     failure: [{ request_range: { key } }, getOwner],
   })

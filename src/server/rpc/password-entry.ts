@@ -10,9 +10,10 @@
 // over the directory of a server that crashed. The user then cannot log in there. An entry that 3.4
 // rejects would be worse: without root, it would also reject the entry that enables authentication.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import { decodePasswordHash, PasswordError } from '../../storage/auth/password.js'
-import { formatMemberHex, type MemberRecord } from '../../storage/schema.js'
+import type { MemberRecord } from '../../storage/schema.js'
 import { compareVersions } from '../membership/cluster-version.js'
 import type { ServiceDeps } from './service-deps.js'
 
@@ -105,7 +106,7 @@ async function doAllMembersReadHashes({ oldestMember, log }: PasswordDeps): Prom
 }
 
 const describeMember = ({ id, peerUrls }: MemberRecord): string =>
-  `${formatMemberHex(id)} (${peerUrls.join(' ')})`
+  `${hexId(id)} (${peerUrls.join(' ')})`
 
 async function hashPassword({ auth }: PasswordDeps, password: string): Promise<string> {
   try {

@@ -10,6 +10,7 @@ import {
   type RangeRequest,
   RangeRequest_SortTarget as Target,
 } from '../../protocol/etcd/gen/rpc.js'
+import { keyAfter } from '../../protocol/etcd/key-order.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import {
   executeRange,
@@ -87,7 +88,7 @@ function createItemReader(
     const limit = Math.max(countMax, 1)
     const { items } = store.range(key, end, { revision, limit, skipsCount: true })
     const last = items.at(-1)
-    if (last !== undefined) key = Buffer.concat([last.key, Buffer.alloc(1)])
+    if (last !== undefined) key = keyAfter(last.key)
     return items
   }
 }

@@ -7,6 +7,7 @@ import { isIPv4, isIPv6 } from 'node:net'
 import path from 'node:path'
 import { dayMs } from '../../platform/durations.js'
 import type { Files } from '../../platform/files.js'
+import { replaceFileWith } from '../../platform/replace-file.js'
 import { parseListenAddress, type ServerConfig } from '../config.js'
 import type { Platform } from '../platform.js'
 import type { CertKeyPair } from './port-files.js'
@@ -169,15 +170,5 @@ export async function loadOrCreateSelfSigned(
   return pair
 }
 
-async function writeFileAtomically(files: Files, file: string, text: string): Promise<void> {
-  const tempFile = `${file}.part`
-  await files.remove(tempFile)
-  const handle = await files.open(tempFile, 'create')
-  try {
-    await handle.write([Buffer.from(text)], 0)
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
-  await files.rename(tempFile, file)
-}
+const writeFileAtomically = (files: Files, file: string, text: string): Promise<void> =>
+  replaceFileWith(file, Buffer.from(text), { files, tempFile: `${file}.part` })

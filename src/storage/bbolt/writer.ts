@@ -8,9 +8,9 @@
 // keys of the pages that have no parent yet. The writer yields to the event loop between chunks and
 // about every thousand items, so that a server keeps handling requests while it writes its state.
 import assert from 'node:assert'
-import path from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import type { FileHandle, Files } from '../../platform/files.js'
+import { replaceFile } from '../../platform/replace-file.js'
 import { createMeta, PageBuilder } from './builder.js'
 import type { TreeEdge } from './edge.js'
 import { PageIdAllocator, TreeLayout } from './layout.js'
@@ -170,17 +170,11 @@ export async function saveDatabase(
   const { files } = options
   // etcd removes files with this name at startup, so a crash leaves no permanent garbage.
   const tempFile = `${file}.tmp.1`
-  await files.remove(tempFile)
-  try {
+  return await replaceFile(file, { files, tempFile }, async () => {
     const result = await createDatabase(tempFile, buckets, options)
     await renameAfter
-    await files.rename(tempFile, file)
-    await files.syncDir(path.dirname(file))
     return result
-  } catch (error) {
-    await files.remove(tempFile)
-    throw error
-  }
+  })
 }
 
 /** Writes a database to a new file and syncs it. The file must not exist yet. */

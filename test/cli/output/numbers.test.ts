@@ -2,13 +2,13 @@
 // them.
 import { expect, test } from 'vitest'
 import {
-  hexId,
   humanSize,
   notInUsePercent,
   spacePaddedId,
   zeroPaddedId,
 } from '../../../src/cli/output/numbers.js'
 import { formatGoDuration } from '../../../src/protocol/etcd/duration.js'
+import { hexId } from '../../../src/protocol/etcd/ids.js'
 
 test.each([
   [0n, '0s'],

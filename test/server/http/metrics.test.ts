@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { formatMemberHex } from '../../../src/storage/schema.js'
+import { hexId } from '../../../src/protocol/etcd/ids.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
 import {
   describeWithEtcd,
@@ -179,8 +179,8 @@ describeWithEtcd('metrics compared with those of etcd', () => {
   })
 
   test('peer traffic is counted by both members', async () => {
-    const own = formatMemberHex(ours.server.memberId)
-    const other = formatMemberHex(BigInt(await fetchMemberId(etcd.endpoint)))
+    const own = hexId(ours.server.memberId)
+    const other = hexId(BigInt(await fetchMemberId(etcd.endpoint)))
     // The counts cannot be compared exactly because of messages in flight, but both members have
     // sent more than a hundred messages.
     for (const [text, peer] of [

@@ -4,11 +4,11 @@ import http from 'node:http'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { LeaseKeepAliveRequest } from '../../../src/protocol/etcd/gen/rpc.js'
+import { hexId } from '../../../src/protocol/etcd/ids.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { fetchPeerHashKv, getMembers, renewLease } from '../../../src/server/peer/client.js'
 import { encodeFramed, encodeMessage } from '../../../src/server/peer/message-stream.js'
 import type { PeerHandlers } from '../../../src/server/peer/transport.js'
-import { formatMemberHex } from '../../../src/storage/schema.js'
 import {
   installedClusterVersion,
   installedVersion,
@@ -121,7 +121,7 @@ describeWithEtcd('the peer port, compared with a real etcd,', () => {
     await etcd.etcdctl(add('1'))
     const first = await getMembers([url], { timeoutMs: 60_000 })
     const removed = first.members.find(({ isLearner }) => isLearner)?.id ?? 0n
-    await etcd.etcdctl(['member', 'remove', formatMemberHex(removed)])
+    await etcd.etcdctl(['member', 'remove', hexId(removed)])
     await etcd.etcdctl(add('2'))
     await etcd.etcdctl(['put', 'k', 'v'])
     leaseId = /lease (\w+)/.exec(await etcd.etcdctl(['lease', 'grant', '600']))?.[1] ?? ''
@@ -205,7 +205,7 @@ describeWithEtcd('the peer port, compared with a real etcd,', () => {
     [{ 'X-Server-Version': '4.0.0', 'X-Min-Cluster-Version': '3.0.0' }, 404],
     [{ 'X-Server-Version': '3.7.1', 'X-Min-Cluster-Version': '3.0.0' }, 404],
   ])('checks version compatibility: %j', async (headers, status) => {
-    const all = { ...headers, 'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId) }
+    const all = { ...headers, 'X-Etcd-Cluster-ID': hexId(own.clusterId) }
     const path = '/raft/stream/message/77'
     expect((await expectSame({ method: 'GET', path, headers: all })).status).toBe(status)
   })
@@ -231,11 +231,11 @@ describeWithEtcd('the peer port, compared with a real etcd,', () => {
     ['GET', '/raft/stream/message/LEARNER', 412, 'to field mismatch\n'],
   ])('rejects the stream request %s %s', async (method, pathTemplate, status, text) => {
     const path = pathTemplate
-      .replace('REMOVED', formatMemberHex(own.removed))
-      .replace('LEARNER', formatMemberHex(own.learner))
+      .replace('REMOVED', hexId(own.removed))
+      .replace('LEARNER', hexId(own.learner))
     const headers = {
       ...versions,
-      'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId),
+      'X-Etcd-Cluster-ID': hexId(own.clusterId),
       'X-Raft-To': '1',
     }
     const { status: actualStatus, body } = await expectSame({ method, path, headers })
@@ -243,17 +243,17 @@ describeWithEtcd('the peer port, compared with a real etcd,', () => {
   })
 
   test.each(['message', 'msgapp'])('opens a %s stream for a member', async (kind) => {
-    const path = `/raft/stream/${kind}/${formatMemberHex(own.learner)}`
+    const path = `/raft/stream/${kind}/${hexId(own.learner)}`
     const ids = {
-      'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId),
-      'X-Raft-To': formatMemberHex(own.id),
+      'X-Etcd-Cluster-ID': hexId(own.clusterId),
+      'X-Raft-To': hexId(own.id),
     }
     const { status } = await expectSame({ method: 'GET', path, headers: { ...versions, ...ids } })
     expect(status).toBe(200)
   })
 
   test('accepts a valid message and rejects a malformed one', async () => {
-    const headers = { ...versions, 'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId) }
+    const headers = { ...versions, 'X-Etcd-Cluster-ID': hexId(own.clusterId) }
     const to = { method: 'POST', path: '/raft', headers }
     const message = raftMessage({
       type: MessageType.MsgHeartbeatResp,
@@ -265,7 +265,7 @@ describeWithEtcd('the peer port, compared with a real etcd,', () => {
   })
 
   test('rejects a snapshot with the wrong message type', async () => {
-    const headers = { ...versions, 'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId) }
+    const headers = { ...versions, 'X-Etcd-Cluster-ID': hexId(own.clusterId) }
     const body = Buffer.concat(encodeFramed(raftMessage({ from: own.learner, to: own.id })))
     const { status, body: text } = await expectSame({
       method: 'POST',
@@ -334,7 +334,7 @@ describeWithEtcd('the peer port, compared with a real etcd,', () => {
 })
 
 describe('our peer port', () => {
-  const headers = { ...versions, 'X-Etcd-Cluster-ID': formatMemberHex(clusterId) }
+  const headers = { ...versions, 'X-Etcd-Cluster-ID': hexId(clusterId) }
 
   test.each(['3.4', 'new', '3.4.23.1', '', '9'.repeat(400)])(
     'rejects the malformed version %s',

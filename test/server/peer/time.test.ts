@@ -5,8 +5,8 @@ import http from 'node:http'
 import net, { type AddressInfo } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import { MessageType } from '../../../src/protocol/etcd/gen/raft.js'
+import { hexId } from '../../../src/protocol/etcd/ids.js'
 import { createMessageEncoder, encodeFramed } from '../../../src/server/peer/message-stream.js'
-import { formatMemberHex } from '../../../src/storage/schema.js'
 import { freePorts } from '../../support/free-ports.js'
 import { createManualClock } from '../../support/manual-clock.js'
 import {
@@ -52,13 +52,13 @@ async function dial(member: TestMember, kind = 'message') {
   const request = http.get({
     host: '127.0.0.1',
     port: member.port,
-    path: `/raft/stream/${kind}/${formatMemberHex(b)}`,
+    path: `/raft/stream/${kind}/${hexId(b)}`,
     agent: false,
     headers: {
       'X-Server-Version': '3.4.23',
       'X-Min-Cluster-Version': '3.0.0',
-      'X-Etcd-Cluster-ID': formatMemberHex(clusterId),
-      'X-Raft-To': formatMemberHex(a),
+      'X-Etcd-Cluster-ID': hexId(clusterId),
+      'X-Raft-To': hexId(a),
     },
   })
   cleanups.push(() => request.destroy())
@@ -188,11 +188,11 @@ describe('a stream dialed to a peer', () => {
       await advanceUntilDialed(clock, () => peer.dials('message') >= count, 100)
     }
     expect(headers).toMatchObject({
-      'x-server-from': formatMemberHex(a),
+      'x-server-from': hexId(a),
       'x-server-version': '3.4.23',
       'x-min-cluster-version': '3.0.0',
-      'x-etcd-cluster-id': formatMemberHex(clusterId),
-      'x-raft-to': formatMemberHex(b),
+      'x-etcd-cluster-id': hexId(clusterId),
+      'x-raft-to': hexId(b),
       'x-peerurls': member.url,
     })
   })

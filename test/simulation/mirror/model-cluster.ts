@@ -146,7 +146,7 @@ export class ModelCluster {
     const succeeded = request.compare.every(({ key, target, value, mod_revision }) => {
       const kv = this.state.get(key.toString())
       if (target === 2) return (kv?.mod_revision ?? '0') === mod_revision
-      return target === 0 ? kv === undefined : value !== undefined && kv?.value.equals(value)
+      return target === 1 ? kv === undefined : value !== undefined && kv?.value.equals(value)
     })
     const writes: Write[] = []
     const operations = succeeded ? request.success : request.failure

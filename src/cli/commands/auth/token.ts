@@ -20,7 +20,7 @@ export async function printToken(ctx: CommandContext): Promise<void> {
     const message = `the password of user ${userNameOf(options)} is missing or empty`
     throw new CommandError(message)
   }
-  if (token === undefined) await abilities.require('auth', ctx.startCommandTimeout()())
+  if (token === undefined) await abilities.require('auth', ctx.commandTimeout())
   // An empty variable counts as unset, so the same script works on a cluster without users.
   if (token === undefined) return ctx.warning('authentication is disabled, so there is no token')
   if (context !== undefined) {

@@ -4,6 +4,7 @@
 import { isAuthEnabled } from '../../../connection/auth-status.js'
 import { type KeyRange, openEnd } from '../../../connection/key-range.js'
 import { type Permission, Permission_Type } from '../../../protocol/etcd/gen/auth.js'
+import { keyAfter } from '../../../protocol/etcd/key-order.js'
 import { type CommandContext, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
 import { displayText } from '../../output/display-text.js'
@@ -97,7 +98,7 @@ function findCoveringGrants(
 
 /** Returns the exclusive end of a range, or undefined if it is unbounded. */
 function exclusiveEnd({ key, range_end: end }: KeyRange): Buffer | undefined {
-  if (end.length === 0) return Buffer.concat([key, openEnd])
+  if (end.length === 0) return keyAfter(key)
   return end.equals(openEnd) ? undefined : end
 }
 

@@ -35,7 +35,7 @@ export async function setUpCheck(
   const guardError = connections[0]?.guard?.refusal()
   if (guardError !== undefined) throw guardError
   const request = { ...prefixRange(argToBytes(prefix)), limit: '1', keys_only: true }
-  const call = ctx.startCommandTimeout()()
+  const call = ctx.commandTimeout()
   const responses = await Promise.all(connections.map(({ kv }) => kv.range(request, call)))
   // The check ends by deleting its keys.
   await connections[0]?.abilities.require('rangeDeletion')

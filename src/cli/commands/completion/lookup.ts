@@ -10,6 +10,7 @@ import {
 } from '../../../data/keyspace/listing/listing-planner.js'
 import type { FirstKeys } from '../../../data/keyspace/sources/source.js'
 import type { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import { parseGoDurationMs } from '../../framework/arguments/flag-values.js'
 import { parseCommandLine } from '../../framework/arguments/parse.js'
 import type { ResolvedCommand } from '../../framework/arguments/resolve-command.js'
@@ -72,7 +73,7 @@ export async function lookUpCandidates(
     await connection.login(call)
     if (kind === 'keys') return await lookUpKeys(connection, partial, call)
     const { members } = await connection.cluster.memberList({ linearizable: false }, call)
-    return members.map(({ name, ID }) => ({ value: name || BigInt(ID).toString(16) }))
+    return members.map(({ name, ID }) => ({ value: name || hexId(ID) }))
   } finally {
     timer.cancel()
     await connection.close()

@@ -34,7 +34,7 @@ export async function listReachableEndpoints(
 
 /** Throws for a server that lists itself instead of the members, which is kine or an etcd proxy. */
 export async function refuseUnlistedMembers(ctx: CommandContext): Promise<never> {
-  await (await ctx.connect()).abilities.require('administration', ctx.startCommandTimeout()())
+  await (await ctx.connect()).abilities.require('administration', ctx.commandTimeout())
   throw new CommandError(
     'nothing was defragmented: the endpoint is a proxy that does not list the members; ' +
       'give the address of a member in --endpoints',

@@ -13,6 +13,7 @@ import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { connectToMember } from '../../framework/cluster/member-endpoints.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
@@ -78,7 +79,7 @@ const isHealthy = ({ state }: AssessedMember): boolean => state === 'healthy'
 const isLeader = (view: AssessedMember): boolean => view.isLeader
 
 const memberName = ({ member: { name, ID } }: AssessedMember): string =>
-  escapeControlCharacters(name) || BigInt(ID).toString(16)
+  escapeControlCharacters(name) || hexId(ID)
 
 /** An alarm is no obstacle, because a defragmentation is part of the remedy for NOSPACE. */
 function checkHealthy({ members, violations }: ClusterHealth): void {
@@ -145,7 +146,7 @@ async function transferLeadership(
 ): Promise<void> {
   const { connection } = await connectToMember(ctx, targetOf(leader, views))
   await connection.maintenance
-    .moveLeader({ targetID: successor.member.ID }, ctx.startCommandTimeout()())
+    .moveLeader({ targetID: successor.member.ID }, ctx.commandTimeout())
     .finally(() => connection.close())
   await waitUntil(ctx, `${memberName(successor)} is the leader`, (views) =>
     views.every(({ result }) => result?.status.leader === successor.member.ID),

@@ -36,7 +36,7 @@ export async function confirmDeletion(ctx: CommandContext, range: KeyRange): Pro
   const { kv } = await ctx.connect()
   const request = { ...range, keys_only: true, limit: String(listedKeysMax) }
   // Ignore failures, because a user may be allowed to delete keys but not to read them.
-  const response = await kv.range(request, ctx.startCommandTimeout()()).catch(() => undefined)
+  const response = await kv.range(request, ctx.commandTimeout()).catch(() => undefined)
   const count = Number(response?.count ?? 0)
   if (!isEverything && count <= unconfirmedKeysMax) return true
   const names = (response?.kvs ?? []).map(({ key }) => `  ${displayText(key)}\n`).join('')

@@ -2,6 +2,7 @@
 import { findCluster, type MemberCluster } from '../../../data/salvage/log/cluster.js'
 import { surveyLog } from '../../../data/salvage/log/survey.js'
 import type { DatabaseInfo } from '../../../data/snapshot/checks/examine.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import type { CommandContext } from '../../framework/command.js'
 import {
@@ -27,7 +28,7 @@ export function formatReplaceOnMachine(
   members: readonly MemberRecord[],
   ctx: CommandContext,
 ): string {
-  const args = ['member', 'replace', id.toString(16), '--data-dir', { variable: 'DATA_DIR' }]
+  const args = ['member', 'replace', hexId(id), '--data-dir', { variable: 'DATA_DIR' }]
   return formatCommandOfOthers(args, { members, local: { id } }, ctx)
 }
 

@@ -14,6 +14,8 @@ import type { BackupSource, RankedSource, RecoverySource } from '../../../data/r
 import { isExact } from '../../../data/salvage/report.js'
 import { absolutePath } from '../../../platform/absolute-path.js'
 import { formatCount } from '../../../platform/plural.js'
+import { isBucketPath } from '../../../platform/url-scheme.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import {
   type ClusterSettings,
@@ -73,7 +75,7 @@ export const replaceArgs = (
   member: MemberRecord | undefined,
   { path: dataDir, walDir }: CheckedPaths,
 ): SuggestedArg[] => [
-  ...['member', 'replace', member?.id.toString(16) ?? { variable: 'NAME' }],
+  ...['member', 'replace', member ? hexId(member.id) : { variable: 'NAME' }],
   ...dirArgs(absolutePath(dataDir), walDir && absolutePath(walDir)),
 ]
 
@@ -261,7 +263,7 @@ function formatSave(source: RecoverySource, target: string, ctx: ClusterSettings
   const save = ['snapshot', 'save', target, '--if-absent', '--from']
   if (source.kind === 'backup') {
     const args = [...save, momentOf(source)]
-    const settings = /^s3:/i.test(source.path) ? ctx : undefined
+    const settings = isBucketPath(source.path) ? ctx : undefined
     return ['save that state to a file:', `  ${formatSuggestedCommand(args, settings)}`]
   }
   const args = [
@@ -298,7 +300,7 @@ const numbered = (steps: readonly (readonly string[])[]): string[] =>
 const stampOf = ({ nowMs }: RecoverySituation): string =>
   new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')
 
-const labelOf = ({ id, name }: MemberRecord): string => name || id.toString(16)
+const labelOf = ({ id, name }: MemberRecord): string => name || hexId(id)
 
 function listMembers(members: readonly MemberRecord[]): string {
   const labels = members.map(labelOf)

@@ -18,6 +18,7 @@ import type { BackupSource, MemberSource } from '../../../data/recovery/sources.
 import { absolutePath } from '../../../platform/absolute-path.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { OperatingError } from '../../../platform/operating-error.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
@@ -149,7 +150,7 @@ async function readContextBackup(
 }
 
 const isNamed = ({ id, name, peerUrls }: MemberRecord, text: string): boolean =>
-  [name, id.toString(16), ...peerUrls].includes(text)
+  [name, hexId(id), ...peerUrls].includes(text)
 
 /** Files without a WAL do not name their member, but the operator names only the others. */
 function findOnlyUnnamed(members: readonly MemberRecord[], names: readonly string[]) {
@@ -160,6 +161,6 @@ function findOnlyUnnamed(members: readonly MemberRecord[], names: readonly strin
 function checkNames(names: readonly string[], members: readonly MemberRecord[]): void {
   const unknown = names.find((name) => !members.some((member) => isNamed(member, name)))
   if (unknown === undefined || members.length === 0) return
-  const labels = new Set(members.map(({ id, name }) => name || id.toString(16)))
+  const labels = new Set(members.map(({ id, name }) => name || hexId(id)))
   throw new UsageError(`the cluster has no member ${unknown}; it has ${[...labels].join(', ')}`)
 }

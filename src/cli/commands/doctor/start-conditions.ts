@@ -9,6 +9,7 @@ import type { FileAccess, OwnedFile } from '../../../data/examination/file-acces
 import type { VolumeSpace } from '../../../data/examination/free-space.js'
 import type { Exclusion } from '../../../data/recovery/query-members.js'
 import { AlarmType } from '../../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import type { CommandContext } from '../../framework/command.js'
 import { quoteForLocalShell as quote } from '../../framework/hints/suggested-command.js'
 import { humanSize } from '../../output/numbers.js'
@@ -140,7 +141,7 @@ function describeDenied(
 
 export function* checkAlarms({ alarms }: MemberExamination): Iterable<FileFinding> {
   const membersWith = (type: AlarmType): string =>
-    alarms.flatMap((it) => (it.alarm === type ? it.memberId.toString(16) : [])).join(', ')
+    alarms.flatMap((it) => (it.alarm === type ? hexId(it.memberId) : [])).join(', ')
   const corrupt = membersWith(AlarmType.CORRUPT)
   const noSpace = membersWith(AlarmType.NOSPACE)
   const doctor = 'start the member, and run `tsctl doctor` on the cluster'
@@ -182,11 +183,11 @@ export function describeExclusion(
   const event =
     cause === 'restore'
       ? 'the cluster was restored without these files, and has a new ID'
-      : `the cluster no longer lists this member's ID ${former.id.toString(16)}`
+      : `the cluster no longer lists this member's ID ${hexId(former.id)}`
   const remedy =
     successor === undefined
       ? `if it should be a member, ${steps}`
-      : `member ${successor.id.toString(16)} has its peer URL now; if that member has its own ` +
+      : `member ${hexId(successor.id)} has its peer URL now; if that member has its own ` +
         `files, use those\notherwise, ${steps}`
   const seen = `${event}, so the other members refuse it`
   return { step: 'members', result: 'failure', problem: 'removedMember', seen, remedy }

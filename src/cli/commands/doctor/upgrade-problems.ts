@@ -8,6 +8,7 @@ import type { MemberExamination } from '../../../data/examination/examine-member
 import type { MembershipFacts } from '../../../data/examination/membership.js'
 import type { DatabaseInfo, WalInfo } from '../../../data/snapshot/checks/examine.js'
 import { formatCount } from '../../../platform/plural.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import type { V2Data } from '../../../storage/snap-file.js'
 import { isMemberRequest } from '../../../storage/v2-request.js'
@@ -258,4 +259,4 @@ export function* checkSnapshotUpgrade(database: DatabaseInfo): Iterable<FileFind
 }
 
 const formatMember = ({ id, name, peerUrls }: MemberRecord): string =>
-  `${name || id.toString(16)} (${peerUrls.join(', ')})`
+  `${name || hexId(id)} (${peerUrls.join(', ')})`

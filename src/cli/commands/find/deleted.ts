@@ -8,6 +8,7 @@ import {
 } from '../../../data/keyspace/search/sort-results.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import type { CommandContext } from '../../framework/command.js'
 import {
   formatDeletionRevision,
@@ -18,7 +19,7 @@ import {
 } from '../../framework/flags/deleted-flags.js'
 import { printRowsWithHeader } from '../../framework/terminal/header-line.js'
 import { type Column, columnOfPart } from '../../output/column.js'
-import { hexId, humanSize } from '../../output/numbers.js'
+import { humanSize } from '../../output/numbers.js'
 import type { Listing } from './listing.js'
 
 interface DeletedListing extends Listing {

@@ -85,9 +85,7 @@ async function isKeysOnlyEnough(
   const printsLease = hasColumns(ctx.outputFormat) && uses('lease')
   if (!printsLease && !compares('lease') && !uses('ttl')) return true
   // Since etcd 3.7, that response has no leases, so leased keys would look permanent.
-  const status = await cluster?.maintenance
-    .status(ctx.startCommandTimeout()())
-    .catch(() => undefined)
+  const status = await cluster?.maintenance.status(ctx.commandTimeout()).catch(() => undefined)
   return /^3\.[0-6]\./.test(status?.version ?? '')
 }
 

@@ -3,6 +3,7 @@
 // like an ID. When the program is invoked as `etcdctl`, only IDs are accepted.
 
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import {
   type CommandContext,
   type CommandLine,
@@ -46,7 +47,7 @@ export async function resolveMemberId(
 ): Promise<string> {
   if (name === undefined) return memberId
   const { cluster } = await ctx.connect()
-  const listPromise = cluster.memberList({ linearizable: false }, ctx.startCommandTimeout()())
+  const listPromise = cluster.memberList({ linearizable: false }, ctx.commandTimeout())
   // A valid ID works without the member list, so in that case a failure to list the members is
   // ignored. If the cluster is unreachable, the command's own request will report that.
   const list = memberId === '' ? await listPromise : await listPromise.catch(() => undefined)
@@ -73,7 +74,7 @@ export async function resolveMemberId(
 
 /** Returns the hint for an argument that names no member. */
 function describeMembers(argument: string, members: readonly Member[]): string {
-  const hexIdOf = ({ ID }: Member): string => BigInt(ID).toString(16)
+  const hexIdOf = ({ ID }: Member): string => hexId(ID)
   const isOtherForm = members.some((it) => argument === it.ID || argument === `0x${hexIdOf(it)}`)
   const names = members.map((it) => `${it.name || 'an unstarted one'} (${hexIdOf(it)})`)
   return (isOtherForm && describeHexForm(argument)) || `the members are ${names.join(', ')}`

@@ -10,6 +10,7 @@ import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { pause } from '../../../connection/retry.js'
 import { absolutePath } from '../../../platform/absolute-path.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import { isLeaderStatus } from '../../../protocol/etcd/leader-status.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { memberTimeoutMs } from '../../framework/cluster/connect-options.js'
@@ -50,7 +51,7 @@ const statusTimeoutMs = 2000
 export async function replaceMember(ctx: CommandContext, options: ReplaceOptions): Promise<void> {
   const { memberId, directory } = options
   const views = await surveyMembers(ctx, { timeoutMs: statusTimeoutMs })
-  await (await ctx.connect()).abilities.require('administration', ctx.startCommandTimeout()())
+  await (await ctx.connect()).abilities.require('administration', ctx.commandTimeout())
   const otherMembers = views.filter(({ member }) => member.ID !== memberId)
   const listedMember = views.find(({ member }) => member.ID === memberId)?.member
   // Only its directory still describes a member that was already removed.
@@ -92,7 +93,7 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
       ? [
           'member',
           'replace',
-          directory.owner.id.toString(16),
+          hexId(directory.owner.id),
           '--peer-urls',
           peerUrls,
           ...absoluteDirArgs(directory),
@@ -142,7 +143,7 @@ function checkOwner(directory: OldDirectory | undefined, member: OldMember): voi
   const owner = directory?.owner
   if (owner === undefined || `${owner.id}` === member.ID) return
   if (owner.peerUrls.some((url) => member.peerURLs.includes(url))) return
-  const name = owner.name || owner.id.toString(16)
+  const name = owner.name || hexId(owner.id)
   throw nothingChangedError(`${directory?.dataDir} is the data directory of ${name}`)
 }
 
@@ -158,7 +159,7 @@ export async function repeatNextSteps(
   { name, memberId, peerUrlList, directory }: ReplaceOptions & { name: string },
 ): Promise<boolean> {
   const { cluster } = await ctx.connect()
-  const list = await cluster.memberList({ linearizable: false }, ctx.startCommandTimeout()())
+  const list = await cluster.memberList({ linearizable: false }, ctx.commandTimeout())
   refuseProxyList(list)
   const { members } = list
   const learner = members.find((member) => member.isLearner && member.name === '')
@@ -168,10 +169,10 @@ export async function repeatNextSteps(
   )
   if (learner === undefined || isMember) return false
   const { ID: id, peerURLs: peerUrls } = learner
-  const hexId = BigInt(id).toString(16)
+  const idText = hexId(id)
   if (peerUrlList.some((url) => !peerUrls.includes(url))) {
-    const args = ['member', 'update', hexId, '--peer-urls', peerUrlList.join(',')]
-    const problem = `the learner ${hexId} was already added with peer URLs ${peerUrls.join(',')}`
+    const args = ['member', 'update', idText, '--peer-urls', peerUrlList.join(',')]
+    const problem = `the learner ${idText} was already added with peer URLs ${peerUrls.join(',')}`
     throw nothingChangedError(
       `${problem}; to change them, run ${formatSuggestedCommand(args, ctx)}`,
     )
@@ -185,7 +186,7 @@ export async function repeatNextSteps(
   await directory?.setAside()
   ctx.warning(
     `${directory ? 'the cluster was not' : 'nothing was'} changed: there is no member ${name}, ` +
-      `probably because it was already replaced by the learner ${hexId} (not started yet)`,
+      `probably because it was already replaced by the learner ${idText} (not started yet)`,
   )
   if (!owner?.clientUrls.length) {
     const problem = "the cluster does not know the learner's client URLs"
@@ -219,7 +220,7 @@ async function printNextSteps(
     ...serverStartArgs(newMember, members).map(withNameVariable),
     ...(directory ? absoluteDirArgs(directory) : []),
   ])
-  const promoteArgs = ['member', 'promote', BigInt(newMember.id).toString(16)]
+  const promoteArgs = ['member', 'promote', hexId(newMember.id)]
   const promoteCommand = formatSuggestedCommand(promoteArgs, ctx, cluster)
   const startStep = directory
     ? 'give the service the --initial-cluster flags of this command, or run it with your TLS flags'
@@ -250,7 +251,7 @@ const nothingChangedError = (reason: string): CommandError =>
 function checkCanAddLearner(otherMembers: readonly Member[], peerUrlList: readonly string[]): void {
   const learner = otherMembers.find(({ isLearner }) => isLearner)
   if (learner !== undefined) {
-    const name = learner.name || BigInt(learner.ID).toString(16)
+    const name = learner.name || hexId(learner.ID)
     throw nothingChangedError(
       `${name} is still a learner, and only one is allowed at a time; promote it first`,
     )
@@ -288,7 +289,7 @@ async function waitForOtherLeader(
   removedId: string,
 ): Promise<void> {
   const canAdd = async (): Promise<boolean> => {
-    const status = await maintenance.status(ctx.startCommandTimeout()()).catch(() => undefined)
+    const status = await maintenance.status(ctx.commandTimeout()).catch(() => undefined)
     return status?.leader !== removedId && status?.leader !== '0'
   }
   if (await canAdd()) return

@@ -3,12 +3,8 @@
 
 import { revokeLease } from '../../../connection/concurrency/session.js'
 import type { Connection } from '../../../connection/connect.js'
-import type {
-  Compare,
-  DeepPartial,
-  PutRequest,
-  PutResponse,
-} from '../../../protocol/etcd/gen/rpc.js'
+import { putConditions } from '../../../protocol/etcd/comparisons.js'
+import type { DeepPartial, PutRequest, PutResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { argToBytes, CommandError, goQuote } from '../../framework/command.js'
 
 /** The conditions that the key must meet for the put to take effect. */
@@ -71,19 +67,5 @@ function describeMismatch({ isAbsent, revision }: PutCondition, modRevision: str
   return `does not have the value given in --if-value (${modified})`
 }
 
-/**
- * Converts the condition to comparisons. In etcd's protobuf enums, result 0 is EQUAL, and the
- * targets 1, 2 and 3 are CREATE, MOD and VALUE.
- */
-function buildCompares(key: Buffer, condition: PutCondition): DeepPartial<Compare>[] {
-  const { isAbsent, revision, value } = condition
-  return [
-    ...(isAbsent ? [{ key, target: 1, result: 0, create_revision: '0' } as const] : []),
-    ...(revision === undefined
-      ? []
-      : [{ key, target: 2, result: 0, mod_revision: String(revision) } as const]),
-    ...(value === undefined
-      ? []
-      : [{ key, target: 3, result: 0, value: argToBytes(value) } as const]),
-  ]
-}
+const buildCompares = (key: Buffer, { value, ...condition }: PutCondition) =>
+  putConditions(key, { ...condition, value: value === undefined ? undefined : argToBytes(value) })

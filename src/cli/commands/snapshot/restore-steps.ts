@@ -2,6 +2,7 @@
 import path from 'node:path'
 import type { NewCluster } from '../../../data/recovery/plan.js'
 import { absolutePath } from '../../../platform/absolute-path.js'
+import { isBucketPath } from '../../../platform/url-scheme.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import {
   type ClusterSettings,
@@ -28,7 +29,7 @@ interface Restore {
 export function formatRestores(restore: Restore, ctx: ClusterSettings): string[] {
   const { file, cluster, local, withoutWal = [] } = restore
   const { members, token, startRevision } = cluster
-  const isInBucket = typeof file === 'string' && /^s3:/i.test(file)
+  const isInBucket = typeof file === 'string' && isBucketPath(file)
   const format = (source: SuggestedArg, args: readonly SuggestedArg[]): string => {
     const shared = ['--initial-cluster-token', token, '--start-revision', `${startRevision}`]
     const all = ['snapshot', 'restore', source, '--replace', ...args, ...shared]

@@ -13,6 +13,7 @@ import {
   saveSnapshot,
 } from '../../../data/snapshot/file/save.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
+import { isBucketPath } from '../../../platform/url-scheme.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { isFatalError } from '../../framework/cluster/endpoints.js'
 import {
@@ -129,7 +130,7 @@ export const saveCommand = defineCommand({
 })
 
 function parseSalvagePath(from: SourceSpec | undefined): string {
-  if (from?.kind !== 'path' || /^s3:/i.test(from.path)) {
+  if (from?.kind !== 'path' || isBucketPath(from.path)) {
     throw new UsageError('--salvage needs --from with a local data directory or snapshot file')
   }
   if ((from.revision ?? from.time ?? from.history) === undefined) return from.path

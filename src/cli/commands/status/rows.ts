@@ -10,8 +10,9 @@ import { hasNoId, type MemberView } from '../../../connection/diagnosis/cluster-
 import { spaceOf } from '../../../connection/diagnosis/database-space.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import type { Column } from '../../output/column.js'
-import { hexId, humanSize } from '../../output/numbers.js'
+import { humanSize } from '../../output/numbers.js'
 import { parseInteger } from '../../output/value.js'
 
 export interface StatusRow extends AssessedMember {

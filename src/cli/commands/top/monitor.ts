@@ -22,6 +22,7 @@ import {
   WriteWatch,
 } from '../../../data/keyspace/writes/write-watch.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { confirmSurvey, surveyMembers } from '../../framework/cluster/member-survey.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -266,7 +267,7 @@ export class ClusterMonitor {
 
   /** A learner serves no watches. */
   #isLearner(id: string): boolean {
-    return this.#members.some(({ ID, isLearner }) => isLearner && BigInt(ID).toString(16) === id)
+    return this.#members.some(({ ID, isLearner }) => isLearner && hexId(ID) === id)
   }
 
   /** Assesses the cluster in the background, because a confirmation takes several samples. */

@@ -7,6 +7,10 @@
 // hexadecimal, as everywhere on the command line. Any text after the value is ignored.
 
 import type { Compare, DeepPartial } from '../../../protocol/etcd/gen/rpc.js'
+import {
+  Compare_CompareResult as Result,
+  Compare_CompareTarget as Target,
+} from '../../../protocol/etcd/gen/rpc_kv.js'
 import { parseDecimalInt64, ValueError } from '../../framework/arguments/flag-values.js'
 import { SyntaxProblem, unquoteGoString } from '../../framework/arguments/input-lines.js'
 import {
@@ -53,37 +57,36 @@ export function parseCompareFlag(line: string): DeepPartial<Compare> {
 const malformedError = (detail: string): CommandError =>
   new CommandError(`malformed comparison: ${detail}`, { code: 'invalidInput' })
 
-/** The operators, mapped to the protobuf enum Compare.CompareResult. */
 const resultsByOperator: ReadonlyMap<string, Compare['result']> = new Map([
-  ['=', 0],
-  ['>', 1],
-  ['<', 2],
-  ['!=', 3],
-] as const)
+  ['=', Result.EQUAL],
+  ['>', Result.GREATER],
+  ['<', Result.LESS],
+  ['!=', Result.NOT_EQUAL],
+])
 
-/**
- * Parses the value of a comparison into its `target` (the protobuf enum Compare.CompareTarget) and
- * the matching value field.
- */
+/** Parses the value of a comparison into its `target` and the matching value field. */
 type TargetParser = (value: string) => DeepPartial<Compare>
 
 const parseVersion: TargetParser = (value) => ({
-  target: 0,
+  target: Target.VERSION,
   version: String(parseDecimalInt64(value)),
 })
 const parseCreateRevision: TargetParser = (value) => ({
-  target: 1,
+  target: Target.CREATE,
   create_revision: String(parseDecimalInt64(value)),
 })
 const parseModRevision: TargetParser = (value) => ({
-  target: 2,
+  target: Target.MOD,
   mod_revision: String(parseDecimalInt64(value)),
 })
-const parseValueBytes: TargetParser = (value) => ({ target: 3, value: argToBytes(value) })
+const parseValueBytes: TargetParser = (value) => ({
+  target: Target.VALUE,
+  value: argToBytes(value),
+})
 const parseLease: TargetParser = (value) => {
   const problem = describeHexParseError(value, 'signed')
   if (problem !== undefined) throw new ValueError(problem)
-  return { target: 4, lease: String(parseHex(value)) }
+  return { target: Target.LEASE, lease: String(parseHex(value)) }
 }
 
 const parsersByTarget: ReadonlyMap<string, TargetParser> = new Map([

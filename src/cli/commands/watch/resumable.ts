@@ -16,8 +16,10 @@ import {
   parseCheckpoint,
 } from '../../../connection/watch/watch-checkpoint.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
+import { replaceFileWith } from '../../../platform/replace-file.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchCreateRequest_FilterType, WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { keyAfter } from '../../../protocol/etcd/key-order.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -262,7 +264,7 @@ async function* listExistingKeys(
     params,
     after === undefined ? undefined : Number(listingRevision),
   )
-  const startKey = after === undefined ? key : Buffer.concat([after, Buffer.of(0)])
+  const startKey = after === undefined ? key : keyAfter(after)
   try {
     // Pin the source's revision with a request for keys that the user has permission to read.
     await source.countKeys([{ key, range_end: end }])
@@ -404,22 +406,7 @@ async function readCheckpoint(ctx: CommandContext, file: string): Promise<Checkp
   throw new CommandError(`${file} has no revision; was it written by \`watch --state\`?`)
 }
 
-/**
- * Writes a temporary file and renames it, so that a crash leaves either the old or the new
- * checkpoint.
- */
-async function writeCheckpoint(
-  { files }: Pick<CommandContext, 'files'>,
-  file: string,
-  checkpoint: Checkpoint,
-): Promise<void> {
-  const tempFile = `${file}.next`
-  await files.remove(tempFile)
-  const handle = await files.open(tempFile, 'create')
-  try {
-    await handle.write([Buffer.from(`${formatCheckpoint(checkpoint)}\n`)], 0)
-  } finally {
-    await handle.close()
-  }
-  await files.rename(tempFile, file)
+function writeCheckpoint({ files }: CommandContext, file: string, checkpoint: Checkpoint) {
+  const content = Buffer.from(`${formatCheckpoint(checkpoint)}\n`)
+  return replaceFileWith(file, content, { files, tempFile: `${file}.next` })
 }

@@ -3,7 +3,7 @@
 // passed to commander as an option's parser. It throws a `ValueError`, with Go's error text where
 // Go has the same check.
 import { OperatingError } from '../../../platform/operating-error.js'
-import { urlSchemeOf } from '../../../platform/url-scheme.js'
+import { isBucketPath, urlSchemeOf } from '../../../platform/url-scheme.js'
 import {
   goUnits,
   type ParsedDuration,
@@ -48,7 +48,7 @@ export function parseBool(text: string): boolean {
  * which S3 does not allow, and for paths that are made absolute before they are used.
  */
 export function parseLocalPath(text: string): string {
-  if (/^s3:/i.test(text)) throw new ValueError('must be a local path, not an S3 URL')
+  if (isBucketPath(text)) throw new ValueError('must be a local path, not an S3 URL')
   if (urlSchemeOf(text) !== undefined) throw new ValueError('must be a local path, not a URL')
   return text
 }

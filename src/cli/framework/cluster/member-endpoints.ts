@@ -44,7 +44,7 @@ async function fetchMemberList(ctx: CommandContext): Promise<MemberListResponse>
   })
   try {
     const request = { linearizable: true }
-    return await connection.cluster.memberList(request, ctx.startCommandTimeout()())
+    return await connection.cluster.memberList(request, ctx.commandTimeout())
   } catch (error) {
     const reason = errorMessage(error)
     const message = `failed to fetch endpoints from etcd cluster member list: ${reason}`

@@ -89,7 +89,7 @@ export async function listMembers(
 ): Promise<readonly Member[]> {
   const callOptions =
     fallbackMembers === undefined && listTimeoutMs === undefined
-      ? ctx.startCommandTimeout()()
+      ? ctx.commandTimeout()
       : { deadlineMs: Math.max(listTimeoutMs ?? 0, memberTimeoutMs(ctx.globals, timeoutMs)) }
   const listAs = async (credentials: Partial<ConnectOptions>): Promise<readonly Member[]> => {
     const connection = await ctx.connect(credentials)

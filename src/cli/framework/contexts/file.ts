@@ -23,7 +23,7 @@ import { absolutePath } from '../../../platform/absolute-path.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { readSmallFile } from '../../../platform/small-file.js'
 import { systemErrorText } from '../../../platform/system-error.js'
-import { urlSchemeOf } from '../../../platform/url-scheme.js'
+import { isBucketPath, urlSchemeOf } from '../../../platform/url-scheme.js'
 import { listWithoutUserInfo } from '../../../platform/user-info.js'
 import { argToBytes } from '../arguments/argument.js'
 import { parseBool, ValueError } from '../arguments/flag-values.js'
@@ -258,7 +258,7 @@ class ContextParser {
         // Attach the S3 endpoint to the URL, because another cluster's backup may be on a different
         // server.
         const { s3Endpoint: endpoint, s3VirtualHosted } = values
-        if (typeof endpoint !== 'string' || !/^s3:/i.test(location)) return location
+        if (typeof endpoint !== 'string' || !isBucketPath(location)) return location
         return `${location}${formatServerQuery({ endpoint, isVirtualHosted: !!s3VirtualHosted })}`
       }),
       guard:

@@ -54,7 +54,7 @@ async function mayExist(ctx: CommandContext, { key, hasRangeFlag }: KeyArgs): Pr
     const { kv } = await ctx.connect()
     const range = hasRangeFlag ? prefixRange(argToBytes(key)) : { key: argToBytes(key) }
     const request = { ...range, count_only: true }
-    return (await kv.range(request, ctx.startCommandTimeout()())).count !== '0'
+    return (await kv.range(request, ctx.commandTimeout())).count !== '0'
   } catch {
     return true
   }

@@ -3,6 +3,7 @@ import {
   AmbiguousSourceError,
   UnknownElapsedTimeError,
 } from '../../../data/keyspace/sources/source.js'
+import { isBucketPath } from '../../../platform/url-scheme.js'
 import {
   type ClusterSettings,
   formatSuggestedCommand,
@@ -27,7 +28,7 @@ export function formatSourceChoices(
   if (replace === undefined) return ''
   const needsCluster =
     args[0] !== 'snapshot' ||
-    args.some((arg) => /^s3:/i.test(arg)) ||
+    args.some((arg) => isBucketPath(arg)) ||
     (error instanceof UnknownElapsedTimeError && ctx.settings.context !== undefined)
   const choices = error.choices.filter(({ name }) => !hasEmptyPeriod(replace(name)))
   const lines = choices.map(({ name, description }) => {

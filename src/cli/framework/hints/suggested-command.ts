@@ -12,6 +12,7 @@ import { ProxyUrl, parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
 import { absolutePath } from '../../../platform/absolute-path.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { noSecret } from '../../../platform/secret.js'
+import { isBucketPath } from '../../../platform/url-scheme.js'
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
 import type { CommandContext } from '../command.js'
@@ -44,7 +45,7 @@ export function formatSuggestedCommand(
   target?: Target,
 ): string {
   const cluster = ctx === undefined ? [] : clusterArgs(ctx, target)
-  const hasBucket = args.some((arg) => typeof arg === 'string' && /^s3:/i.test(arg))
+  const hasBucket = args.some((arg) => typeof arg === 'string' && isBucketPath(arg))
   const bucket = ctx && hasBucket ? bucketArgs(ctx) : []
   return formatCommandLine(['tsctl', ...cluster, ...bucket, ...args])
 }

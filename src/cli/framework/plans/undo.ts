@@ -14,8 +14,8 @@ import {
   UndoWriter,
 } from '../../../data/keyspace/plans/undo-log.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import { displayText } from '../../output/display-text.js'
-import { hexId } from '../../output/numbers.js'
 import { bytesToArg } from '../arguments/argument.js'
 import { ValueError } from '../arguments/flag-values.js'
 import type { CommandContext } from '../command.js'

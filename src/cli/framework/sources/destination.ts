@@ -5,6 +5,7 @@
 import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connect.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
+import { isBucketPath } from '../../../platform/url-scheme.js'
 import { clusterName } from '../cluster/cluster-context.js'
 import { requireSingleKeyspace } from '../cluster/single-keyspace.js'
 import { type CommandContext, type ConnectOverrides, UsageError } from '../command.js'
@@ -31,7 +32,7 @@ export async function openDestination(
   overrides?: ConnectOverrides,
 ): Promise<Destination> {
   // A bucket is never a cluster, so it is not contacted.
-  const isBucket = spec?.kind === 'path' && /^s3:/i.test(spec.path)
+  const isBucket = spec?.kind === 'path' && isBucketPath(spec.path)
   const location = isBucket ? { ...spec, ctx } : await resolveLocation(ctx, spec)
   const moment = formatMoment(location)
   const rule = 'the destination must be the URL or the context of a cluster'

@@ -5,18 +5,6 @@ import { invisibleCharacter } from '../../../data/values/invisible.js'
 import { localIsoTime } from '../../../platform/local-time.js'
 import { formatNumber } from '../../../platform/plural.js'
 
-const units = ['B', 'kB', 'MB', 'GB', 'TB']
-
-export function formatSize(bytes: number): string {
-  let value = bytes
-  let unit = 0
-  while (value >= 1000 && unit < units.length - 1) {
-    value /= 1000
-    unit++
-  }
-  return `${unit > 0 && value < 10 ? value.toFixed(1) : Math.round(value)} ${units[unit]}`
-}
-
 /** Formats a rate without hiding a small one as 0. */
 export function formatRate(rate: number): string {
   if (rate >= 10 || rate === 0) return formatNumber(Math.round(rate))

@@ -5,8 +5,8 @@ import { formatDuration } from '../../../platform/durations.js'
 import { formatCount, formatNumber } from '../../../platform/plural.js'
 import type { TextStyle } from '../../output/colors.js'
 import { fitColumns } from '../../output/fitting.js'
+import { humanSize } from '../../output/numbers.js'
 import { writesPerSecond } from '../model/cluster/write-rate.js'
-import { formatSize } from '../model/format.js'
 import type {
   AccessOverview,
   ClusterHealth,
@@ -100,7 +100,7 @@ function renderSpaceUsage(
   const lines = entries.map(({ keyCount, bytes }, row): StyledLine => {
     const cells: StyledLine = [
       ` ${labels[row]}`,
-      formatSize(bytes).padStart(10),
+      humanSize(bytes).padStart(10),
       formatCount(keyCount, 'key').padStart(17),
       ['changed', `  ${'█'.repeat(Math.round((bytes / largest) * barColumns))}`],
     ]
@@ -110,7 +110,7 @@ function renderSpaceUsage(
     remainingKeys === 0
       ? []
       : [[` and ${formatCount(remainingKeys, 'key')} under smaller prefixes`]]
-  const heading = `${formatSize(total.bytes)} in ${formatCount(total.keyCount, 'key')}`
+  const heading = `${humanSize(total.bytes)} in ${formatCount(total.keyCount, 'key')}`
   return [[' ', ['heading', heading]], [], ...lines, ...rest]
 }
 
@@ -145,7 +145,7 @@ const memberCells: Readonly<Record<string, (member: MemberHealth) => string | un
   Address: ({ address }) => address,
   Role: ({ role }) => role,
   Version: ({ version }) => version,
-  'DB size': ({ size }) => (size === undefined ? undefined : formatSize(size)),
+  'DB size': ({ size }) => (size === undefined ? undefined : humanSize(size)),
   'Round trip': ({ roundTripMs, problem }) =>
     roundTripMs === undefined ? (problem ? undefined : 'slow') : `${roundTripMs.toFixed(1)} ms`,
   'Raft lag': ({ raftLag }) => (raftLag === undefined ? undefined : formatNumber(raftLag)),

@@ -3,8 +3,9 @@
 import { formatCount, formatNumber } from '../../../platform/plural.js'
 import { showDifferences } from '../../output/changes/differences.js'
 import { fitColumns, shortenKey } from '../../output/fitting.js'
+import { humanSize } from '../../output/numbers.js'
 import { wrapText } from '../../output/text-width.js'
-import { formatSize, formatTime } from '../model/format.js'
+import { formatTime } from '../model/format.js'
 import { type DiffLine, toDiffLines } from '../model/history/diff-lines.js'
 import type {
   KeyChange,
@@ -99,7 +100,7 @@ function renderKeyHeader(
 ): StyledLine {
   const fields = value && {
     kind: value.kind,
-    size: formatSize(value.size),
+    size: humanSize(value.size),
     revision: `revision ${value.revision}`,
     ...(value.lease && { lease: `lease ${value.lease.id}` }),
     ...(ttlSeconds !== undefined && { ttl: `TTL ${ttlSeconds}s` }),

@@ -1,12 +1,7 @@
 // This module renders the prefixes that are written most, with the findings of `tsctl top`.
 import type { JSX } from 'preact'
-import {
-  escapeInvisible,
-  formatKeyCount,
-  formatRate,
-  formatSize,
-  parentDirectory,
-} from '../model/format.js'
+import { humanSize } from '../../output/numbers.js'
+import { escapeInvisible, formatKeyCount, formatRate, parentDirectory } from '../model/format.js'
 import type { ClusterActivity, PrefixActivity } from '../model/protocol.js'
 import { CopyableCommand, ErrorMessage, Icon, ScrollArea } from './components.js'
 import { useApp } from './hooks.js'
@@ -75,7 +70,7 @@ function PrefixRow({ row }: { row: PrefixActivity }): JSX.Element {
     <tr>
       <td class="mono">{prefix === undefined ? '(others)' : <PrefixLink prefix={prefix} />}</td>
       <td class="figure">{formatRate(row.writesPerSecond)}</td>
-      <td class="figure">{formatSize(row.bytesPerSecond)}</td>
+      <td class="figure">{humanSize(row.bytesPerSecond)}</td>
       <td class="figure">{formatKeyCount(row)}</td>
       <td class="figure">{unchangedPercent === undefined ? '–' : `${unchangedPercent} %`}</td>
       <td>

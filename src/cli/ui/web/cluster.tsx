@@ -4,8 +4,9 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
+import { humanSize } from '../../output/numbers.js'
 import { writesPerSecond } from '../model/cluster/write-rate.js'
-import { escapeInvisible, formatSize } from '../model/format.js'
+import { escapeInvisible } from '../model/format.js'
 import type {
   ActivitySample,
   ClusterActivity,
@@ -107,8 +108,8 @@ function MemberRow({ member }: { member: MemberHealth }): JSX.Element {
             {warnings.length > 0 && <b class="bad"> {warnings.join(', ')}</b>}
           </td>
           <td>{member.version}</td>
-          <td class="figure">{formatSize(bytes)}</td>
-          <td class="figure">{formatSize(inUse)}</td>
+          <td class="figure">{humanSize(bytes)}</td>
+          <td class="figure">{humanSize(inUse)}</td>
           <td class="figure">
             {quotaPercent !== undefined && (
               <>
@@ -167,8 +168,8 @@ function buildPlots({ samples, members }: ClusterResult): readonly Plot[] {
     },
     {
       title: 'DB size',
-      format: formatSize,
-      formatAxis: formatSize,
+      format: humanSize,
+      formatAxis: humanSize,
       lines: seriesPerMember(({ size }) => size),
     },
   ]

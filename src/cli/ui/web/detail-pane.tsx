@@ -6,7 +6,8 @@ import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
 import { shellQuote } from '../../framework/hints/shell-quote.js'
-import { escapeInvisible, formatSize, formatTime, splitKey } from '../model/format.js'
+import { humanSize } from '../../output/numbers.js'
+import { escapeInvisible, formatTime, splitKey } from '../model/format.js'
 import { toDiffLines } from '../model/history/diff-lines.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
@@ -76,7 +77,7 @@ function KeyHeader({
   const [directory, baseName] = splitKey(name)
   const facts = value && [
     value.kind,
-    formatSize(value.size),
+    humanSize(value.size),
     `revision ${value.revision}`,
     timeline && formatRevisionAge(timeline.observations, value.revision, Date.now()),
     value.lease && `lease ${value.lease.id}`,
@@ -311,7 +312,7 @@ function ValueText({
       </div>
       {text.length < fullText.length && (
         <p class="cut">
-          The first {formatSize(text.length)} of {formatSize(fullText.length)}.{' '}
+          The first {humanSize(text.length)} of {humanSize(fullText.length)}.{' '}
           <button type="button" onClick={() => setExpandedValue(value)}>
             Show all
           </button>

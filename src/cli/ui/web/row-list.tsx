@@ -3,7 +3,8 @@
 // DOM.
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { escapeInvisible, formatSize, parentDirectory, splitKey } from '../model/format.js'
+import { humanSize } from '../../output/numbers.js'
+import { escapeInvisible, parentDirectory, splitKey } from '../model/format.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
 import { indexOfKey, rowCount, rowsBetween } from '../model/keys/listing.js'
@@ -301,7 +302,7 @@ function KeyRow({
       ) : (
         <ValuePreview value={value ?? oldValue} placeholder="deleted" find={route.find} />
       )}
-      {!isPast && <span class="figure wide">{formatSize(row.size)}</span>}
+      {!isPast && <span class="figure wide">{humanSize(row.size)}</span>}
       {!isPast && (
         <span class="figure">
           {mark === 'deleted' ? <span class="bad">deleted</span> : lastChangeText}

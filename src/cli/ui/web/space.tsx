@@ -5,7 +5,8 @@ import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { formatNumber } from '../../../platform/plural.js'
 import { shortenKeyAmong } from '../../output/fitting.js'
-import { escapeInvisible, formatSize, splitKey } from '../model/format.js'
+import { humanSize } from '../../output/numbers.js'
+import { escapeInvisible, splitKey } from '../model/format.js'
 import type {
   DatabaseCopy,
   DatabaseFile,
@@ -59,7 +60,7 @@ export function SpaceView(): JSX.Element {
         )}
         {result !== undefined && (
           <span class="dim">
-            {formatSize(totalBytes(result.total))} in {formatKeyCount(result.total.keyCount)}
+            {humanSize(totalBytes(result.total))} in {formatKeyCount(result.total.keyCount)}
           </span>
         )}
       </div>
@@ -94,7 +95,7 @@ function OldRevisionsButton({
   }
   const article = role === 'leader' ? 'the' : 'a'
   const member = `${escapeInvisible(memberName)}, ${article} ${role}`
-  const downloadText = `${formatSize(bytes)} from ${member}`
+  const downloadText = `${humanSize(bytes)} from ${member}`
   const action = revision === undefined ? 'Measure old revisions' : 'Refresh'
   return (
     <>
@@ -145,7 +146,7 @@ function DatabaseFileBar({
           [
             'room',
             Math.max(0, quota - file.size),
-            `Remaining of the ${formatSize(quota)} quota`,
+            `Remaining of the ${humanSize(quota)} quota`,
             '',
           ] as const,
         ]),
@@ -164,7 +165,7 @@ function DatabaseFileBar({
       <p class="legend">
         {segments.map(([kind, bytes, name, hint]) => (
           <span key={kind}>
-            <i class={kind} /> {name}: {formatSize(bytes)} <span class="dim">{hint}</span>
+            <i class={kind} /> {name}: {humanSize(bytes)} <span class="dim">{hint}</span>
           </span>
         ))}
       </p>
@@ -227,12 +228,12 @@ function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.El
     if (usage.name === '') {
       return (
         <div class="area rest" key="" style={tileStyle}>
-          {w > 110 && h > 18 && `${formatSize(totalBytes(usage))} in smaller entries`}
+          {w > 110 && h > 18 && `${humanSize(totalBytes(usage))} in smaller entries`}
         </div>
       )
     }
     const label = w > 38 && h > 18 ? tileLabel(usage, siblings, w) : ''
-    const size = formatSize(totalBytes(usage))
+    const size = humanSize(totalBytes(usage))
     const fitsSize = `${label} ${size}`.length * tileCharacterPx + tilePaddingPx <= w
     return (
       <div class="area" key={usage.name} style={{ ...tileStyle, '--old': `${oldRevisionTint}%` }}>
@@ -265,8 +266,8 @@ function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.El
 }
 
 function tileTooltip({ name, bytes, keyCount, pastBytes }: Usage): string {
-  const oldRevisionsText = pastBytes ? `\n${formatSize(pastBytes)} in old revisions` : ''
-  const sizeText = `${formatSize(bytes)} in ${formatKeyCount(keyCount)}`
+  const oldRevisionsText = pastBytes ? `\n${humanSize(pastBytes)} in old revisions` : ''
+  const sizeText = `${humanSize(bytes)} in ${formatKeyCount(keyCount)}`
   return `${escapeInvisible(name)}\n${sizeText}${oldRevisionsText}`
 }
 
@@ -291,9 +292,9 @@ function UsageList({ result: { entries, rest } }: { result: SpaceResult }): JSX.
           <span class="mono">{labels[index]}</span>
           <span class="figure dim">{formatNumber(usage.keyCount)}</span>
           {hasOldRevisions && (
-            <span class="figure dim">{usage.pastBytes ? formatSize(usage.pastBytes) : ''}</span>
+            <span class="figure dim">{usage.pastBytes ? humanSize(usage.pastBytes) : ''}</span>
           )}
-          <span class="figure">{formatSize(usage.bytes)}</span>
+          <span class="figure">{humanSize(usage.bytes)}</span>
         </button>
       ))}
       {rest.keyCount > 0 && (

@@ -5,6 +5,7 @@
 import type { Connection } from '../../../connection/connection.js'
 import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import type { Segment } from '../chain/runs.js'
 import { requestTimeoutMs } from './cluster-queries.js'
 
@@ -85,7 +86,7 @@ export async function fetchClusterPosition(
   for (let attempt = 1; ; attempt++) {
     const { header, raftAppliedIndex } = await connection.maintenance.status(callOptions)
     const memberRevision = Number(header?.revision)
-    const cluster = BigInt(header?.cluster_id ?? 0).toString(16)
+    const cluster = hexId(header?.cluster_id ?? '0')
     const appliedIndexOffset = Number(raftAppliedIndex) - memberRevision
     const position = {
       clusterId: cluster,

@@ -14,6 +14,8 @@
 // The end marker takes the name that the next part would have. Parts and end markers are written
 // only if no object of that name exists. Nothing can therefore be appended after the marker, not
 // even by a backup agent that was suspended or that lost a race with another agent.
+
+import { isBucketPath } from '../../../platform/url-scheme.js'
 import { fileKindOf, type StoredFile } from './file-names.js'
 
 /** One S3 object that holds `size` bytes of a file, starting at `offset`. */
@@ -85,7 +87,7 @@ const isEndMarker = ({ size, offset }: ObjectPart, file: string): boolean =>
  * is in a bucket.
  */
 export const missingFileText = (location: string): string =>
-  /^s3:/i.test(location)
+  isBucketPath(location)
     ? 'is missing (a lifecycle rule of the bucket may have deleted it)'
     : 'is missing'
 

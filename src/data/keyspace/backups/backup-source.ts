@@ -17,8 +17,9 @@ import {
   rejectHiddenBackup,
   type StoreDeps,
 } from '../../backup/store/open-store.js'
+import { toInterval } from '../../snapshot/keys/interval.js'
 import { readBackupHistory } from '../deleted/backup-history.js'
-import { RecordsSource, toInterval } from '../sources/snapshot-source.js'
+import { RecordsSource } from '../sources/snapshot-source.js'
 import type {
   ComparableSource,
   Latin1Keys,

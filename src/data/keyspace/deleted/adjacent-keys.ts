@@ -2,6 +2,7 @@
 // `del /db1 --prefix` also deletes `/db10`, which a search of the directory `/db1` does not cover.
 
 import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
+import { keyAfter } from '../../../protocol/etcd/key-order.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { childPrefix, type KeyDirectory } from '../key-directory.js'
 import { KeySample } from '../key-sample.js'
@@ -14,7 +15,7 @@ export function adjacentRanges(directory: KeyDirectory): KeyRange[] {
   if (childPrefix(directory).equals(prefix)) return []
   const [all, children] = [prefixRange(prefix), prefixRange(childPrefix(directory))]
   return [
-    { key: Buffer.concat([prefix, Buffer.of(0)]), range_end: children.key },
+    { key: keyAfter(prefix), range_end: children.key },
     { key: children.range_end, range_end: all.range_end },
   ].filter(({ key, range_end: end }) => !key.equals(end))
 }

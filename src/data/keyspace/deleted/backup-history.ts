@@ -11,6 +11,7 @@ import { momentAt, momentFrom, openMomentRecords } from '../../backup/read/momen
 import type { Position } from '../../backup/read/timeline.js'
 import { isUnreadableError, type Store } from '../../backup/store/store.js'
 import { SnapshotError } from '../../snapshot/errors.js'
+import { toInterval } from '../../snapshot/keys/interval.js'
 import { describeEarlierHistory } from '../backups/backup-moment.js'
 import {
   describeMissingTime,
@@ -21,7 +22,7 @@ import {
   toEarlierHistoryError,
 } from '../backups/time-lookup.js'
 import { mergeByKey } from '../plans/compare.js'
-import { RecordsSource, toInterval } from '../sources/snapshot-source.js'
+import { RecordsSource } from '../sources/snapshot-source.js'
 import {
   type RecordedHistory,
   type RecordedSpan,

@@ -9,6 +9,7 @@ import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { readChain } from '../../backup/chain/chain.js'
 import { readKeyHistory, selectRecentCoverages } from '../../backup/read/key-history.js'
 import { openStore, type StoreDeps } from '../../backup/store/open-store.js'
+import { toInterval } from '../../snapshot/keys/interval.js'
 import {
   type CheckedConnection,
   describeUncheckedBackup,
@@ -18,7 +19,6 @@ import {
 import { describeMissingChanges } from '../backups/backup-moment.js'
 import { isBackup } from '../backups/backup-source.js'
 import { type BackupHistoryRef, readBackupHistory } from '../deleted/backup-history.js'
-import { toInterval } from '../sources/snapshot-source.js'
 import { type RecordedHistory, SourceError } from '../sources/source.js'
 import { formatLocalTime } from '../sources/time-spec.js'
 

@@ -16,6 +16,7 @@
 // Narrow ranges also save work on the server. etcd counts all keys of a range for each response, so
 // with one wide range per entry it would count the same keys over and over.
 import { type KeyRange, openEnd, prefixEnd } from '../../../connection/key-range.js'
+import { keyAfter } from '../../../protocol/etcd/key-order.js'
 import { startsWith } from '../key-directory.js'
 import type { FirstKeys } from '../sources/source.js'
 
@@ -145,8 +146,7 @@ export class ListingPlanner {
     if (last === undefined) return []
     const { range_end: end } = range
     const subdirectory = this.#findSubdirectory(last)
-    let from =
-      subdirectory === undefined ? Buffer.concat([last, openEnd]) : prefixEnd(subdirectory.path)
+    let from = subdirectory === undefined ? keyAfter(last) : prefixEnd(subdirectory.path)
     const isInside = (key: Buffer): boolean => end.equals(openEnd) || key.compare(end) < 0
     if (from === openEnd || !isInside(from)) return []
     const isDense = !this.#canSplit || !isMostlyOneSubdirectory(keys, this.#findSubdirectory)

@@ -13,6 +13,7 @@ import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
 import { isOutcomeUnknown } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
+import { ifModRevision } from '../../../protocol/etcd/comparisons.js'
 import type {
   Compare,
   DeepPartial,
@@ -20,6 +21,10 @@ import type {
   TxnRequest,
   TxnResponse,
 } from '../../../protocol/etcd/gen/rpc.js'
+import {
+  Compare_CompareResult as Result,
+  Compare_CompareTarget as Target,
+} from '../../../protocol/etcd/gen/rpc_kv.js'
 import { EtcdError, isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommitInfo, findLostCommit, toCommitInfo } from './lost-commit.js'
 import { changesByKey, type PlannedChange } from './plan.js'
@@ -160,11 +165,11 @@ export async function findDeniedKey(
   return checkPending()
 }
 
-/** Returns a comparison that is always false: VERSION (target 0) is LESS (result 2) than 0. */
+/** Returns a comparison that is always false, because no version is less than 0. */
 const alwaysFalse = (key: Buffer): DeepPartial<Compare> => ({
   key,
-  target: 0,
-  result: 2,
+  target: Target.VERSION,
+  result: Result.LESS,
   version: '0',
 })
 
@@ -321,16 +326,8 @@ function toRequestOp({ key, value, lease }: PlannedChange): DeepPartial<RequestO
   return { request_put: { key, value, ...(lease !== 0n && { lease: String(lease) }) } }
 }
 
-/**
- * Returns the comparison that the key's MOD revision (target 2) is EQUAL (result 0) to the one in
- * the plan.
- */
-const compareModRevision = ({ key, expectedModRevision }: PlannedChange): DeepPartial<Compare> => ({
-  key,
-  target: 2,
-  result: 0,
-  mod_revision: String(expectedModRevision),
-})
+const compareModRevision = ({ key, expectedModRevision }: PlannedChange): DeepPartial<Compare> =>
+  ifModRevision(key, expectedModRevision)
 
 /** Sends a transaction that is safe to repeat, until it gets a response or `attemptsMax` fail. */
 async function sendWithRetry(

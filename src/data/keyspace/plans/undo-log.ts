@@ -17,6 +17,7 @@ import path from 'node:path'
 import type { KeyRange } from '../../../connection/key-range.js'
 import type { Files } from '../../../platform/files.js'
 import { withoutUserInfo } from '../../../platform/user-info.js'
+import { unsignedHexId } from '../../../protocol/etcd/ids.js'
 import { type Row, readJsonRows, rowBytes, rowLease } from '../export/export-file.js'
 import { compareToRange } from '../export/export-source.js'
 import type { RevisionSpan } from '../history/touched-keys.js'
@@ -173,7 +174,7 @@ function formatEntry(
   const keyField = formatBytesField('key', key)
   const deletedField = newValue === undefined ? ',"isDeleted":true' : ''
   const valueField = value === undefined ? '' : `,${formatBytesField('value', value)}`
-  const leaseField = lease === 0n ? '' : `,"lease":"${BigInt.asUintN(64, lease).toString(16)}"`
+  const leaseField = lease === 0n ? '' : `,"lease":"${unsignedHexId(lease)}"`
   const changeFields = `"revision":${revision},"hash":${hash}${deletedField}`
   return `{${keyField},${changeFields}${valueField}${leaseField}}\n`
 }

@@ -11,6 +11,7 @@
 import type { CallOptions } from '../../../connection/calls.js'
 import { openEnd } from '../../../connection/key-range.js'
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
+import { keyAfter } from '../../../protocol/etcd/key-order.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
@@ -155,7 +156,7 @@ export class ClusterKeyLookup {
     const [first, last] = [keys[0], keys.at(-1)]
     if (first === undefined || last === undefined || keys.length < rangeKeysMin) return undefined
     if (this.#individualBatchesLeft-- > 0 || !areAscending(keys)) return undefined
-    const request = { key: first, range_end: Buffer.concat([last, Buffer.of(0)]), keys_only }
+    const request = { key: first, range_end: keyAfter(last), keys_only }
     const limit = String(2 * keys.length)
     try {
       const message = await this.#reader.range({ ...request, limit }, { receiveMaxBytes })

@@ -2,14 +2,14 @@
 // without a server. It can read at the newest revision or at any older one that has not been
 // compacted.
 
-import { type KeyRange, openEnd } from '../../../connection/key-range.js'
+import type { KeyRange } from '../../../connection/key-range.js'
 import type { Files } from '../../../platform/files.js'
 import { hasErrorCode } from '../../../platform/operating-error.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { awaitBoth } from '../../snapshot/await-both.js'
 import { findDigestProblem } from '../../snapshot/file/digest.js'
 import { readRecordChanges } from '../../snapshot/keys/changes.js'
-import type { Interval } from '../../snapshot/keys/interval.js'
+import { toInterval } from '../../snapshot/keys/interval.js'
 import { KeyReader } from '../../snapshot/keys/key-reader.js'
 import { openRecords, type Records } from '../../snapshot/keys/records.js'
 import { describeUncommitted, openMemberRecords } from '../../snapshot/wal/member-records.js'
@@ -134,15 +134,6 @@ export class RecordsSource implements Source {
   close(): Promise<void> {
     return this.#records.close()
   }
-}
-
-/**
- * Converts an etcd key range to an interval. An empty `range_end` means the single key, and a NUL
- * byte means no upper bound.
- */
-export function toInterval({ key, range_end: end }: KeyRange): Interval {
-  if (end.length === 0) return { from: key, end: Buffer.concat([key, Buffer.of(0)]) }
-  return { from: key, end: end.equals(openEnd) ? undefined : end }
 }
 
 interface SnapshotContent {

@@ -1,6 +1,6 @@
 // This module writes buckets as a snapshot file: a database, followed by its digest.
-import path from 'node:path'
 import type { Files } from '../../../platform/files.js'
+import { replaceFile } from '../../../platform/replace-file.js'
 import { type Bucket, type BucketStream, createDatabase } from '../../../storage/bbolt/writer.js'
 import { awaitBoth } from '../await-both.js'
 import { readDigest } from './digest.js'
@@ -17,18 +17,12 @@ export async function writeSnapshotFile(
   buckets: readonly (Bucket | BucketStream)[],
   { files, checkSource }: WriteDeps,
 ): Promise<void> {
-  const tempPath = `${target}.part`
-  await files.remove(tempPath)
-  try {
+  const tempFile = `${target}.part`
+  await replaceFile(target, { files, tempFile }, async () => {
     const checking = checkSource?.() ?? Promise.resolve()
-    await awaitBoth(checking, createDatabase(tempPath, buckets, { files }))
-    await appendDigest(tempPath, files)
-    await files.rename(tempPath, target)
-    await files.syncDir(path.dirname(target))
-  } catch (error) {
-    await files.remove(tempPath)
-    throw error
-  }
+    await awaitBoth(checking, createDatabase(tempFile, buckets, { files }))
+    await appendDigest(tempFile, files)
+  })
 }
 
 async function appendDigest(file: string, files: Files): Promise<void> {

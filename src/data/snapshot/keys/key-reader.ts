@@ -6,6 +6,8 @@
 //
 // A backup also stores presorted key lists, which cover most keys. The window then holds only the
 // keys that are newer than those lists, and `mergeKeyLists` merges the window with the lists.
+
+import { keyAfter } from '../../../protocol/etcd/key-order.js'
 import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { crc32c } from '../../../storage/crc32c.js'
 import { decodeRevision } from '../../../storage/schema.js'
@@ -285,8 +287,6 @@ const applyFilter = (
   kvs: readonly KeyValueView[],
   isWanted?: (kv: KeyValueView) => boolean,
 ): readonly KeyValueView[] => (isWanted === undefined ? kvs : kvs.filter(isWanted))
-
-const keyAfter = (key: Buffer): Buffer => Buffer.concat([key, Buffer.of(0)])
 
 /** Reduces the window limits to what a file of this size can contain. */
 const limitToFileSize = (options: WindowOptions, { sizeBytes }: Records): WindowOptions => ({

@@ -18,6 +18,7 @@ import {
 } from '../../../storage/mvcc/range-order.js'
 import { unpackSnapshot } from '../file/compressed.js'
 import type { Interval } from './interval.js'
+import { toInterval } from './interval.js'
 import { KeyReader } from './key-reader.js'
 import { openRecords, type Records } from './records.js'
 
@@ -171,12 +172,3 @@ const toKeyValue = (view: KeyValueView): KeyValue => ({
 
 /** Removes the value, and also the lease, as etcd 3.7 does in a keys-only response. */
 const withoutValue = (kv: KeyValue): KeyValue => ({ ...kv, value: Buffer.alloc(0), lease: '0' })
-
-/**
- * Converts the request's range to an interval. An empty `range_end` means the single key, and a NUL
- * byte means no upper bound.
- */
-function toInterval({ key, range_end: end }: RangeRequest): Interval {
-  if (end.length === 0) return { from: key, end: Buffer.concat([key, Buffer.of(0)]) }
-  return { from: key, end: end.length === 1 && end[0] === 0 ? undefined : end }
-}

@@ -2,6 +2,7 @@
 // the old cluster's membership with the new one along the way. It uses constant memory, whatever
 // the size of the database.
 import type { Files } from '../../../platform/files.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import type { Leaf } from '../../../storage/bbolt/leaf.js'
 import { type Database, openDatabase } from '../../../storage/bbolt/reader.js'
 import { type BucketStream, createDatabase, type Item } from '../../../storage/bbolt/writer.js'
@@ -83,7 +84,7 @@ class DatabaseCopier {
 
   async *#members(): AsyncGenerator<Item[]> {
     const items = this.#options.members.map((member) => ({
-      key: Buffer.from(schema.formatMemberHex(member.id)),
+      key: Buffer.from(hexId(member.id)),
       value: Buffer.from(schema.encodeMember(member)),
     }))
     yield items.sort((a, b) => Buffer.compare(a.key, b.key))

@@ -22,6 +22,7 @@ import {
   systemErrorText,
 } from '../../../platform/system-error.js'
 import { ConfState } from '../../../protocol/etcd/gen/raft.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import {
   type BootstrapConfig,
   bootstrapEntries,
@@ -29,7 +30,7 @@ import {
   InitialClusterError,
   initialMembers,
 } from '../../../storage/initial-cluster.js'
-import { formatMemberHex, type MemberRecord } from '../../../storage/schema.js'
+import type { MemberRecord } from '../../../storage/schema.js'
 import { writeSnapFile } from '../../../storage/snap-file.js'
 import { createWal } from '../../../storage/wal/open.js'
 import { awaitBoth } from '../await-both.js'
@@ -158,8 +159,8 @@ export async function restoreSnapshot(
   }
   for (const { id, peerUrls } of members) {
     log.info('added member', {
-      'cluster-id': formatMemberHex(restored.clusterId),
-      'added-peer-id': formatMemberHex(id),
+      'cluster-id': hexId(restored.clusterId),
+      'added-peer-id': hexId(id),
       'added-peer-peer-urls': peerUrls,
     })
   }

@@ -4,10 +4,10 @@
 //     DATA/member/tsctl.lock     keeps other processes out in the meantime
 //     DATA/member/snap/db        the file that is rewritten
 
-import path from 'node:path'
 import type { Clock } from '../../../platform/clock.js'
 import type { Files } from '../../../platform/files.js'
 import { OperatingError } from '../../../platform/operating-error.js'
+import { replaceFile } from '../../../platform/replace-file.js'
 import { formatSystemError } from '../../../platform/system-error.js'
 import { type Database, openDatabase } from '../../../storage/bbolt/reader.js'
 import { type BucketStream, createDatabase, type Item } from '../../../storage/bbolt/writer.js'
@@ -122,19 +122,15 @@ async function replaceDatabase(database: Database, buckets: readonly BucketStrea
   const { file } = database
   // etcd removes files with this name at startup, so a crash leaves nothing behind permanently.
   const tempFile = `${file}.tmp.1`
-  await files.remove(tempFile)
-  try {
+  await replaceFile(file, { files, tempFile }, async () => {
     await createDatabase(tempFile, buckets, { files })
     // Keep the file's owner, because the member usually runs as a different user than this command.
     await files.copyOwner?.(file, tempFile)
     await database.close() // Windows cannot replace an open file.
-    await files.rename(tempFile, file)
-    await files.syncDir(path.dirname(file))
-  } catch (error) {
-    await files.remove(tempFile)
+  }).catch((error: unknown) => {
     if (!(error instanceof Error && 'syscall' in error)) throw error
     throw new SnapshotError(formatSystemError('write', tempFile, error), { cause: error })
-  }
+  })
 }
 
 /** Locks the data directory, and returns a function that unlocks it. */

@@ -3,6 +3,7 @@
 import path from 'node:path'
 import type { FileStat, Files } from '../../../platform/files.js'
 import { hasErrorCode } from '../../../platform/operating-error.js'
+import { replaceFile } from '../../../platform/replace-file.js'
 import { giveToOwner } from '../member/ownership.js'
 
 const chunkBytes = 1024 * 1024
@@ -46,8 +47,7 @@ async function copyFile(
   files: Files,
 ): Promise<void> {
   const tempFile = `${target}.tmp`
-  await files.remove(tempFile)
-  {
+  await replaceFile(target, { files, tempFile }, async () => {
     await using source = await files.open(file, 'read')
     await using copy = await files.open(tempFile, 'create')
     await copy.truncate(stat.size)
@@ -62,7 +62,5 @@ async function copyFile(
     await files.setAccess?.(tempFile, { mode: stat.mode })
     await giveToOwner(tempFile, stat.posix, files)
     await copy.sync()
-  }
-  await files.rename(tempFile, target)
-  await files.syncDir(path.dirname(target))
+  })
 }

@@ -4,6 +4,7 @@ import path from 'node:path'
 import type { Files } from '../../../platform/files.js'
 import { hasErrorCode } from '../../../platform/operating-error.js'
 import { formatFileError, originalError } from '../../../platform/system-error.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import { SnapshotError } from '../errors.js'
 import { clusterTokenOf, parseInitialMembers, type RestoreOptions } from '../member/restore.js'
 import { adviseStartRevision, findStartRevisionProblem } from '../member/start-revision.js'
@@ -154,7 +155,7 @@ function checkName({ cluster }: OldMember, { name, dataDir }: RestoreOptions): v
   const local = cluster?.local
   if (local === undefined || local.name === name) return
   if (!cluster?.members.some((member) => member.name === name)) return
-  const owner = local.name || local.id.toString(16)
+  const owner = local.name || hexId(local.id)
   throw new SnapshotError(
     `data-dir "${dataDir}" belongs to member ${owner}, but --name is ${name}, ` +
       `another member of its cluster; run this command on the machine of ${name}`,

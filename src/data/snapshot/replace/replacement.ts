@@ -10,6 +10,7 @@
 import path from 'node:path'
 import { absolutePath } from '../../../platform/absolute-path.js'
 import type { FileOwner, Files } from '../../../platform/files.js'
+import { replaceFileWith } from '../../../platform/replace-file.js'
 import {
   hasReplacementMarker,
   replacementMarkerName,
@@ -226,14 +227,9 @@ export class Replacement {
     const files = this.#files
     const tempFile = `${this.#journalFile}.tmp`
     await files.makeDir(this.workDir)
-    await files.remove(tempFile)
-    {
-      await using handle = await files.open(tempFile, 'create')
-      await handle.write([Buffer.from(JSON.stringify(journal))], 0)
-      await handle.sync()
-    }
-    await files.rename(tempFile, this.#journalFile)
-    for (const dir of [this.workDir, this.#dataDir]) await files.syncDir(dir)
+    const content = Buffer.from(JSON.stringify(journal))
+    await replaceFileWith(this.#journalFile, content, { files, tempFile })
+    await files.syncDir(this.#dataDir)
     this.#journal = journal
   }
 }

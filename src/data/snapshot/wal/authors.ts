@@ -18,7 +18,7 @@ import { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js
 import type { TxnRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { decodeV2Request } from '../../../storage/v2-request.js'
 import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
-import { type Interval, isInInterval } from '../keys/interval.js'
+import { type Interval, isInInterval, toInterval } from '../keys/interval.js'
 import { keyAt, keyValueAt, revisionAt } from '../keys/key-bucket.js'
 import type { Records } from '../keys/records.js'
 import { findDeniedRequests } from './denied-requests.js'
@@ -95,11 +95,7 @@ function addOperation(operation: Operation, write: MutableWrite): void {
   const { request_put: put, request_delete_range: deletion, request_txn: txn } = operation
   if (put) write.puts.push({ key: put.key, value: put.ignore_value ? undefined : put.value })
   if (txn) addTxn(txn, write)
-  if (!deletion) return
-  const { key, range_end: end } = deletion
-  const isOpenEnded = end.length === 1 && end[0] === 0
-  const intervalEnd = end.length === 0 ? Buffer.concat([key, Buffer.of(0)]) : end
-  write.deletions.push({ from: key, end: isOpenEnded ? undefined : intervalEnd })
+  if (deletion) write.deletions.push(toInterval(deletion))
 }
 
 interface RevisionChanges {

@@ -1,11 +1,12 @@
 // These tests cover the pure functions of the web UI: URL fragments, the equivalent CLI command,
 // the escaping of user text, the treemap layout, JSON formatting and diffs.
 import { describe, expect, test } from 'vitest'
+import { humanSize } from '../../../../src/cli/output/numbers.js'
 import {
   equivalentCommand,
   type ViewLocation,
 } from '../../../../src/cli/ui/model/equivalent-command.js'
-import { escapeInvisible, formatSize } from '../../../../src/cli/ui/model/format.js'
+import { escapeInvisible } from '../../../../src/cli/ui/model/format.js'
 import { toDiffLines, toSideBySide } from '../../../../src/cli/ui/model/history/diff-lines.js'
 import { formatRevisionAge } from '../../../../src/cli/ui/model/history/revision-times.js'
 import { formatRoute, parseRoute, type Route } from '../../../../src/cli/ui/web/route.js'
@@ -72,7 +73,7 @@ test.each([
   [12_345, '12 kB'],
   [2.14e9, '2.1 GB'],
 ])('formats %i bytes as %s', (bytes, text) => {
-  expect(formatSize(bytes)).toBe(text)
+  expect(humanSize(bytes)).toBe(text)
 })
 
 test('treemap rectangles are proportional to their sizes and fill the area without overlap', () => {

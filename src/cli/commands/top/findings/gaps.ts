@@ -2,6 +2,7 @@
 
 import { type KeyRange, prefixEnd } from '../../../../connection/key-range.js'
 import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
+import { keyAfter } from '../../../../protocol/etcd/key-order.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../../output/display-text.js'
 import type { Activity } from '../monitor.js'
@@ -48,7 +49,7 @@ function watchFindings({ writes, readableRanges, isWatchStalled }: Activity): To
 }
 
 function describeRange({ key, range_end: end }: KeyRange): string {
-  const isSingleKey = end.equals(Buffer.concat([key, Buffer.of(0)]))
+  const isSingleKey = end.equals(keyAfter(key))
   if (isSingleKey || end.equals(prefixEnd(key))) return displayText(key)
   return `${displayText(key)} to ${end.equals(Buffer.of(0)) ? 'the end' : displayText(end)}`
 }

@@ -2,13 +2,14 @@
 // keys below a prefix a page at a time, optionally compared with a past revision, and it searches
 // them for a text.
 
-import { type KeyRange, openEnd, prefixRange } from '../../../../connection/key-range.js'
+import { type KeyRange, prefixRange } from '../../../../connection/key-range.js'
 import {
   compareSources,
   type Difference,
   mergeByKey,
 } from '../../../../data/keyspace/plans/compare.js'
 import type { ComparableSource, Source } from '../../../../data/keyspace/sources/source.js'
+import { keyAfter } from '../../../../protocol/etcd/key-order.js'
 import { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
 import type { Row, RowPage, RowsParams, SearchBatch, StreamMethods } from '../protocol.js'
@@ -126,10 +127,9 @@ async function findPageStart(sources: readonly Source[], range: KeyRange, params
 /** Returns the range of the keys below `prefix`, narrowed by `after` and `until`. */
 function requestedKeyRange({ prefix, after, until }: Omit<RowsParams, 'at'>): KeyRange {
   const { key, range_end: end } = prefixRange(argToBytes(prefix))
-  const keyAfter = (name: string): Buffer => Buffer.concat([argToBytes(name), openEnd])
   return {
-    key: after === undefined ? key : keyAfter(after),
-    range_end: until === undefined ? end : keyAfter(until),
+    key: after === undefined ? key : keyAfter(argToBytes(after)),
+    range_end: until === undefined ? end : keyAfter(argToBytes(until)),
   }
 }
 

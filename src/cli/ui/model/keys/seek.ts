@@ -8,6 +8,7 @@
 //                                   /a/7           1,000 (contains the offset)
 import { type KeyRange, openEnd, prefixEnd } from '../../../../connection/key-range.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
+import { keyAfter } from '../../../../protocol/etcd/key-order.js'
 
 type CountableSource = Pick<Source, 'keyValues' | 'countKeys'>
 
@@ -52,7 +53,7 @@ export async function seekToOffset(
     const prefixEnds = Array.from(firstKeyPrefix.subarray(sharedBytes), (_, index) =>
       prefixEnd(firstKeyPrefix.subarray(0, firstKeyPrefix.length - index)),
     )
-    const afterFirstKey = { ...range, key: Buffer.concat([first, openEnd]) }
+    const afterFirstKey = { ...range, key: keyAfter(first) }
     ;({ range, skip } = await narrowToSubrange(
       source,
       { range: afterFirstKey, skip: skip - 1 },
