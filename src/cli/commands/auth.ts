@@ -5,7 +5,7 @@ import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
-import { defineCommand, defineGroup, subcommand, UsageError } from '../framework/command.js'
+import { defineGroup, subcommand, UsageError } from '../framework/command.js'
 import { forceFlag } from '../framework/flags/input-flags.js'
 import { parseSourceFlag } from '../framework/flags/source-flag.js'
 import { canICommand } from './auth/can-i.js'
@@ -42,10 +42,7 @@ async function succeeds(code: EtcdError['code'], call: () => Promise<unknown>): 
 }
 
 export const authCommand = defineGroup({
-  'can-i': {
-    summary: 'Checks whether the current user may read or write a key',
-    command: canICommand,
-  },
+  'can-i': subcommand('Checks whether the current user may read or write a key', canICommand),
   disable: subcommand('Disables authentication', {
     options: createNoArgsParser('disable'),
     async run(ctx) {
@@ -74,53 +71,47 @@ export const authCommand = defineGroup({
       await ctx.write('Authentication Enabled\n')
     },
   }),
-  export: {
-    summary: 'Prints all users, roles and permissions for `auth import`',
+  export: subcommand('Prints all users, roles and permissions for `auth import`', {
     isTsctlOnly: true,
-    command: defineCommand({
-      declareArgs: (command) =>
-        command.option(
-          '--from <source>',
-          'read from a snapshot, a backup (FOLDER[@TIME]), a data directory, or another cluster',
-          parseSourceFlag,
-        ),
-      options({ from }, args) {
-        createNoArgsParser('export')(undefined, args)
-        return from
-      },
-      formats: 'rows',
-      async rows() {
-        const { accessColumns } = await import('./auth/access-rows.js')
-        return { columns: accessColumns, isSimpleText: true }
-      },
-      run: async (ctx, from) => (await import('./auth/export.js')).exportAccess(ctx, from),
-    }),
-  },
-  import: {
-    summary: 'Makes users, roles and permissions match a file',
+    declareArgs: (command) =>
+      command.option(
+        '--from <source>',
+        'read from a snapshot, a backup (FOLDER[@TIME]), a data directory, or another cluster',
+        parseSourceFlag,
+      ),
+    options({ from }, args) {
+      createNoArgsParser('export')(undefined, args)
+      return from
+    },
+    formats: 'rows',
+    async rows() {
+      const { accessColumns } = await import('./auth/access-rows.js')
+      return { columns: accessColumns, isSimpleText: true }
+    },
+    run: async (ctx, from) => (await import('./auth/export.js')).exportAccess(ctx, from),
+  }),
+  import: subcommand('Makes users, roles and permissions match a file', {
     isTsctlOnly: true,
-    command: defineCommand({
-      declareArgs: (command) =>
-        command
-          .argument('<file>')
-          .option('--prune', 'delete users and roles that are not in the file', false)
-          .option(...forceFlag)
-          .option('--reset-passwords', 'also set the passwords of existing users', false)
-          .option('--dry-run', 'print the changes without applying them', false)
-          .option('--exit-code', 'with --dry-run: exit with code 7 if anything differs', false)
-          .option('--yes', 'do not ask for confirmation', false),
-      options(flags, args) {
-        const [file, ...rest] = args
-        if (file === undefined || rest.length > 0)
-          throw new UsageError('auth import needs one file name, or - for standard input')
-        if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
-        return { ...flags, file }
-      },
-      formats: 'rows',
-      outcome: async () => ({ columns: (await import('./auth/access-rows.js')).changeColumns }),
-      run: async (ctx, options) => (await import('./auth/import.js')).importAccess(ctx, options),
-    }),
-  },
+    declareArgs: (command) =>
+      command
+        .argument('<file>')
+        .option('--prune', 'delete users and roles that are not in the file', false)
+        .option(...forceFlag)
+        .option('--reset-passwords', 'also set the passwords of existing users', false)
+        .option('--dry-run', 'print the changes without applying them', false)
+        .option('--exit-code', 'with --dry-run: exit with code 7 if anything differs', false)
+        .option('--yes', 'do not ask for confirmation', false),
+    options(flags, args) {
+      const [file, ...rest] = args
+      if (file === undefined || rest.length > 0)
+        throw new UsageError('auth import needs one file name, or - for standard input')
+      if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
+      return { ...flags, file }
+    },
+    formats: 'rows',
+    outcome: async () => ({ columns: (await import('./auth/access-rows.js')).changeColumns }),
+    run: async (ctx, options) => (await import('./auth/import.js')).importAccess(ctx, options),
+  }),
   status: subcommand('Prints whether authentication is enabled', {
     options: createNoArgsParser('status'),
     rows: { kind: 'authStatus' },
@@ -130,17 +121,11 @@ export const authCommand = defineGroup({
       await ctx.print({ kind: 'authStatus', response: await auth.authStatus(budget()) })
     },
   }),
-  token: {
-    summary: 'Logs in and prints a token for ETCDCTL_AUTH_JWT_TOKEN',
+  token: subcommand('Logs in and prints a token for ETCDCTL_AUTH_JWT_TOKEN', {
     isTsctlOnly: true,
-    command: defineCommand({
-      options: createNoArgsParser('token'),
-      formats: ['simple'],
-      run: async (ctx) => (await import('./auth/token.js')).printToken(ctx),
-    }),
-  },
-  'who-can': {
-    summary: 'Prints which users and roles may read or write a key',
-    command: whoCanCommand,
-  },
+    options: createNoArgsParser('token'),
+    formats: ['simple'],
+    run: async (ctx) => (await import('./auth/token.js')).printToken(ctx),
+  }),
+  'who-can': subcommand('Prints which users and roles may read or write a key', whoCanCommand),
 })

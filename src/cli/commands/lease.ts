@@ -9,9 +9,9 @@ import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
 import {
   type CommandContext,
   CommandError,
-  defineCommand,
   defineGroup,
   parseLeaseId,
+  subcommand,
   UsageError,
 } from '../framework/command.js'
 
@@ -40,32 +40,68 @@ export function parseGrantOptions(args: readonly string[]): { ttlSeconds: string
   }
 }
 
-const grantCommand = defineCommand({
-  declareArgs: (command) => command.argument('<ttl>'),
-  options: (_flags, args) => parseGrantOptions(args),
-  outcome: { kind: 'leaseGrant' },
-  async run(ctx, { ttlSeconds }) {
-    const budget = ctx.startCommandTimeout()
-    const { lease } = await ctx.connect()
-    const response = await withErrorPrefix('failed to grant lease', () =>
-      lease.leaseGrant({ TTL: ttlSeconds }, budget()),
-    )
-    await ctx.print({ kind: 'leaseGrant', response })
-  },
-})
-
-const revokeCommand = defineCommand({
-  declareArgs: (command) => command.argument('<leaseID>'),
-  options: (_flags, args) => parseLeaseOptions(args, 'lease revoke command needs 1 argument'),
-  outcome: { kind: 'leaseRevoke' },
-  async run(ctx, { leaseId }) {
-    const budget = ctx.startCommandTimeout()
-    const { lease } = await ctx.connect()
-    const response = await withErrorPrefix('failed to revoke lease', () =>
-      lease.leaseRevoke({ ID: leaseId }, budget()),
-    )
-    await ctx.print({ kind: 'leaseRevoke', response, leaseId })
-  },
+export const leaseCommand = defineGroup({
+  grant: subcommand('Creates a lease', {
+    declareArgs: (command) => command.argument('<ttl>'),
+    options: (_flags, args) => parseGrantOptions(args),
+    outcome: { kind: 'leaseGrant' },
+    async run(ctx, { ttlSeconds }) {
+      const budget = ctx.startCommandTimeout()
+      const { lease } = await ctx.connect()
+      const response = await withErrorPrefix('failed to grant lease', () =>
+        lease.leaseGrant({ TTL: ttlSeconds }, budget()),
+      )
+      await ctx.print({ kind: 'leaseGrant', response })
+    },
+  }),
+  'keep-alive': subcommand('Keeps a lease alive by renewing it', {
+    declareArgs: (command) =>
+      command.argument('<leaseID>').option('--once', 'renew the lease once and exit', false),
+    options: ({ once }: { once: boolean }, args): KeepAliveOptions => ({
+      ...parseLeaseOptions(args, 'lease keep-alive command needs lease ID as argument'),
+      once,
+    }),
+    outcome: { kind: 'leaseKeepAlive' },
+    run: runKeepAlive,
+  }),
+  list: subcommand('Prints the IDs of all leases', {
+    options: () => undefined,
+    rows: { kind: 'leaseList' },
+    async run(ctx) {
+      const response = await connectAndCall(ctx, ({ lease }, options) => lease.leaseLeases(options))
+      const details = await fetchNamedDetails(ctx, response)
+      await ctx.print({ kind: 'leaseList', response, details })
+    },
+  }),
+  revoke: subcommand('Revokes a lease and deletes its keys', {
+    declareArgs: (command) => command.argument('<leaseID>'),
+    options: (_flags, args) => parseLeaseOptions(args, 'lease revoke command needs 1 argument'),
+    outcome: { kind: 'leaseRevoke' },
+    async run(ctx, { leaseId }) {
+      const budget = ctx.startCommandTimeout()
+      const { lease } = await ctx.connect()
+      const response = await withErrorPrefix('failed to revoke lease', () =>
+        lease.leaseRevoke({ ID: leaseId }, budget()),
+      )
+      await ctx.print({ kind: 'leaseRevoke', response, leaseId })
+    },
+  }),
+  timetolive: subcommand('Prints the remaining time to live of a lease', {
+    declareArgs: (command) =>
+      command.argument('<leaseID>').option('--keys', 'print the keys attached to the lease', false),
+    options: ({ keys }: { keys: boolean }, args) => ({
+      ...parseLeaseOptions(args, 'lease timetolive command needs lease ID as argument'),
+      keys,
+    }),
+    rows: { kind: 'leaseTimeToLive' },
+    async run(ctx, { leaseId, keys }) {
+      const needsKeys = keys || (await ctx.namedColumns()).has('keys')
+      const response = await connectAndCall(ctx, ({ lease }, options) =>
+        lease.leaseTimeToLive({ ID: leaseId, keys: needsKeys }, options),
+      )
+      await ctx.print({ kind: 'leaseTimeToLive', response, withKeys: keys })
+    },
+  }),
 })
 
 /**
@@ -78,33 +114,6 @@ async function withErrorPrefix<T>(prefix: string, call: () => Promise<T>): Promi
     throw new CommandError(`${prefix} (${errorMessage(error)})`, { cause: error })
   }
 }
-
-const timeToLiveCommand = defineCommand({
-  declareArgs: (command) =>
-    command.argument('<leaseID>').option('--keys', 'print the keys attached to the lease', false),
-  options: ({ keys }: { keys: boolean }, args) => ({
-    ...parseLeaseOptions(args, 'lease timetolive command needs lease ID as argument'),
-    keys,
-  }),
-  rows: { kind: 'leaseTimeToLive' },
-  async run(ctx, { leaseId, keys }) {
-    const needsKeys = keys || (await ctx.namedColumns()).has('keys')
-    const response = await connectAndCall(ctx, ({ lease }, options) =>
-      lease.leaseTimeToLive({ ID: leaseId, keys: needsKeys }, options),
-    )
-    await ctx.print({ kind: 'leaseTimeToLive', response, withKeys: keys })
-  },
-})
-
-const listCommand = defineCommand({
-  options: () => undefined,
-  rows: { kind: 'leaseList' },
-  async run(ctx) {
-    const response = await connectAndCall(ctx, ({ lease }, options) => lease.leaseLeases(options))
-    const details = await fetchNamedDetails(ctx, response)
-    await ctx.print({ kind: 'leaseList', response, details })
-  },
-})
 
 /** The list has only IDs, so any other column costs a request for each lease. */
 async function fetchNamedDetails(ctx: CommandContext, { leases }: LeaseLeasesResponse) {
@@ -137,17 +146,6 @@ async function connectAndCall<T>(
 interface KeepAliveOptions extends LeaseOptions {
   once: boolean
 }
-
-const keepAliveCommand = defineCommand({
-  declareArgs: (command) =>
-    command.argument('<leaseID>').option('--once', 'renew the lease once and exit', false),
-  options: ({ once }: { once: boolean }, args): KeepAliveOptions => ({
-    ...parseLeaseOptions(args, 'lease keep-alive command needs lease ID as argument'),
-    once,
-  }),
-  outcome: { kind: 'leaseKeepAlive' },
-  run: runKeepAlive,
-})
 
 /**
  * The maximum number of lines waiting to be written. Go's client buffers the same number of
@@ -196,14 +194,3 @@ async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOpt
   }
   if (!ctx.signal.aborted) await ctx.print({ kind: 'leaseKeepAliveEnd', leaseId })
 }
-
-export const leaseCommand = defineGroup({
-  grant: { summary: 'Creates a lease', command: grantCommand },
-  'keep-alive': { summary: 'Keeps a lease alive by renewing it', command: keepAliveCommand },
-  list: { summary: 'Prints the IDs of all leases', command: listCommand },
-  revoke: { summary: 'Revokes a lease and deletes its keys', command: revokeCommand },
-  timetolive: {
-    summary: 'Prints the remaining time to live of a lease',
-    command: timeToLiveCommand,
-  },
-})

@@ -10,7 +10,6 @@ import {
   type CommandContext,
   CommandError,
   type CommandLine,
-  defineCommand,
   defineGroup,
   subcommand,
   UsageError,
@@ -147,49 +146,46 @@ export const memberCommand = defineGroup({
       await ctx.print({ kind: 'memberPromote', response, memberId })
     },
   }),
-  replace: {
-    summary: 'Replaces a failed member with a new one',
+  replace: subcommand('Replaces a failed member with a new one', {
     isTsctlOnly: true,
-    command: defineCommand({
-      declareArgs: (command) =>
-        command
-          .argument('<memberID>')
-          .option(
-            '--yes',
-            'do not prompt if the member is healthy or the quorum would be lost',
-            false,
-          )
-          .option(
-            '--peer-urls <string>',
-            'comma-separated peer URLs of the new member; default: the old URLs',
-            '',
-          )
-          .option('--data-dir <dir>', "empty the member's data directory, and keep its old files")
-          .option('--wal-dir <dir>', "with --data-dir, the member's WAL if it is elsewhere"),
-      options(flags, args, line) {
-        const peerUrlList = flags.peerUrls === '' ? [] : parsePeerUrls(flags.peerUrls)
-        const { dataDir, walDir } = flags
-        if (dataDir === '' || walDir === '') throw new UsageError('a directory cannot be empty')
-        if (walDir !== undefined && dataDir === undefined)
-          throw new UsageError('--wal-dir needs --data-dir')
-        const dirs = dataDir === undefined ? undefined : { dataDir, walDir }
-        return { ...parseMemberRemoveOptions(flags, args, line), peerUrlList, dirs }
-      },
-      formats: 'etcdctl',
-      outcome: { kind: 'memberAdd' },
-      async run(ctx, options) {
-        const { repeatNextSteps, replaceMember } = await import('./member/replace.js')
-        const { name, dirs } = options
-        const directory =
-          dirs && (await (await import('./member/old-directory.js')).openOldDirectory(ctx, dirs))
-        if (name !== undefined && (await repeatNextSteps(ctx, { ...options, name, directory })))
-          return
-        const memberId = await resolveTargetMember(ctx, options)
-        await confirmIfInteractive(ctx, { removeId: memberId, isReplacement: true }, options)
-        await replaceMember(ctx, { ...options, memberId, directory })
-      },
-    }),
-  },
+    declareArgs: (command) =>
+      command
+        .argument('<memberID>')
+        .option(
+          '--yes',
+          'do not prompt if the member is healthy or the quorum would be lost',
+          false,
+        )
+        .option(
+          '--peer-urls <string>',
+          'comma-separated peer URLs of the new member; default: the old URLs',
+          '',
+        )
+        .option('--data-dir <dir>', "empty the member's data directory, and keep its old files")
+        .option('--wal-dir <dir>', "with --data-dir, the member's WAL if it is elsewhere"),
+    options(flags, args, line) {
+      const peerUrlList = flags.peerUrls === '' ? [] : parsePeerUrls(flags.peerUrls)
+      const { dataDir, walDir } = flags
+      if (dataDir === '' || walDir === '') throw new UsageError('a directory cannot be empty')
+      if (walDir !== undefined && dataDir === undefined)
+        throw new UsageError('--wal-dir needs --data-dir')
+      const dirs = dataDir === undefined ? undefined : { dataDir, walDir }
+      return { ...parseMemberRemoveOptions(flags, args, line), peerUrlList, dirs }
+    },
+    formats: 'etcdctl',
+    outcome: { kind: 'memberAdd' },
+    async run(ctx, options) {
+      const { repeatNextSteps, replaceMember } = await import('./member/replace.js')
+      const { name, dirs } = options
+      const directory =
+        dirs && (await (await import('./member/old-directory.js')).openOldDirectory(ctx, dirs))
+      if (name !== undefined && (await repeatNextSteps(ctx, { ...options, name, directory })))
+        return
+      const memberId = await resolveTargetMember(ctx, options)
+      await confirmIfInteractive(ctx, { removeId: memberId, isReplacement: true }, options)
+      await replaceMember(ctx, { ...options, memberId, directory })
+    },
+  }),
   remove: subcommand('Removes a member from the cluster', {
     declareArgs: (command) => withYesFlag(command.argument('<memberID>')),
     options: parseMemberRemoveOptions,

@@ -8,7 +8,13 @@ import { verifySnapshot } from '../../data/snapshot/checks/verify.js'
 import { withUnpackedSnapshot } from '../../data/snapshot/file/compressed.js'
 import { findDigestProblem } from '../../data/snapshot/file/digest.js'
 import { parseInt64 } from '../framework/arguments/flag-values.js'
-import { CommandError, defineCommand, defineGroup, UsageError } from '../framework/command.js'
+import {
+  CommandError,
+  defineCommand,
+  defineGroup,
+  subcommand,
+  UsageError,
+} from '../framework/command.js'
 import { withSpinner } from '../framework/terminal/progress-line.js'
 import { restoreCommand } from './snapshot/restore.js'
 import { saveCommand } from './snapshot/save.js'
@@ -20,39 +26,6 @@ function parseFileOptions(commandName: string, args: readonly string[]) {
   }
   return { file }
 }
-
-export const snapshotStatusCommand = defineCommand({
-  declareArgs: (command) => command.argument('<filename>'),
-  options: (_flags, args) => parseFileOptions('snapshot status', args),
-  rows: { kind: 'snapshotStatus' },
-  async run(ctx, { file }) {
-    const [status, problem] = await withSpinner(ctx, `Reading ${file}`, (progress) =>
-      withUnpackedSnapshot(file, ctx, (files) =>
-        awaitBoth(snapshotStatus(file, { files, progress }), findDigestProblem(file, { files })),
-      ),
-    )
-    await ctx.print({ kind: 'snapshotStatus', status })
-    // The file's SHA-256 digest can reveal a corrupt value even if all database pages are valid.
-    // The status has been printed regardless; now report the mismatch.
-    if (problem !== undefined) throw new CommandError(problem)
-  },
-})
-
-const verifyCommand = defineCommand({
-  declareArgs: (command) => command.argument('<filename>'),
-  options: (_flags, args) => parseFileOptions('snapshot verify', args),
-  rows: { kind: 'snapshotVerify', isSimpleText: true },
-  async run(ctx, { file }) {
-    const report = await withSpinner(ctx, `Verifying ${file}`, (progress) =>
-      withUnpackedSnapshot(file, ctx, (files) => verifySnapshot(file, { files, progress })),
-    )
-    await ctx.print({ kind: 'snapshotVerify', report })
-    if (report.findingCount > 0) {
-      const problem = `snapshot file verification failed. ${report.findingCount} problems found.`
-      throw new CommandError(problem)
-    }
-  },
-})
 
 export const hashKvCommand = defineCommand({
   declareArgs: (command) =>
@@ -76,29 +49,49 @@ export const hashKvCommand = defineCommand({
 })
 
 const offlineCommands = {
-  status: {
-    summary: 'Prints the hash, revision, key count, size and version of a snapshot file',
-    command: snapshotStatusCommand,
-  },
-  restore: {
-    summary: 'Creates the data directory of a new member from a snapshot file',
-    command: restoreCommand,
-  },
-  hashkv: {
-    summary: 'Prints the hash of the keys and their history in a snapshot file',
-    command: hashKvCommand,
-  },
-  verify: {
-    summary: 'Verifies the digest, pages and records of a snapshot file',
-    command: verifyCommand,
-  },
+  status: subcommand('Prints the hash, revision, key count, size and version of a snapshot file', {
+    declareArgs: (command) => command.argument('<filename>'),
+    options: (_flags, args) => parseFileOptions('snapshot status', args),
+    rows: { kind: 'snapshotStatus' },
+    async run(ctx, { file }) {
+      const [status, problem] = await withSpinner(ctx, `Reading ${file}`, (progress) =>
+        withUnpackedSnapshot(file, ctx, (files) =>
+          awaitBoth(snapshotStatus(file, { files, progress }), findDigestProblem(file, { files })),
+        ),
+      )
+      await ctx.print({ kind: 'snapshotStatus', status })
+      // The file's SHA-256 digest can reveal a corrupt value even if all database pages are valid.
+      // The status has been printed regardless; now report the mismatch.
+      if (problem !== undefined) throw new CommandError(problem)
+    },
+  }),
+  restore: subcommand(
+    'Creates the data directory of a new member from a snapshot file',
+    restoreCommand,
+  ),
+  hashkv: subcommand(
+    'Prints the hash of the keys and their history in a snapshot file',
+    hashKvCommand,
+  ),
+  verify: subcommand('Verifies the digest, pages and records of a snapshot file', {
+    declareArgs: (command) => command.argument('<filename>'),
+    options: (_flags, args) => parseFileOptions('snapshot verify', args),
+    rows: { kind: 'snapshotVerify', isSimpleText: true },
+    async run(ctx, { file }) {
+      const report = await withSpinner(ctx, `Verifying ${file}`, (progress) =>
+        withUnpackedSnapshot(file, ctx, (files) => verifySnapshot(file, { files, progress })),
+      )
+      await ctx.print({ kind: 'snapshotVerify', report })
+      if (report.findingCount > 0) {
+        const problem = `snapshot file verification failed. ${report.findingCount} problems found.`
+        throw new CommandError(problem)
+      }
+    },
+  }),
 }
 
 export const snapshotCommand = defineGroup({
-  save: {
-    summary: 'Saves a snapshot of the database of one endpoint to a file',
-    command: saveCommand,
-  },
+  save: subcommand('Saves a snapshot of the database of one endpoint to a file', saveCommand),
   ...offlineCommands,
 })
 

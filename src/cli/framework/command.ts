@@ -327,7 +327,7 @@ export type CommandNode = DefinedCommand | DefinedGroup
 export interface Subcommand {
   readonly summary: string
   /** Whether only tsctl has this subcommand, and etcdctl does not. */
-  readonly isTsctlOnly?: boolean
+  readonly isTsctlOnly?: boolean | undefined
   readonly command: DefinedCommand
 }
 
@@ -376,11 +376,20 @@ const toArgsDeclarer =
     return command
   }
 
-/** Defines a subcommand for `defineGroup`. */
-export const subcommand = <Flags, Options>(
+/** Defines a subcommand for `defineGroup`, in place or from a command that is defined elsewhere. */
+export function subcommand<Flags, Options>(
   summary: string,
-  spec: CommandSpec<Flags, Options>,
-): Subcommand => ({ summary, command: defineCommand(spec) })
+  definition: SubcommandSpec<Flags, Options> | DefinedCommand,
+): Subcommand {
+  if (definition.kind === 'command') return { summary, command: definition }
+  return { summary, isTsctlOnly: definition.isTsctlOnly, command: defineCommand(definition) }
+}
+
+interface SubcommandSpec<Flags, Options>
+  extends CommandSpec<Flags, Options>,
+    Pick<Subcommand, 'isTsctlOnly'> {
+  readonly kind?: undefined
+}
 
 /**
  * Defines a command group. `declareArgs` declares flags that all subcommands share; most groups

@@ -169,7 +169,7 @@ function findCommandIndex(args: readonly string[], flags: readonly Flag[]): numb
 }
 
 /** Finds an entry by its exact name, or else by an unambiguous prefix. */
-function findByName<T extends { name: string; isTsctlOnly?: boolean }>(
+function findByName<T extends { name: string; isTsctlOnly?: boolean | undefined }>(
   commandName: string,
   entries: readonly T[],
 ): T | undefined {
