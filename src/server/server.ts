@@ -4,6 +4,7 @@
 
 import { hexId } from '../protocol/etcd/ids.js'
 import { clusterVersion, etcdVersion } from '../protocol/etcd/version.js'
+import { compareVersions } from '../protocol/etcd/version-numbers.js'
 import type { Handler, OpenCounts } from '../protocol/grpc/server/server.js'
 import { openDataDir } from '../storage/data-dir.js'
 import { createTokenProvider } from './auth-tokens.js'
@@ -16,7 +17,6 @@ import {
 } from './config.js'
 import { createCorruptionCheckDeps, runInitialCorruptionCheck } from './corruption.js'
 import { Member } from './member.js'
-import { compareVersions } from './membership/cluster-version.js'
 import { fetchPeerMembers, joinCluster } from './membership/join.js'
 import { registerPeerMetrics } from './metrics/peers.js'
 import { MetricsRegistry } from './metrics/registry.js'

@@ -11,6 +11,7 @@
 // A downgrade changes no files, because this server writes the same format for all versions.
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import { addToMinor, compareVersions, majorMinor } from '../../protocol/etcd/version-numbers.js'
 import type { DowngradeRecord, MemberRecord } from '../../storage/schema.js'
 import type { VersionJson } from '../peer/transport.js'
 
@@ -136,16 +137,9 @@ export function nextClusterVersion({
   const { targetVersion: target } = downgrade
   // An etcd 3.5 member can enable a downgrade, but it exits if the version then changes.
   if (compareVersions(agreedVersion, firstVersionWithDowngrade) < 0) return undefined
-  return target === previousMinorVersion(agreedVersion) &&
-    target === previousMinorVersion(lowestMemberVersion)
+  return target === addToMinor(agreedVersion, -1) && target === addToMinor(lowestMemberVersion, -1)
     ? target
     : undefined
-}
-
-/** Returns the previous minor version, such as 3.6.0 for 3.7.1. */
-export function previousMinorVersion(version: string): string {
-  const [major = 0, minor = 0] = version.split('.').map(Number)
-  return `${major}.${minor - 1}.0`
 }
 
 /**
@@ -156,15 +150,5 @@ function lowestMinorVersion(versions: readonly (string | undefined)[]): string |
   const knownVersions = versions.filter((version) => version !== undefined)
   if (knownVersions.length < versions.length) return undefined
   const oldest = knownVersions.sort(compareVersions)[0]
-  return oldest?.replace(/^(\d+\.\d+)\..*$/, '$1.0')
-}
-
-/**
- * Compares two versions by major and minor number. The patch number does not affect compatibility
- * between members.
- */
-export function compareVersions(a: string, b: string): number {
-  const [majorA = 0, minorA = 0] = a.split('.').map(Number)
-  const [majorB = 0, minorB = 0] = b.split('.').map(Number)
-  return majorA - majorB || minorA - minorB
+  return oldest && `${majorMinor(oldest)}.0`
 }

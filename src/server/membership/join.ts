@@ -6,6 +6,7 @@
 
 import { errorMessage } from '../../platform/error-message.js'
 import { clusterVersion } from '../../protocol/etcd/version.js'
+import { addToMinor, compareVersions } from '../../protocol/etcd/version-numbers.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import { ConfigError, initialClusterMembers, type ServerConfig } from '../config.js'
 import {
@@ -16,7 +17,6 @@ import {
 } from '../peer/client.js'
 import type { PeerTlsSource } from '../peer/peer-url.js'
 import type { VersionJson } from '../peer/transport.js'
-import { compareVersions } from './cluster-version.js'
 import { alreadyBootstrappedError, findPriorRun } from './first-start.js'
 
 /** How long one peer may take to respond. */
@@ -152,7 +152,7 @@ async function checkVersions(
     ),
   ])
   const peerVersions = responses.filter((response) => response !== undefined)
-  const minVersion = isDowngrading ? nextMinorVersion(clusterVersion) : oldestClusterVersion
+  const minVersion = isDowngrading ? addToMinor(clusterVersion, 1) : oldestClusterVersion
   const maxVersion = isDowngrading ? minVersion : clusterVersion
   const isCompatible = ({ etcdcluster: version }: VersionJson) =>
     version === 'not_decided' ||
@@ -160,9 +160,4 @@ async function checkVersions(
   if (peerVersions.length === 0 || !peerVersions.every(isCompatible)) {
     throw new ConfigError('incompatible with current running cluster')
   }
-}
-
-function nextMinorVersion(version: string): string {
-  const [major, minor] = version.split('.')
-  return `${major}.${Number(minor) + 1}.0`
 }

@@ -8,8 +8,8 @@ import { type ConfChange, ConfChangeType, ConfState } from '../../protocol/etcd/
 import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { clusterVersion } from '../../protocol/etcd/version.js'
+import { compareVersions } from '../../protocol/etcd/version-numbers.js'
 import { type DowngradeRecord, decodeMember, type MemberRecord } from '../../storage/schema.js'
-import { compareVersions } from './cluster-version.js'
 
 export class Membership {
   readonly clusterId: bigint

@@ -3,8 +3,9 @@
 // undecided until every member has responded to the leader once, and the peers are then queried
 // directly. A single member has no peers, so only `--max-cluster-version` counts for it.
 import type { Clock } from '../../platform/clock.js'
+import { compareVersions } from '../../protocol/etcd/version-numbers.js'
 import type { MemberRecord } from '../../storage/schema.js'
-import { compareVersions, isDecided } from './cluster-version.js'
+import { isDecided } from './cluster-version.js'
 import type { Membership } from './membership.js'
 
 export interface OldestVersion {

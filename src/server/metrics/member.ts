@@ -6,6 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { etcdVersion } from '../../protocol/etcd/version.js'
+import { majorMinor } from '../../protocol/etcd/version-numbers.js'
 import { readOpenFileLimit } from '../../protocol/grpc/server/connection-limiter.js'
 import { defaultQuotaBytes } from '../config.js'
 import type { ServiceDeps } from '../rpc/service-deps.js'
@@ -35,7 +36,7 @@ function registerServer(metrics: MetricsRegistry, deps: ServiceDeps): void {
     etcd_server_id: () => [[{ server_id: hexId(memberId) }, 1]],
     etcd_server_version: () => [[{ server_version: etcdVersion }, 1]],
     etcd_cluster_version: () => [
-      [{ cluster_version: minorVersion(membership.agreedVersion ?? etcdVersion) }, 1],
+      [{ cluster_version: majorMinor(membership.agreedVersion ?? etcdVersion) }, 1],
     ],
     etcd_server_feature_enabled: () =>
       Object.entries(featureGates).map(([name, setting]): Sample => {
@@ -56,9 +57,6 @@ const featureGates = {
   LeaseCheckpoint: 'leaseCheckpoint',
   LeaseCheckpointPersist: 'leaseCheckpointPersist',
 } as const
-
-/** Shortens a version such as 3.7.0 to 3.7. */
-const minorVersion = (version: string): string => version.replace(/^(\d+\.\d+)\..*$/, '$1')
 
 /** Registers the metrics for failed or slow read indexes, late heartbeats and known peers. */
 function registerClusterHealth(metrics: MetricsRegistry, deps: ServiceDeps): void {

@@ -3,7 +3,7 @@
 // body is read.
 import type { IncomingHttpHeaders } from 'node:http'
 import { hexId } from '../../protocol/etcd/ids.js'
-import { compareVersions } from '../membership/cluster-version.js'
+import { compareVersions } from '../../protocol/etcd/version-numbers.js'
 
 /** The information that a member sends about itself in request headers. */
 export interface PeerIdentity {

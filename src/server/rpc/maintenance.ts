@@ -4,17 +4,14 @@ import { DowngradeInfoSetRequest } from '../../protocol/etcd/gen/membership.js'
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
+import { addToMinor, compareVersions, majorMinor } from '../../protocol/etcd/version-numbers.js'
 import type { ServerCall } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import { crc32c } from '../../storage/crc32c.js'
 import { metaKey } from '../../storage/schema.js'
 import { defaultQuotaBytes } from '../config.js'
 import { hashStore } from '../corruption.js'
-import {
-  compareVersions,
-  firstVersionWithDowngrade,
-  previousMinorVersion,
-} from '../membership/cluster-version.js'
+import { firstVersionWithDowngrade } from '../membership/cluster-version.js'
 import { requestField } from '../proposer.js'
 import { isMemoryFull } from '../quota.js'
 import { expectOutcome, type MethodTable, service, streaming, unary } from './handlers.js'
@@ -206,7 +203,7 @@ function parseTargetVersion(version: string): string {
  */
 async function checkDowngradeTarget(deps: ServiceDeps, target: string): Promise<void> {
   await deps.node.linearizable()
-  if (target !== previousMinorVersion(currentClusterVersion(deps)))
+  if (target !== addToMinor(currentClusterVersion(deps), -1))
     throw new EtcdError('invalidDowngradeTargetVersion')
   if (isDowngradeEnabled(deps)) throw new EtcdError('downgradeInProcess')
 }
@@ -218,6 +215,3 @@ function checkDowngradeSupported(deps: ServiceDeps): void {
     'those versions do not support downgrades'
   throw new RpcError(Status.unimplemented, problem)
 }
-
-/** Returns the major and minor number of a version, such as 3.7 for 3.7.1. */
-const majorMinor = (version: string): string => version.split('.').slice(0, 2).join('.')

@@ -11,10 +11,10 @@
 // rejects would be worse: without root, it would also reject the entry that enables authentication.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
+import { compareVersions } from '../../protocol/etcd/version-numbers.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import { decodePasswordHash, PasswordError } from '../../storage/auth/password.js'
 import type { MemberRecord } from '../../storage/schema.js'
-import { compareVersions } from '../membership/cluster-version.js'
 import type { ServiceDeps } from './service-deps.js'
 
 type PasswordDeps = Pick<ServiceDeps, 'auth' | 'oldestMember' | 'log'>

@@ -6,6 +6,8 @@
 //
 // A range is permitted if one merged interval covers it: in the example, [b, e) is permitted and
 // [e, g) is not. Keys are Latin-1 strings, which compare in byte order.
+
+import { countWhile } from '../../platform/count-while.js'
 import { type Permission, Permission_Type as Type } from '../../protocol/etcd/gen/auth.js'
 
 export type Access = 'read' | 'write'
@@ -109,13 +111,5 @@ function mergeIntervals(intervals: readonly Interval[]): Interval[] {
  * Returns the last interval that begins at or before `key`. `intervals` must be sorted by `begin`.
  */
 function lastAtOrBefore(intervals: readonly Interval[], key: string): Interval | undefined {
-  let low = 0
-  let high = intervals.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    const candidate = intervals[middle]
-    if (candidate !== undefined && candidate.begin <= key) low = middle + 1
-    else high = middle
-  }
-  return intervals[low - 1]
+  return intervals[countWhile(intervals, ({ begin }) => begin <= key) - 1]
 }

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest'
 import { systemClock } from '../../../src/platform/clock.js'
 import { silentLog } from '../../../src/platform/log.js'
+import { addToMinor } from '../../../src/protocol/etcd/version-numbers.js'
 import {
   nextClusterVersion,
-  previousMinorVersion,
   VersionMonitor,
 } from '../../../src/server/membership/cluster-version.js'
 
@@ -41,7 +41,11 @@ test.each([
 )
 
 test('computes the previous minor version', () => {
-  expect(['3.7.1', '3.6', '3.10.0'].map(previousMinorVersion)).toEqual(['3.6.0', '3.5.0', '3.9.0'])
+  expect(['3.7.1', '3.6', '3.10.0'].map((it) => addToMinor(it, -1))).toEqual([
+    '3.6.0',
+    '3.5.0',
+    '3.9.0',
+  ])
 })
 
 test.each([
