@@ -5,19 +5,21 @@ import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
-import { defineGroup, subcommand, UsageError } from '../framework/command.js'
+import {
+  defineGroup,
+  refuseArgs,
+  requireOneArg,
+  subcommand,
+  UsageError,
+} from '../framework/command.js'
 import { forceFlag } from '../framework/flags/input-flags.js'
 import { parseSourceFlag } from '../framework/flags/source-flag.js'
 import { canICommand } from './auth/can-i.js'
 import { whoCanCommand } from './auth/who-can.js'
 
 /** Returns the `options` function of a subcommand that takes no arguments. */
-function createNoArgsParser(commandName: string) {
-  return (_flags: unknown, args: readonly string[]): undefined => {
-    if (args.length === 0) return
-    throw new UsageError(`auth ${commandName} command does not accept any arguments`)
-  }
-}
+const createNoArgsParser = (commandName: string) =>
+  refuseArgs(`auth ${commandName} command does not accept any arguments`)
 
 /**
  * Grants the root role to the root user, and creates the role first if it does not exist. An
@@ -102,9 +104,7 @@ export const authCommand = defineGroup({
         .option('--exit-code', 'with --dry-run: exit with code 7 if anything differs', false)
         .option('--yes', 'do not ask for confirmation', false),
     options(flags, args) {
-      const [file, ...rest] = args
-      if (file === undefined || rest.length > 0)
-        throw new UsageError('auth import needs one file name, or - for standard input')
+      const file = requireOneArg(args, 'auth import needs one file name, or - for standard input')
       if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
       return { ...flags, file }
     },

@@ -9,6 +9,7 @@ import {
   type CommandContext,
   CommandError,
   defineCommand,
+  requireOneArg,
   UsageError,
 } from '../framework/command.js'
 import { warnOfBackupGap } from '../framework/sources/backup-gap.js'
@@ -76,15 +77,12 @@ export function parseCompactionOptions(
   { physical, keep, yes = false }: { physical: boolean; keep?: bigint | undefined; yes?: boolean },
   args: readonly string[],
 ): CompactionOptions {
-  const [text, ...rest] = args
   if (keep !== undefined) {
     if (args.length > 0) throw new UsageError('compaction takes a revision or --keep, not both')
     if (keep < 0n) throw new UsageError(`--keep ${keep}: the value must not be negative`)
     return { revision: 0n, keep, physical, yes }
   }
-  if (text === undefined || rest.length > 0) {
-    throw new UsageError('compaction command needs 1 argument')
-  }
+  const text = requireOneArg(args, 'compaction command needs 1 argument')
   try {
     return { revision: parseDecimalInt64(text), physical, yes }
   } catch (error) {

@@ -9,6 +9,8 @@ import {
   type CommandContext,
   defineGroup,
   type Environment,
+  refuseArgs,
+  requireOneArg,
   subcommand,
   UsageError,
 } from '../framework/command.js'
@@ -80,19 +82,15 @@ const absoluteLocation = (location: string): string =>
  * Validates the name of a new context. `--from` accepts context names, so a name must not look like
  * a revision, a path or an endpoint.
  */
-function parseNewContextName([name, ...rest]: readonly string[]): string {
-  if (name === undefined || rest.length > 0)
-    throw new UsageError('specify exactly one context name')
+function parseNewContextName(args: readonly string[]): string {
+  const name = requireOneArg(args, 'specify exactly one context name')
   if (/^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u.test(name) && !/^\d+$/.test(name)) return name
   const rule = 'use letters, digits, dots, dashes and underscores, but not only digits'
   throw new UsageError(`${JSON.stringify(name)} is not a valid context name: ${rule}`)
 }
 
-const requireContextName = (args: readonly string[]): string => {
-  const [name, ...rest] = args
-  if (name !== undefined && rest.length === 0) return name
-  throw new UsageError('this command needs exactly one context name')
-}
+const requireContextName = (args: readonly string[]): string =>
+  requireOneArg(args, 'this command needs exactly one context name')
 
 const loadContexts = (ctx: CommandContext): Promise<Contexts> =>
   readContexts(locateContextsFile(ctx.env))
@@ -275,10 +273,6 @@ function buildEffectiveRows({ settings }: CommandContext): ShowRow[] {
   return [...rows, ...extraRows.map((row) => ({ ...row, source: contextLabel }))]
 }
 
-const parseNoOptions = (_flags: unknown, args: readonly string[]): undefined => {
-  if (args.length > 0) throw new UsageError('this command takes no arguments')
-}
-
 export const contextCommand = defineGroup({
   set: subcommand('Creates or updates a context', {
     declareArgs: (command) => declareContextFlags(command.argument('<name>')),
@@ -317,10 +311,10 @@ export const contextCommand = defineGroup({
     },
   }),
   list: subcommand('Prints the names of all contexts', {
-    options: parseNoOptions,
+    options: refuseArgs('this command takes no arguments'),
     formats: 'rows',
     rows: { columns: listColumns },
-    run: (ctx) => runList(ctx),
+    run: runList,
   }),
   show: subcommand('Prints the settings of a context, or where each setting comes from', {
     declareArgs: (command) =>

@@ -11,6 +11,7 @@ import {
   CommandError,
   defineGroup,
   parseLeaseId,
+  requireOneArg,
   subcommand,
   UsageError,
 } from '../framework/command.js'
@@ -22,16 +23,12 @@ interface LeaseOptions {
 
 /** Parses the lease ID, which is the only argument of most lease commands. */
 function parseLeaseOptions(args: readonly string[], usageMessage: string): LeaseOptions {
-  const [id, ...rest] = args
-  if (id === undefined || rest.length > 0) throw new UsageError(usageMessage)
+  const id = requireOneArg(args, usageMessage)
   return { leaseId: parseLeaseId(id).toString() }
 }
 
 export function parseGrantOptions(args: readonly string[]): { ttlSeconds: string } {
-  const [ttl, ...rest] = args
-  if (ttl === undefined || rest.length > 0) {
-    throw new UsageError('lease grant command needs TTL argument')
-  }
+  const ttl = requireOneArg(args, 'lease grant command needs TTL argument')
   try {
     return { ttlSeconds: parseDecimalInt64(durationToSeconds(ttl)).toString() }
   } catch (error) {

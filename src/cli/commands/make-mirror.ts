@@ -22,6 +22,7 @@ import {
   type CommandContext,
   CommandError,
   defineCommand,
+  requireOneArg,
   UsageError,
 } from '../framework/command.js'
 import { parseSourceFlag } from '../framework/flags/source-flag.js'
@@ -99,10 +100,7 @@ export function parseMakeMirrorOptions(
   flags: MakeMirrorFlags,
   args: readonly string[],
 ): MakeMirrorOptions {
-  const [endpoint, ...rest] = args
-  if (endpoint === undefined || rest.length > 0) {
-    throw new UsageError('make-mirror takes one destination argument')
-  }
+  const endpoint = requireOneArg(args, 'make-mirror takes one destination argument')
   const { prefix, destPrefix, noDestPrefix, rev, maxTxnOps } = flags
   if (destPrefix !== '' && noDestPrefix) {
     const problem = '`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time'

@@ -11,6 +11,7 @@ import {
   CommandError,
   type CommandLine,
   defineGroup,
+  requireOneArg,
   subcommand,
   UsageError,
 } from '../framework/command.js'
@@ -49,8 +50,7 @@ function parseMemberOptions(
   args: readonly string[],
   line: CommandLine,
 ): MemberRef {
-  const [text, ...rest] = args
-  if (text === undefined || rest.length > 0) throw new UsageError('member ID is not provided')
+  const text = requireOneArg(args, 'member ID is not provided')
   return parseMemberRef(text, line, describeInvalidId)
 }
 

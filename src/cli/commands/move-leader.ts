@@ -12,16 +12,18 @@ import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { withEndpoint } from '../framework/cluster/endpoints.js'
 import { connectToMember, listMemberEndpoints } from '../framework/cluster/member-endpoints.js'
-import { type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import {
+  type CommandContext,
+  defineCommand,
+  requireOneArg,
+  UsageError,
+} from '../framework/command.js'
 import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 
 export const moveLeaderCommand = defineCommand({
   declareArgs: (command) => command.argument('<transferee-member-id>'),
   options(_flags, args, line): MemberRef {
-    const [text, ...rest] = args
-    if (text === undefined || rest.length > 0) {
-      throw new UsageError('move-leader command needs 1 argument')
-    }
+    const text = requireOneArg(args, 'move-leader command needs 1 argument')
     return parseMemberRef(text, line, describeInvalidId)
   },
   outcome: { kind: 'moveLeader' },

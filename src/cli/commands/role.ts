@@ -4,7 +4,13 @@ import { fromKeyRange, type KeyRange, openEnd, prefixRange } from '../../connect
 import { Permission_Type } from '../../protocol/etcd/gen/auth.js'
 import { requireNameArg, requireUtf8 } from '../framework/arguments/text-argument.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
-import { argToBytes, defineGroup, subcommand, UsageError } from '../framework/command.js'
+import {
+  argToBytes,
+  defineGroup,
+  refuseArgs,
+  subcommand,
+  UsageError,
+} from '../framework/command.js'
 import { declareRangeArgs, type RangeFlags } from '../framework/flags/range-flags.js'
 
 export interface RoleOptions {
@@ -112,9 +118,7 @@ export const roleCommand = defineGroup({
     },
   }),
   list: subcommand('Prints the names of all roles', {
-    options(_flags, args): undefined {
-      if (args.length > 0) throw new UsageError('role list command requires no arguments')
-    },
+    options: refuseArgs('role list command requires no arguments'),
     rows: { kind: 'roleList' },
     async run(ctx) {
       const { auth } = await ctx.connect()

@@ -12,20 +12,13 @@ import {
   CommandError,
   defineCommand,
   defineGroup,
+  requireOneArg,
   subcommand,
   UsageError,
 } from '../framework/command.js'
 import { withSpinner } from '../framework/terminal/progress-line.js'
 import { restoreCommand } from './snapshot/restore.js'
 import { saveCommand } from './snapshot/save.js'
-
-function parseFileOptions(commandName: string, args: readonly string[]) {
-  const [file, ...rest] = args
-  if (file === undefined || rest.length > 0) {
-    throw new UsageError(`${commandName} requires exactly one argument`)
-  }
-  return { file }
-}
 
 export const hashKvCommand = defineCommand({
   declareArgs: (command) =>
@@ -51,9 +44,9 @@ export const hashKvCommand = defineCommand({
 const offlineCommands = {
   status: subcommand('Prints the hash, revision, key count, size and version of a snapshot file', {
     declareArgs: (command) => command.argument('<filename>'),
-    options: (_flags, args) => parseFileOptions('snapshot status', args),
+    options: (_flags, args) => requireOneArg(args, 'snapshot status requires exactly one argument'),
     rows: { kind: 'snapshotStatus' },
-    async run(ctx, { file }) {
+    async run(ctx, file) {
       const [status, problem] = await withSpinner(ctx, `Reading ${file}`, (progress) =>
         withUnpackedSnapshot(file, ctx, (files) =>
           awaitBoth(snapshotStatus(file, { files, progress }), findDigestProblem(file, { files })),
@@ -75,9 +68,9 @@ const offlineCommands = {
   ),
   verify: subcommand('Verifies the digest, pages and records of a snapshot file', {
     declareArgs: (command) => command.argument('<filename>'),
-    options: (_flags, args) => parseFileOptions('snapshot verify', args),
+    options: (_flags, args) => requireOneArg(args, 'snapshot verify requires exactly one argument'),
     rows: { kind: 'snapshotVerify', isSimpleText: true },
-    async run(ctx, { file }) {
+    async run(ctx, file) {
       const report = await withSpinner(ctx, `Verifying ${file}`, (progress) =>
         withUnpackedSnapshot(file, ctx, (files) => verifySnapshot(file, { files, progress })),
       )

@@ -4,7 +4,13 @@ import { parseLocalPath } from '../framework/arguments/flag-values.js'
 import type { ArgsDeclaration } from '../framework/arguments/parse.js'
 import { requireNameArg, requireUtf8 } from '../framework/arguments/text-argument.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
-import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/command.js'
+import {
+  type CommandContext,
+  defineGroup,
+  refuseArgs,
+  subcommand,
+  UsageError,
+} from '../framework/command.js'
 import type { RoleResponse } from '../output/result.js'
 
 export interface UserOptions {
@@ -155,9 +161,7 @@ export const userCommand = defineGroup({
     },
   }),
   list: subcommand('Prints the names of all users', {
-    options(_flags, args): undefined {
-      if (args.length > 0) throw new UsageError('user list command requires no arguments')
-    },
+    options: refuseArgs('user list command requires no arguments'),
     rows: { kind: 'userList' },
     async run(ctx) {
       const { auth } = await ctx.connect()

@@ -15,6 +15,7 @@ import {
   CommandError,
   defineCommand,
   goQuote,
+  requireOneArg,
   UsageError,
 } from '../framework/command.js'
 import { showsHints } from '../framework/hints/shows-hints.js'
@@ -43,9 +44,8 @@ export const waitCommand = defineCommand({
           .argParser(parseShortDurationMs),
       ),
   options(flags, args, { explicitFlags }): WaitOptions {
-    const [key, ...rest] = args
+    const key = requireOneArg(args, 'wait needs one key')
     const { prefix: isPrefix, count, deleted, value, timeout: timeoutMs } = flags
-    if (key === undefined || rest.length > 0) throw new UsageError('wait needs one key')
     if (deleted && value !== undefined) {
       throw new UsageError('--deleted and --value cannot be used together')
     }

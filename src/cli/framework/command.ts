@@ -402,6 +402,20 @@ export function defineGroup(
   return { kind: 'group', declareArgs: toArgsDeclarer(declareArgs), commands }
 }
 
+/** Returns the only positional argument. Throws `usageMessage` unless there is exactly one. */
+export function requireOneArg(args: readonly string[], usageMessage: string): string {
+  const [arg, ...rest] = args
+  if (arg === undefined || rest.length > 0) throw new UsageError(usageMessage)
+  return arg
+}
+
+/** Returns the `options` function of a command that has no options, and refuses arguments. */
+export const refuseArgs =
+  (usageMessage: string) =>
+  (_flags: unknown, args: readonly string[]): undefined => {
+    if (args.length > 0) throw new UsageError(usageMessage)
+  }
+
 /**
  * Parses a lease ID, a signed 64-bit hexadecimal number. `errorPrefix` starts the error message,
  * which differs between etcdctl's commands.

@@ -21,6 +21,7 @@ import {
   type CommandContext,
   CommandError,
   defineCommand,
+  requireOneArg,
   UsageError,
 } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
@@ -92,10 +93,7 @@ export const restoreCommand = defineCommand({
         memoryMapBytes,
       ),
   options(flags, args): RestoreCommandOptions {
-    const [file, ...rest] = args
-    if (file === undefined || rest.length > 0) {
-      throw new UsageError('snapshot restore requires exactly one argument')
-    }
+    const file = requireOneArg(args, 'snapshot restore requires exactly one argument')
     const { dataDir, walDir, name, initialCluster, initialClusterToken } = flags
     const { initialAdvertisePeerUrls, skipHashCheck, markCompacted } = flags
     const restore = {

@@ -20,6 +20,7 @@ import {
   type CommandContext,
   CommandError,
   defineCommand,
+  requireOneArg,
   UsageError,
 } from '../../framework/command.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
@@ -160,10 +161,7 @@ async function checkTargetPath({ files }: CommandContext, file: string): Promise
 const standardOutput = '-'
 
 export function parseSaveOptions(args: readonly string[], from?: SourceSpec): SaveOptions {
-  const [file, ...rest] = args
-  if (file === undefined || rest.length > 0) {
-    throw new UsageError('snapshot save expects one argument <filename>')
-  }
+  const file = requireOneArg(args, 'snapshot save expects one argument <filename>')
   parseObjectLocation(file)
   if (from === undefined) return { file }
   if (file !== standardOutput) return { file, from }

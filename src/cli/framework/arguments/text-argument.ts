@@ -2,7 +2,7 @@
 // user names, role names and passwords must be valid UTF-8. An invalid argument is rejected here,
 // because encoding it would silently send a different name.
 
-import { UsageError } from '../command.js'
+import { requireOneArg, UsageError } from '../command.js'
 
 /** Returns `arg`, or throws etcdctl's marshaling error if it is not valid UTF-8. */
 export function requireUtf8(arg: string): string {
@@ -15,8 +15,5 @@ export function requireUtf8(arg: string): string {
  * Returns the command's only positional argument, a name. Throws `usageMessage` unless there is
  * exactly one.
  */
-export function requireNameArg(args: readonly string[], usageMessage: string): string {
-  const [name, ...rest] = args
-  if (name === undefined || rest.length > 0) throw new UsageError(usageMessage)
-  return requireUtf8(name)
-}
+export const requireNameArg = (args: readonly string[], usageMessage: string): string =>
+  requireUtf8(requireOneArg(args, usageMessage))
