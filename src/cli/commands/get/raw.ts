@@ -3,6 +3,7 @@
 import { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, type CommandLine, UsageError } from '../../framework/command.js'
 import { globalFlags } from '../../framework/flags/global-flags.js'
+import { originOf } from '../../framework/flags/settings.js'
 import { type ReadOptions, withRangeReader } from './read.js'
 
 /** The flags of `get` that select the value, or that make no difference for a single value. */
@@ -44,9 +45,7 @@ export async function printRawValue(
   ctx: CommandContext,
   options: ReadOptions & { exitCode: boolean },
 ): Promise<boolean> {
-  const hasField = ctx.settings.all.some(
-    ({ flag, origin }) => flag.name === 'columns' && origin === 'flag',
-  )
+  const hasField = originOf('columns', ctx.settings) === 'flag'
   return withRangeReader(ctx, options, async (reader) => {
     let hasKey = false
     for await (const message of reader.read(options.request)) {

@@ -27,7 +27,7 @@ import { confirmOtherUsers } from './confirm-users.js'
 /** What the user is told after a restore from a backup. */
 export interface RestoreReport {
   /** The revision, time and number of keys that were restored. */
-  readonly summary?: string
+  readonly summary: string
   readonly warnings: readonly string[]
 }
 

@@ -9,7 +9,7 @@ import { type CommandContext, CommandError } from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { formatRestores } from './restore-steps.js'
 import { formatRanges } from './revision-ranges.js'
-import { parseObjectLocation, uploadViaTempFile } from './upload.js'
+import { writeOrUpload } from './upload.js'
 
 /** @throws CommandError with exit code 7 after it has saved a snapshot that is not exact. */
 export async function runSalvage(
@@ -17,15 +17,13 @@ export async function runSalvage(
   file: string,
   source: SalvageSource,
 ): Promise<void> {
-  const location = parseObjectLocation(file)
   const saveTo = (target: string): Promise<SalvageReport> =>
     withSpinner(ctx, `Salvaging ${source.path}`, () => salvage(target, source, ctx))
   // Credentials that may only write to a bucket cannot check this.
   const isReplaced = await ctx.files.exists(file).catch(() => false)
   // Ctrl-C must not leave a partial file, which would hold the cluster's secrets.
   ctx.catchInterrupts()
-  const saving = location === undefined ? saveTo(file) : uploadViaTempFile(ctx, location, saveTo)
-  const report = await saving.catch((cause) => {
+  const report = await writeOrUpload(ctx, file, saveTo).catch((cause) => {
     if (!ctx.signal.aborted) throw cause
     throw new CommandError('interrupted, nothing was saved', {
       code: 'interrupted',

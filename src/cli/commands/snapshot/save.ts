@@ -7,6 +7,7 @@ import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
 import { ConnectionError } from '../../../connection/errors.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
+import type { SalvageSource } from '../../../data/salvage/source-paths.js'
 import {
   type SaveProgress,
   type SnapshotTarget,
@@ -15,6 +16,7 @@ import {
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { isBucketPath } from '../../../platform/url-scheme.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/parse.js'
 import { isFatalError } from '../../framework/cluster/endpoints.js'
 import {
   type CommandContext,
@@ -23,6 +25,7 @@ import {
   requireOneArg,
   UsageError,
 } from '../../framework/command.js'
+import { originOf } from '../../framework/flags/settings.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
 import { resolveStoredLocation } from '../../framework/sources/location.js'
 import { parseSourceFlag, printNotices } from '../../framework/sources/sources.js'
@@ -32,103 +35,73 @@ import {
   withSpinner,
 } from '../../framework/terminal/progress-line.js'
 import { confirmOtherUsers, yesFlag } from './confirm-users.js'
-import { parseObjectLocation, uploadViaTempFile, withUpload } from './upload.js'
+import { parseObjectLocation, withUpload, writeOrUpload } from './upload.js'
 
-export interface SaveOptions {
+interface SaveOptions {
   file: string
+  ifAbsent: boolean
   /** The source to save instead of the server's database. */
-  from?: SourceSpec | undefined
+  from: SourceSpec | undefined
+  /** With --salvage, the files that `from` names. */
+  damaged: SalvageSource | undefined
+  /** Whether to accept other users and roles than the moment of a backup had. */
+  yes: boolean
 }
 
-export const saveCommand = defineCommand({
-  declareArgs: (command) =>
-    command
-      .argument('<filename>')
-      .option(
-        '--from <source>',
-        'read from a backup (FOLDER@14:05), the data directory of a stopped member, or a snapshot',
-        parseSourceFlag,
-      )
-      .option('--salvage', 'with --from, recover a damaged data directory or snapshot', false)
-      .option(
-        '--wal-dir <dir>',
-        'with --salvage, a WAL outside the data directory, or one that continues the snapshot',
-      )
-      .option(
-        '--include-uncommitted',
-        'with --salvage, also apply the WAL entries that the member does not know to be committed',
-        false,
-      )
-      .option('--if-absent', 'save only if the file does not exist; else exit with code 7', false)
-      .option(...yesFlag),
-  options({ from, yes, ifAbsent, salvage, walDir, includeUncommitted: includesUncommitted }, args) {
-    if (yes && from === undefined) throw new UsageError('--yes needs --from')
-    if (walDir !== undefined && !salvage) throw new UsageError('--wal-dir needs --salvage')
-    if (includesUncommitted && !salvage)
-      throw new UsageError('--include-uncommitted needs --salvage')
-    if (ifAbsent && args[0] === standardOutput) throw new UsageError('--if-absent needs a file')
-    const damaged = salvage
-      ? { path: parseSalvagePath(from), walDir, includesUncommitted }
-      : undefined
-    return { ...parseSaveOptions(args, from), yes, ifAbsent, damaged }
-  },
-  async run(ctx, { file, from, yes, ifAbsent, damaged }) {
-    if (parseObjectLocation(file) === undefined) await checkTargetPath(ctx, file)
-    if (ifAbsent && (await ctx.files.exists(file))) {
-      const problem = `nothing saved: ${file} already exists`
-      const advice = 'if it is from an earlier run of this command, continue with that file'
-      throw new CommandError(`${problem}; ${advice}`, { code: 'conditionNotMet' })
-    }
-    if (/\.(gz|tgz|zip|zst|xz|bz2)$/i.test(file)) {
-      const problem = `${file} is not compressed, despite its name`
-      ctx.warning(`${problem}; to compress a snapshot, use`, 'snapshot save - | gzip > FILE')
-    }
-    if (damaged !== undefined) return (await import('./salvage.js')).runSalvage(ctx, file, damaged)
-    if (from !== undefined) {
-      const { saveSourceAsSnapshot } = await import('../../../data/keyspace/sources/save-source.js')
-      const spec = await resolveStoredLocation(ctx, from)
-      const s3Location = parseObjectLocation(file)
-      const writeSnapshot = async (target: string): Promise<number> => {
-        const { revision, notices } = await saveSourceAsSnapshot(target, spec, ctx, {
-          confirmUsers: (warnings) => confirmOtherUsers(ctx, warnings, { yes }),
-        })
-        printNotices(ctx, notices)
-        return revision
-      }
-      const revision = await (s3Location === undefined
-        ? writeSnapshot(file)
-        : uploadViaTempFile(ctx, s3Location, writeSnapshot))
-      return ctx.write(`Snapshot saved at ${file}\nRevision ${revision}\n`)
-    }
-    const { endpoints } = ctx.globals
-    const isFromContext = ctx.settings.all.some(
-      ({ flag, origin }) => flag.key === 'endpoints' && origin === 'context',
+/** The file name that means standard output. */
+const standardOutput = '-'
+
+const declareFlags = (command: ArgsDeclaration) =>
+  command
+    .argument('<filename>')
+    .option(
+      '--from <source>',
+      'read from a backup (FOLDER@14:05), the data directory of a stopped member, or a snapshot',
+      parseSourceFlag,
     )
-    if (endpoints.length !== 1 && !isFromContext) {
-      const detail = `not multiple [${endpoints.join(' ')}]`
-      throw saveError(`snapshot must be requested to one selected node, ${detail}`)
-    }
-    // Catch Ctrl-C, so that the stream is canceled and the partial file is removed before the
-    // command exits.
-    ctx.catchInterrupts()
-    const result = await saveFromServer(ctx, file).catch(async (error: Error) => {
-      // A failure of standard output aborts `ctx.signal`, just like Ctrl-C. This empty write throws
-      // that failure, so that it is not reported as an interruption.
-      await ctx.write('')
-      if (ctx.signal.aborted) throw saveError('interrupted, nothing was saved', error)
-      // Configuration errors, such as an invalid TLS file, output format or discovery domain, keep
-      // their own message and exit code, as in every other command.
-      const isConnectionFailure =
-        error instanceof ConnectionError && error.exitCode === ExitCode.noConnection
-      if (isFatalError(error) && !isConnectionFailure) throw error
-      throw saveError(streamErrorMessage(error), error)
-    })
-    const version = result.version === '' ? '' : `Server version ${result.version}\n`
-    const text = `Snapshot saved at ${file}\n${version}`
-    if (file === standardOutput) ctx.writeStderr(text)
-    else await ctx.write(text)
+    .option('--salvage', 'with --from, recover a damaged data directory or snapshot', false)
+    .option(
+      '--wal-dir <dir>',
+      'with --salvage, a WAL outside the data directory, or one that continues the snapshot',
+    )
+    .option(
+      '--include-uncommitted',
+      'with --salvage, also apply the WAL entries that the member does not know to be committed',
+      false,
+    )
+    .option('--if-absent', 'save only if the file does not exist; else exit with code 7', false)
+    .option(...yesFlag)
+
+export const saveCommand = defineCommand({
+  declareArgs: declareFlags,
+  options: parseSaveOptions,
+  async run(ctx, { file, ifAbsent, from, damaged, yes }) {
+    await checkTarget(ctx, file, { ifAbsent })
+    if (damaged !== undefined) return (await import('./salvage.js')).runSalvage(ctx, file, damaged)
+    if (from !== undefined) return saveFromSource(ctx, file, { from, yes })
+    return saveFromServer(ctx, file)
   },
 })
+
+function parseSaveOptions(
+  flags: FlagsOf<typeof declareFlags>,
+  args: readonly string[],
+): SaveOptions {
+  const { from, yes, ifAbsent, salvage, walDir, includeUncommitted: includesUncommitted } = flags
+  if (yes && from === undefined) throw new UsageError('--yes needs --from')
+  if (walDir !== undefined && !salvage) throw new UsageError('--wal-dir needs --salvage')
+  if (includesUncommitted && !salvage) throw new UsageError('--include-uncommitted needs --salvage')
+  if (ifAbsent && args[0] === standardOutput) throw new UsageError('--if-absent needs a file')
+  const damaged = salvage
+    ? { path: parseSalvagePath(from), walDir, includesUncommitted }
+    : undefined
+  const file = requireOneArg(args, 'snapshot save expects one argument <filename>')
+  parseObjectLocation(file) // This only validates.
+  if (from !== undefined && file === standardOutput) {
+    throw new UsageError('with --from, the snapshot cannot go to standard output; specify a file')
+  }
+  return { file, ifAbsent, from, damaged, yes }
+}
 
 function parseSalvagePath(from: SourceSpec | undefined): string {
   if (from?.kind !== 'path' || isBucketPath(from.path)) {
@@ -140,7 +113,24 @@ function parseSalvagePath(from: SourceSpec | undefined): string {
   )
 }
 
-/** Rejects an unusable target path before any data is downloaded. */
+/** Rejects an unusable target before any data is downloaded, and warns of a misleading name. */
+async function checkTarget(
+  ctx: CommandContext,
+  file: string,
+  { ifAbsent }: { ifAbsent: boolean },
+): Promise<void> {
+  if (parseObjectLocation(file) === undefined) await checkTargetPath(ctx, file)
+  if (ifAbsent && (await ctx.files.exists(file))) {
+    const problem = `nothing saved: ${file} already exists`
+    const advice = 'if it is from an earlier run of this command, continue with that file'
+    throw new CommandError(`${problem}; ${advice}`, { code: 'conditionNotMet' })
+  }
+  if (/\.(gz|tgz|zip|zst|xz|bz2)$/i.test(file)) {
+    const problem = `${file} is not compressed, despite its name`
+    ctx.warning(`${problem}; to compress a snapshot, use`, 'snapshot save - | gzip > FILE')
+  }
+}
+
 async function checkTargetPath({ files }: CommandContext, file: string): Promise<void> {
   const stats = await files.stat(file).catch(() => undefined)
   if (stats === undefined || stats.isFile) return
@@ -157,15 +147,49 @@ async function checkTargetPath({ files }: CommandContext, file: string): Promise
   throw saveError(`${file} is not a regular file, and saving would replace it with one; ${hint}`)
 }
 
-/** The file name that means standard output. */
-const standardOutput = '-'
+async function saveFromSource(
+  ctx: CommandContext,
+  file: string,
+  { from, yes }: { from: SourceSpec; yes: boolean },
+): Promise<void> {
+  const { saveSourceAsSnapshot } = await import('../../../data/keyspace/sources/save-source.js')
+  const spec = await resolveStoredLocation(ctx, from)
+  const revision = await writeOrUpload(ctx, file, async (localFile) => {
+    const saved = await saveSourceAsSnapshot(localFile, spec, ctx, {
+      confirmUsers: (warnings) => confirmOtherUsers(ctx, warnings, { yes }),
+    })
+    printNotices(ctx, saved.notices)
+    return saved.revision
+  })
+  await ctx.write(`Snapshot saved at ${file}\nRevision ${revision}\n`)
+}
 
-export function parseSaveOptions(args: readonly string[], from?: SourceSpec): SaveOptions {
-  const file = requireOneArg(args, 'snapshot save expects one argument <filename>')
-  parseObjectLocation(file)
-  if (from === undefined) return { file }
-  if (file !== standardOutput) return { file, from }
-  throw new UsageError('with --from, the snapshot cannot go to standard output; specify a file')
+async function saveFromServer(ctx: CommandContext, file: string): Promise<void> {
+  const { endpoints } = ctx.globals
+  const isFromContext = originOf('endpoints', ctx.settings) === 'context'
+  if (endpoints.length !== 1 && !isFromContext) {
+    const detail = `not multiple [${endpoints.join(' ')}]`
+    throw saveError(`snapshot must be requested to one selected node, ${detail}`)
+  }
+  // Catch Ctrl-C, so that the stream is canceled and the partial file is removed before the
+  // command exits.
+  ctx.catchInterrupts()
+  const result = await download(ctx, file).catch(async (error: Error) => {
+    // A failure of standard output aborts `ctx.signal`, just like Ctrl-C. This empty write throws
+    // that failure, so that it is not reported as an interruption.
+    await ctx.write('')
+    if (ctx.signal.aborted) throw saveError('interrupted, nothing was saved', error)
+    // Configuration errors, such as an invalid TLS file, output format or discovery domain, keep
+    // their own message and exit code, as in every other command.
+    const isConnectionFailure =
+      error instanceof ConnectionError && error.exitCode === ExitCode.noConnection
+    if (isFatalError(error) && !isConnectionFailure) throw error
+    throw saveError(streamErrorMessage(error), error)
+  })
+  const version = result.version === '' ? '' : `Server version ${result.version}\n`
+  const text = `Snapshot saved at ${file}\n${version}`
+  if (file === standardOutput) ctx.writeStderr(text)
+  else await ctx.write(text)
 }
 
 /**
@@ -187,9 +211,8 @@ async function connectToOneMember(ctx: CommandContext): Promise<Connection> {
   return ctx.connect({ endpoints: [await chooseHealthyEndpoint(ctx)] })
 }
 
-async function saveFromServer(ctx: CommandContext, file: string) {
-  const { commandTimeoutMs, isCommandTimeoutSet } = ctx.globals
-  const timeout = isCommandTimeoutSet ? { deadlineMs: commandTimeoutMs } : {}
+async function download(ctx: CommandContext, file: string) {
+  const timeout = ctx.globals.isCommandTimeoutSet ? ctx.commandTimeout() : {}
   const connection = await connectToOneMember(ctx)
   const s3Location = parseObjectLocation(file)
   const isFile = s3Location === undefined && file !== standardOutput

@@ -53,14 +53,16 @@ export async function withUpload<T>(
 const chunkSizeBytes = 8 * 1024 * 1024
 
 /**
- * Uploads a snapshot that must be built as a local file first. `writeFile` writes that temporary
- * file.
+ * Saves a snapshot that must be built as a local file, which `writeFile` does. If `target` is an
+ * `s3://` URL, that is a temporary file, which is then uploaded.
  */
-export async function uploadViaTempFile<T>(
+export async function writeOrUpload<T>(
   ctx: CommandContext,
-  location: S3Location,
+  target: string,
   writeFile: (file: string) => Promise<T>,
 ): Promise<T> {
+  const location = parseObjectLocation(target)
+  if (location === undefined) return writeFile(target)
   const { files, random } = ctx
   const file = path.join(tmpdir(), `tsctl-snapshot-${random.bytes(8).toString('hex')}`)
   try {

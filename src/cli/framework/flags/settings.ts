@@ -202,9 +202,9 @@ function mergeLayers(layers: readonly SettingsLayer[]): Settings {
   })
   const values: Partial<Record<GlobalFlagKey, unknown>> = {}
   for (const { flag, value } of all) values[flag.key] = value
-  const timeout = all.find(({ flag }) => flag.key === 'commandTimeoutMs')
+  const isCommandTimeoutSet = originOf('commandTimeoutMs', { all }) !== 'default'
   // The cast is safe because each value was produced by the parser or the default of its flag.
-  const options = { ...values, isCommandTimeoutSet: timeout?.origin !== 'default' } as GlobalOptions
+  const options = { ...values, isCommandTimeoutSet } as GlobalOptions
   return { all, options, context: undefined, guardContext: undefined, passwordCommand: undefined }
 }
 
@@ -254,6 +254,12 @@ export function formatDebugSettings(
   }
   return lines.map((line) => `${line}\n`).join('')
 }
+
+/** Returns the layer that a setting comes from. */
+export const originOf = (
+  key: GlobalFlagKey,
+  { all }: Pick<Settings, 'all'>,
+): SettingOrigin | undefined => all.find(({ flag }) => flag.key === key)?.origin
 
 /** Names the flag, the variable or the context that a setting comes from. */
 export function describeOrigin(key: GlobalFlagKey, { all, guardContext }: Settings): string {

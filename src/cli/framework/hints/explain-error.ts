@@ -28,7 +28,7 @@ import { hasTwoPasswords, transportFromFlags, userNameOf } from '../cluster/conn
 import { readMemberMetrics } from '../cluster/member-metrics.js'
 import type { CommandContext } from '../command.js'
 import { CommandExit } from '../command.js'
-import { describeOrigin } from '../flags/settings.js'
+import { describeOrigin, originOf } from '../flags/settings.js'
 import { rootCommand, withGrantCommands } from './grant-commands.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
 import { withRouteNotes } from './route-notes.js'
@@ -162,7 +162,7 @@ export function withLoginCause(observation: Observation, ctx: CommandContext): O
     return hasLineBreak ? { symptom: 'passwordLineBreak', facts } : observation
   }
   const sourceOf = (key: 'user' | 'password'): string => {
-    const { origin } = ctx.settings.all.find(({ flag }) => flag.key === key) ?? {}
+    const origin = originOf(key, ctx.settings)
     return `${origin === 'context' ? `the ${key} of ` : ''}${describeOrigin(key, ctx.settings)}`
   }
   const sources = { userSource: sourceOf('user'), passwordSource: sourceOf('password') }
