@@ -1,5 +1,6 @@
 // `tsctl user` manages users, their passwords and their roles.
 
+import { noSecret, Secret } from '../../platform/secret.js'
 import { parseLocalPath } from '../framework/arguments/flag-values.js'
 import type { ArgsDeclaration } from '../framework/arguments/parse.js'
 import { requireNameArg, requireUtf8 } from '../framework/arguments/text-argument.js'
@@ -28,7 +29,7 @@ function createUserOptionsParser(commandName: string) {
  * prompts for it twice, `input` reads the first word of a line from standard input without a
  * prompt, and `nowhere` means that the user has no password.
  */
-export type PasswordSource = { known: string } | 'nowhere' | 'prompt' | 'input'
+export type PasswordSource = { known: Secret } | 'nowhere' | 'prompt' | 'input'
 
 export interface UserAddOptions extends UserOptions {
   password: PasswordSource
@@ -48,13 +49,16 @@ export function parseUserAddOptions(flags: AddFlags, args: readonly string[]): U
   if (flags.noPassword) return { user: name, password: 'nowhere' }
   const { newUserPassword } = flags
   if (newUserPassword !== '') {
-    return { user: name, password: { known: requireUtf8(newUserPassword) } }
+    return { user: name, password: { known: toPassword(newUserPassword) } }
   }
   const colonIndex = name.indexOf(':')
   if (colonIndex < 0) return { user: name, password: passwordSourceOf(flags) }
   if (colonIndex === 0) throw new UsageError('empty user name is not allowed')
-  return { user: name.slice(0, colonIndex), password: { known: name.slice(colonIndex + 1) } }
+  const known = toPassword(name.slice(colonIndex + 1))
+  return { user: name.slice(0, colonIndex), password: { known } }
 }
+
+const toPassword = (text: string): Secret => new Secret(requireUtf8(text))
 
 const passwordSourceOf = ({ interactive }: InteractiveFlags): PasswordSource =>
   interactive ? 'prompt' : 'input'
@@ -66,20 +70,20 @@ const passwordSourceOf = ({ interactive }: InteractiveFlags): PasswordSource =>
 async function readPassword(
   ctx: CommandContext,
   { user, password }: UserAddOptions,
-): Promise<string> {
-  if (password === 'nowhere') return ''
-  if (password === 'prompt') return requireUtf8(await promptWithConfirmation(ctx, user))
+): Promise<Secret> {
+  if (password === 'nowhere') return noSecret
+  if (password === 'prompt') return promptWithConfirmation(ctx, user)
   if (password !== 'input') return password.known
   const [firstWord = ''] = (await ctx.promptPassword()).split(/\s/, 1)
-  return requireUtf8(firstWord)
+  return toPassword(firstWord)
 }
 
-async function promptWithConfirmation(ctx: CommandContext, user: string): Promise<string> {
+async function promptWithConfirmation(ctx: CommandContext, user: string): Promise<Secret> {
   const first = await ctx.promptPassword(`Password of ${user}: `)
   if (first === '') throw new UsageError('empty password')
   const confirmation = await ctx.promptPassword(`Type password of ${user} again for confirmation: `)
   if (confirmation !== first) throw new UsageError('given passwords are different')
-  return first
+  return toPassword(first)
 }
 
 function createUserRoleOptionsParser(usageMessage: string) {
@@ -108,9 +112,9 @@ export const userCommand = defineGroup({
       await requireSingleCluster(ctx)
       const { user } = options
       const password = await readPassword(ctx, options)
-      const noPassword = options.password === 'nowhere'
+      const no_password = options.password === 'nowhere'
       const { auth } = await ctx.connect()
-      const request = { name: user, password, options: { no_password: noPassword } }
+      const request = { name: user, password: password.reveal(), options: { no_password } }
       const response = await auth.userAdd(request, ctx.commandTimeout())
       await ctx.print({ kind: 'userAdd', user, response })
     },
@@ -204,7 +208,7 @@ export const userCommand = defineGroup({
         return changePasswordOffline(ctx, { user, password, dataDir, walDir })
       }
       const { auth } = await ctx.connect()
-      const request = { name: options.user, password }
+      const request = { name: user, password: password.reveal() }
       const response = await auth.userChangePassword(request, ctx.commandTimeout())
       await ctx.print({ kind: 'userPasswd', response })
     },

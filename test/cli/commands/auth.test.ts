@@ -94,7 +94,10 @@ describe('the password source of user add', () => {
     [{ newUserPassword: 'pw' }, 'a:b', 'a:b', { known: 'pw' }],
     [{ noPassword: true, newUserPassword: 'pw' }, 'a:b', 'a:b', 'nowhere'],
   ])('is chosen from the flags %j and the argument %s', (overrides, arg, user, password) => {
-    expect(parseUserAddOptions({ ...flags, ...overrides }, [arg])).toEqual({ user, password })
+    const options = parseUserAddOptions({ ...flags, ...overrides }, [arg])
+    const source = options.password
+    const revealed = typeof source === 'string' ? source : { known: source.known.reveal() }
+    expect({ ...options, password: revealed }).toEqual({ user, password })
   })
 })
 

@@ -5,13 +5,14 @@
 // members.
 
 import { setPassword } from '../../../data/snapshot/member/set-password.js'
+import type { Secret } from '../../../platform/secret.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { formatSuggestedCommand, settingsAsUser } from '../../framework/hints/suggested-command.js'
 import { withStoppedMember } from '../defrag/offline.js'
 
 export interface OfflinePasswordChange {
   user: string
-  password: string
+  password: Secret
   dataDir: string
   walDir: string | undefined
 }
@@ -21,11 +22,15 @@ export async function changePasswordOffline(
   ctx: CommandContext,
   change: OfflinePasswordChange,
 ): Promise<void> {
-  const { user, dataDir } = change
+  const { user, password, dataDir } = change
   // Clients do not log in with an empty password, so it would lock the user out again.
-  if (change.password === '') throw new UsageError('empty password')
+  if (password.isEmpty) throw new UsageError('empty password')
   const { memberCount, localMember } = await withStoppedMember(ctx, { dataDir }, (deps) =>
-    setPassword(dataDir, change, { ...deps, random: ctx.random }),
+    setPassword(
+      dataDir,
+      { ...change, password: password.reveal() },
+      { ...deps, random: ctx.random },
+    ),
   )
   await ctx.write('Password updated\n')
   if (memberCount < 2) return ctx.write(`Start the member; ${user} can then log in.\n`)
