@@ -11,13 +11,7 @@ import { type CommandContext, CommandExit } from '../../framework/command.js'
 import { catchInterrupts } from '../../framework/process/interrupts.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { type LoadReport, runLoad } from './load.js'
-import {
-  type CheckOptions,
-  cleanUpCheck,
-  formatFailureLines,
-  putRandomKey,
-  setUpCheck,
-} from './setup.js'
+import { type CheckOptions, formatFailureLines, setUpCheck } from './setup.js'
 
 export interface DatascaleOptions extends CheckOptions {
   keyCount: number
@@ -35,19 +29,14 @@ const valueBytes = 512
 export async function runDatascale(ctx: CommandContext, options: DatascaleOptions): Promise<void> {
   const { prefix, clients, keyCount } = options
   const hint = `etcdctl del --prefix ${prefix}`
-  const connections = await setUpCheck(ctx, options, { clients, hint })
-  const [first] = connections
-  if (first === undefined) throw new Error('a check needs at least one client')
+  const { send, cleanUp } = await setUpCheck(ctx, options, { keyBytes, valueBytes, hint })
   const before = await measureMemory(ctx)
   const workloadText = `${keyCount} key-value pairs, ${keyBytes + valueBytes} bytes per key-value`
   await ctx.write(
     `Start data scale check for work load [${workloadText}, ${clients} concurrent clients].\n`,
   )
-  const { errors } = await writeKeys(ctx, options, (client) => {
-    const connection = connections[client % connections.length] ?? first
-    return putRandomKey(ctx, connection, { prefix, keyBytes, valueBytes })
-  })
-  const after = await measureMemory(ctx, before).finally(() => cleanUpCheck(ctx, first, options))
+  const { errors } = await writeKeys(ctx, options, send)
+  const after = await measureMemory(ctx, before).finally(cleanUp)
   if (errors.size > 0) {
     await ctx.write(
       formatFailureLines(errors)

@@ -7,13 +7,7 @@ import { type CommandContext, CommandExit } from '../../framework/command.js'
 import { catchInterrupts } from '../../framework/process/interrupts.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { type LoadReport, runLoad } from './load.js'
-import {
-  type CheckOptions,
-  cleanUpCheck,
-  formatFailureLines,
-  putRandomKey,
-  setUpCheck,
-} from './setup.js'
+import { type CheckOptions, formatFailureLines, setUpCheck } from './setup.js'
 
 export interface PerfOptions extends CheckOptions {
   /** The target rate in writes per second. */
@@ -31,17 +25,11 @@ const valueBytes = 1024
  * still reported.
  */
 export async function runPerf(ctx: CommandContext, options: PerfOptions): Promise<void> {
-  const { prefix, clients } = options
-  const hint = `'etcdctl del --prefix ${prefix}'`
-  const connections = await setUpCheck(ctx, options, { clients, hint })
-  const [first] = connections
-  if (first === undefined) throw new Error('a check needs at least one client')
-  const report = await runTimedLoad(ctx, options, (client) => {
-    const connection = connections[client % connections.length] ?? first
-    return putRandomKey(ctx, connection, { prefix, keyBytes, valueBytes })
-  })
+  const hint = `'etcdctl del --prefix ${options.prefix}'`
+  const { send, cleanUp } = await setUpCheck(ctx, options, { keyBytes, valueBytes, hint })
+  const report = await runTimedLoad(ctx, options, send)
   try {
-    await cleanUpCheck(ctx, first, options)
+    await cleanUp()
   } catch (error) {
     await ctx.write(`FAIL: Cleanup failed during key deletion: ERROR(${errorMessage(error)})\n`)
   }

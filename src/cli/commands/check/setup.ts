@@ -14,6 +14,17 @@ export interface CheckOptions {
   autoDefrag: boolean
 }
 
+interface RecordSize {
+  keyBytes: number
+  valueBytes: number
+}
+
+interface Check {
+  /** Writes one key as the client with this index. */
+  send(client: number): Promise<unknown>
+  cleanUp(): Promise<void>
+}
+
 /**
  * The maximum number of connections, which the clients share. With more, this process would be the
  * bottleneck, and the check would measure it instead of the cluster.
@@ -26,44 +37,49 @@ const connectionsMax = 50
  */
 export async function setUpCheck(
   ctx: CommandContext,
-  { prefix }: CheckOptions,
-  { clients, hint }: { clients: number; hint: string },
-): Promise<readonly Connection[]> {
+  options: CheckOptions & { clients: number },
+  { hint, ...size }: RecordSize & { hint: string },
+): Promise<Check> {
+  const { prefix, clients } = options
   const count = Math.min(clients, connectionsMax)
   const connections = await Promise.all(Array.from({ length: count }, () => ctx.connect({})))
+  const [first] = connections
+  if (first === undefined) throw new Error('a check needs at least one client')
   // A check counts failed requests and continues, so fail early if the context forbids all writes.
-  const guardError = connections[0]?.guard?.refusal()
+  const guardError = first.guard?.refusal()
   if (guardError !== undefined) throw guardError
   const request = { ...prefixRange(argToBytes(prefix)), limit: '1', keys_only: true }
   const call = ctx.commandTimeout()
   const responses = await Promise.all(connections.map(({ kv }) => kv.range(request, call)))
   // The check ends by deleting its keys.
-  await connections[0]?.abilities.require('rangeDeletion')
+  await first.abilities.require('rangeDeletion')
   if (responses.some(({ kvs }) => kvs.length > 0)) {
     throw new UsageError(
       `prefix ${goQuote(prefix)} has keys. Delete with ${hint} first`,
       'invalidInput',
     )
   }
-  return connections
+  return {
+    send: (client) => putRandomKey(ctx, connections[client % count] ?? first, { prefix, ...size }),
+    cleanUp: () => cleanUpCheck(ctx, first, options),
+  }
 }
 
 /** Writes a zero-filled value to a random key under the prefix. */
-export function putRandomKey(
+function putRandomKey(
   ctx: CommandContext,
   { kv }: Pick<Connection, 'kv'>,
-  { prefix, keyBytes, valueBytes }: { prefix: string; keyBytes: number; valueBytes: number },
+  { prefix, keyBytes, valueBytes }: RecordSize & { prefix: string },
 ): Promise<PutResponse> {
   const suffix = Buffer.alloc(keyBytes)
   suffix.writeUIntBE(ctx.random.below(2 ** 48 - 1), 0, 6)
   const key = Buffer.concat([argToBytes(prefix), suffix])
   // Without a deadline, the check would wait forever for a server that has gone away.
-  const deadlineMs = ctx.globals.commandTimeoutMs
-  return kv.put({ key, value: Buffer.alloc(valueBytes) }, { deadlineMs })
+  return kv.put({ key, value: Buffer.alloc(valueBytes) }, ctx.commandTimeout())
 }
 
 /** Deletes the keys that the check wrote, then compacts and defragments if the flags request it. */
-export async function cleanUpCheck(
+async function cleanUpCheck(
   ctx: CommandContext,
   { kv }: Pick<Connection, 'kv'>,
   { prefix, autoCompact, autoDefrag }: CheckOptions,
