@@ -118,7 +118,7 @@ async function fetchNamedDetails(ctx: CommandContext, { leases }: LeaseLeasesRes
   if ([...named].every((name) => name === 'id')) return undefined
   const { fetchLeases } = await import('../../connection/lease-lookup.js')
   const ids = leases.map(({ ID }) => ID)
-  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
+  const call = ctx.commandTimeout()
   return fetchLeases(await ctx.connect(), ids, { call, withKeys: named.has('keys') })
 }
 

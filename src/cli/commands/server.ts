@@ -30,6 +30,7 @@ import {
 import { type LogConfig, resolveLogConfig } from '../framework/log/log-settings.js'
 import { type OpenLog, openLog } from '../framework/log/open-log.js'
 import { describeChildFailure } from '../framework/process/child-process.js'
+import { waitForAbort } from '../framework/process/interrupts.js'
 import { runCommand } from './run.js'
 import { declareServerFlags, parseServerSettings } from './server/flags.js'
 import { disableParallelScavenge, maintainHeapHeadroom } from './server/garbage-collection.js'
@@ -238,13 +239,6 @@ function formatVersionText(): string {
     `Go Version: none (Node ${version})`,
   ]
   return `${lines.join('\n')}\nGo OS/Arch: ${platform}/${goArch}\n`
-}
-
-function waitForAbort(signal: AbortSignal): Promise<undefined> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve(undefined)
-    else signal.addEventListener('abort', () => resolve(undefined), { once: true })
-  })
 }
 
 /**

@@ -4,6 +4,7 @@
 
 import { parseSafeInt, ValueError } from '../framework/arguments/flag-values.js'
 import { defineCommand, UsageError } from '../framework/command.js'
+import { waitForAbort } from '../framework/process/interrupts.js'
 import { fromFlag } from '../framework/sources/sources.js'
 import { openBrowser } from './ui/browser.js'
 import { withDistinctMessages } from './ui/distinct-messages.js'
@@ -45,10 +46,7 @@ export const uiCommand = defineCommand({
       methods.start({ includeRows: true }).catch(() => undefined)
       if (ctx.isInteractive) ctx.hint('press Ctrl-C to stop')
       if (!options.noOpen && ctx.isInteractive) openBrowser(server.url, ctx.env)
-      await new Promise<void>((resolve) => {
-        if (ctx.signal.aborted) resolve()
-        ctx.signal.addEventListener('abort', () => resolve())
-      })
+      await waitForAbort(ctx.signal)
     } finally {
       await server.close()
       await sessions.close()

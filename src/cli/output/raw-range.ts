@@ -17,6 +17,7 @@
 // and compacted in place, which takes two moves per key and creates no garbage. Hexadecimal output
 // is four times larger, so it is written from the message into a separate chunk.
 
+import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import {
   type FieldSpan,
   type KeyValueSpan,
@@ -55,6 +56,15 @@ export function formatRangeChunks(message: Buffer, options: RawRangeOptions): It
 export function formatSmallRange(message: Buffer, { valuesOnly }: { valuesOnly: boolean }): Buffer {
   const chunk = Buffer.from(message)
   return chunk.subarray(0, compactToLines(chunk, chunk.length, valuesOnly))
+}
+
+/** Reads the key-values in place. */
+export function* keyValuesOf(message: Buffer): Generator<KeyValueView> {
+  const field: FieldSpan = { tag: 0, from: 0, to: 0 }
+  for (let offset = 0; offset < message.length; offset = field.to) {
+    locateField(message, offset, message.length, field)
+    if (field.tag === rangeTag.kvs) yield new KeyValueView(message, field.from, field.to)
+  }
 }
 
 function* plainChunks(message: Buffer, valuesOnly: boolean): Generator<Buffer> {

@@ -9,9 +9,7 @@ import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { TxnResponse } from '../../protocol/etcd/gen/rpc.js'
 import { AlarmType } from '../../protocol/etcd/gen/rpc_alarm_type.js'
 import { hexId } from '../../protocol/etcd/ids.js'
-import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
-import { type FieldSpan, locateField, rangeTag } from '../../protocol/etcd/wire.js'
 import {
   hashKvColumns,
   snapshotHashKvColumns,
@@ -23,7 +21,7 @@ import { type Column, formatRowLine } from './column.js'
 import { memberColumns } from './member-columns.js'
 import { spacePaddedId, zeroPaddedId } from './numbers.js'
 import { OutputBuffer, type OutputBufferOptions } from './output-buffer.js'
-import { formatRangeChunks } from './raw-range.js'
+import { formatRangeChunks, keyValuesOf } from './raw-range.js'
 import {
   alarmName,
   eventName,
@@ -82,11 +80,7 @@ function* decodedChunks(
   { settings, valuesOnly }: { settings: OutputBufferOptions; valuesOnly: boolean },
 ): Generator<Buffer> {
   const out = new OutputBuffer(settings)
-  const field: FieldSpan = { tag: 0, from: 0, to: 0 }
-  for (let offset = 0; offset < message.length; offset = field.to) {
-    locateField(message, offset, message.length, field)
-    if (field.tag !== rangeTag.kvs) continue
-    const kv = new KeyValueView(message, field.from, field.to)
+  for (const kv of keyValuesOf(message)) {
     if (!valuesOnly) out.line(kv.key)
     yield out.valueLine(kv).take()
   }

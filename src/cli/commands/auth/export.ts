@@ -38,7 +38,7 @@ async function readAccess(ctx: CommandContext, from: SourceSpec | undefined): Pr
   const location = await resolveStoredLocation(ctx, from)
   if (location.kind === 'cluster' && formatMoment(location) === undefined) {
     const { auth } = await location.ctx.connect()
-    return readClusterAccess(auth, { deadlineMs: ctx.globals.commandTimeoutMs })
+    return readClusterAccess(auth, ctx.commandTimeout())
   }
   const stored = await import('../../../data/access/stored-access.js')
   if (location.kind === 'cluster') throw new SourceError(stored.noAccessHistoryMessage)

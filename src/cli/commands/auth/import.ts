@@ -43,7 +43,7 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
       : await parseAccessFile(await ctx.files.readFile(options.file), options.file, onMistake)
   const passwordDeps = { env: ctx.env, files: ctx.files, folder: path.dirname(options.file) }
   const { connection } = await openDestination(ctx)
-  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
+  const call = ctx.commandTimeout()
   const current = await readClusterAccess(connection.auth, call)
   const resetUsers = options.resetPasswords ? current.users.keys() : []
   const resetPasswords = await readPasswords(file, resetUsers, passwordDeps)
@@ -109,7 +109,7 @@ async function findUsersWithoutPasswords(
 ): Promise<string[]> {
   if (users.length === 0) return []
   const { auth } = await connectForLogins(ctx)
-  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
+  const call = ctx.commandTimeout()
   const holders = new Set(await findUsersWithPasswords(auth, users, call))
   return users.filter((user) => !holders.has(user))
 }
@@ -120,7 +120,7 @@ async function findRejectedPasswords(
   passwords: Iterable<readonly [user: string, password: string]>,
 ): Promise<string[]> {
   const { auth } = await connectForLogins(ctx)
-  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
+  const call = ctx.commandTimeout()
   const rejected: string[] = []
   for (const [name, password] of passwords) {
     await auth.authenticate({ name, password }, call).catch((error: unknown) => {
@@ -177,7 +177,7 @@ async function applyChanges(
   changes: readonly AccessChange[],
   passwords: ReadonlyMap<string, string>,
 ): Promise<void> {
-  const call = { deadlineMs: ctx.globals.commandTimeoutMs }
+  const call = ctx.commandTimeout()
   for (const [index, change] of changes.entries()) {
     try {
       await applyAccessChange(auth, change, { call, passwords })

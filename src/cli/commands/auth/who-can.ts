@@ -8,7 +8,7 @@ import { keyAfter } from '../../../protocol/etcd/key-order.js'
 import { type CommandContext, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
 import { displayText } from '../../output/display-text.js'
-import { isPrefixPermission, rolePermissions } from '../../output/response-text.js'
+import { isPrefixPermission, permissionName, rolePermissions } from '../../output/response-text.js'
 import {
   createPermissionQueryParser,
   declarePermissionArgs,
@@ -119,13 +119,10 @@ function toRow(coveringGrants: readonly Grant[], user?: string): AccessRow {
   return { ...(user !== undefined && { user }), role, grants }
 }
 
-/** The names of the values of the protobuf enum Permission.Type. */
-const permissionNames = { 0: 'read', 1: 'write', 2: 'readwrite' } as const
-
 /** Formats a permission as the arguments of `role grant-permission`. */
 function formatPermission(permission: Permission): string {
   const { permType, key, range_end: end } = permission
-  const kind = permissionNames[permType as keyof typeof permissionNames]
+  const kind = permissionName(permType).toLowerCase()
   if (key.length <= 1 && end.equals(openEnd) && (key[0] ?? 0) === 0) return `${kind} of all keys`
   const args = [kind, displayText(key)]
   if (end.equals(openEnd)) args.push('--from-key')

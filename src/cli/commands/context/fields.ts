@@ -5,21 +5,16 @@ import { absolutePath } from '../../../platform/absolute-path.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { Secret } from '../../../platform/secret.js'
 import { parseLocalPath } from '../../framework/arguments/flag-values.js'
+import { camelCase } from '../../framework/arguments/parse.js'
 import { absoluteEndpoint } from '../../framework/cluster/absolute-endpoint.js'
-import type { Environment } from '../../framework/command.js'
+import type { CommandLine, Environment } from '../../framework/command.js'
 import type { ContextFields } from '../../framework/contexts/edit.js'
 import { contextFlags } from '../../framework/contexts/file.js'
-import type { GlobalFlag } from '../../framework/flags/global-flags.js'
+import { fileKeys, type GlobalFlag } from '../../framework/flags/global-flags.js'
 import { formatFlagValue, parseEnvVariable } from '../../framework/flags/settings.js'
 import { UserArg } from '../../framework/flags/user-arg.js'
 
-/** The names of the flags that were set explicitly, and the values of all flags. */
-export interface ExplicitFlags {
-  readonly explicitFlags: ReadonlySet<string>
-  readonly values: Readonly<Record<string, unknown>>
-}
-
-export const fieldsFromFlags = ({ explicitFlags, values }: ExplicitFlags): ContextFields =>
+export const fieldsFromFlags = ({ explicitFlags, values }: CommandLine): ContextFields =>
   collectFields((flag) => (explicitFlags.has(flag.name) ? values[flag.key] : undefined))
 
 /** A token soon expires, so it is saved only if there is no user who can log in. */
@@ -35,14 +30,10 @@ function collectFields(getValue: (flag: GlobalFlag) => unknown): ContextFields {
   const fields: Record<string, string | readonly string[] | undefined> = {}
   for (const flag of contextFlags) {
     const value = getValue(flag)
-    if (value !== undefined) fields[fieldName(flag.name)] = toFieldValue(flag, value)
+    if (value !== undefined) fields[camelCase(flag.name)] = toFieldValue(flag, value)
   }
   return replaceCredentials(fields)
 }
-
-/** Converts a flag name to a field name: insecure-skip-tls-verify becomes insecureSkipTlsVerify. */
-const fieldName = (name: string): string =>
-  name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())
 
 /**
  * Converts a flag's value to its stored form. An empty value yields undefined, which removes the
@@ -53,7 +44,7 @@ function toFieldValue(flag: GlobalFlag, value: unknown): string | readonly strin
   if (Array.isArray(value)) return value.map(String)
   const text = value instanceof Secret ? value.reveal() : formatFlagValue(flag, value)
   if (text === '') return undefined
-  const isFile = flag.key === 'cert' || flag.key === 'key' || flag.key === 'cacert'
+  const isFile = fileKeys.includes(flag.key)
   return isFile && !isPemText(text) ? absolutePath(parseLocalPath(text)) : text
 }
 

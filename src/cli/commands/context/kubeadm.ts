@@ -12,6 +12,7 @@
 
 import path from 'node:path'
 import { parse } from 'yaml'
+import { type Json, objectAt, objectsAt, stringAt, valueAt } from '../../../data/kubernetes/json.js'
 import { absolutePath } from '../../../platform/absolute-path.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { Files } from '../../../platform/files.js'
@@ -169,10 +170,10 @@ async function readConfigFlags(
 ): Promise<ReadonlyMap<string, string>> {
   const subject = `${file}, the --config-file of etcd in ${manifest},`
   const config = await readYaml(file, { subject, files })
-  const security = getField(config, 'client-transport-security')
-  const stringFields = (parent: unknown, names: readonly string[]) =>
+  const security = objectAt(config, 'client-transport-security')
+  const stringFields = (parent: Json | undefined, names: readonly string[]) =>
     names.flatMap((name) => {
-      const value = asString(getField(parent, name))
+      const value = stringAt(parent, name)
       return value ? [[name, value] as const] : []
     })
   const urls = stringFields(config, ['listen-client-urls', 'advertise-client-urls'])
@@ -184,7 +185,7 @@ async function readConfigFlags(
 async function readYaml(
   file: string,
   { subject = file, files }: { subject?: string; files: Files },
-): Promise<unknown> {
+): Promise<Json> {
   try {
     return parse((await files.readFile(file)).toString())
   } catch (error) {
@@ -202,40 +203,25 @@ interface Container {
  * Extracts the containers and host path volumes from a pod manifest, tolerating any other
  * structure.
  */
-function parsePodSpec(pod: unknown) {
-  const spec = getField(pod, 'spec')
-  const containers = asArray(getField(spec, 'containers')).map(
+function parsePodSpec(pod: Json) {
+  const listAt = (parent: Json, name: string): readonly Json[] => {
+    const value = valueAt(parent, [name])
+    return Array.isArray(value) ? value : []
+  }
+  const containers = objectsAt(pod, 'spec', 'containers').map(
     (container): Container => ({
-      argv: [
-        ...asArray(getField(container, 'command')),
-        ...asArray(getField(container, 'args')),
-      ].map(String),
-      mounts: asArray(getField(container, 'volumeMounts')).map((mount) => ({
-        name: String(getField(mount, 'name')),
-        mountPath: String(getField(mount, 'mountPath')).replace(/\/$/, ''),
+      argv: [...listAt(container, 'command'), ...listAt(container, 'args')].map(String),
+      mounts: objectsAt(container, 'volumeMounts').map(({ name, mountPath }) => ({
+        name: String(name),
+        mountPath: String(mountPath).replace(/\/$/, ''),
       })),
     }),
   )
   const volumes = new Map(
-    asArray(getField(spec, 'volumes')).map((volume) => {
-      return [
-        String(getField(volume, 'name')),
-        getField(getField(volume, 'hostPath'), 'path'),
-      ] as const
-    }),
+    objectsAt(pod, 'spec', 'volumes').map((volume) => [
+      String(volume.name),
+      stringAt(volume, 'hostPath', 'path'),
+    ]),
   )
-  return {
-    containers,
-    volumes: { get: (name: string) => asString(volumes.get(name)) },
-  }
+  return { containers, volumes }
 }
-
-const asString = (value: unknown): string | undefined =>
-  typeof value === 'string' ? value : undefined
-
-const getField = (value: unknown, name: string): unknown =>
-  typeof value === 'object' && value !== null
-    ? Object.entries(value).find(([key]) => key === name)?.[1]
-    : undefined
-
-const asArray = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [])

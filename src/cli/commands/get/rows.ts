@@ -1,13 +1,12 @@
 // This module prints the keys of `get` as rows: in every format with columns, and with --where.
 
 import type { Connection } from '../../../connection/connection.js'
-import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import {
   emptyRangeResponse,
   mergeRangeMetadata,
   summarizeRange,
 } from '../../../protocol/etcd/range-summary.js'
-import { type FieldSpan, locateField, rangeTag } from '../../../protocol/etcd/wire.js'
 import type { CommandContext, DeclaredRows } from '../../framework/command.js'
 import { pastTtlError, RemainingTtls } from '../../framework/sources/remaining-ttls.js'
 import type { Column } from '../../output/column.js'
@@ -16,6 +15,7 @@ import {
   type KeyValueSettings,
   keyValueColumns,
 } from '../../output/key-value-columns.js'
+import { keyValuesOf } from '../../output/raw-range.js'
 import { hasColumns } from '../../output/result.js'
 import type { Batches, SimpleRowWriter } from '../../output/row-list.js'
 import type { RowSelection } from '../../output/selection/select-rows.js'
@@ -90,16 +90,7 @@ async function isKeysOnlyEnough(
 }
 
 async function* readKeys(messages: AsyncIterable<Buffer>): AsyncGenerator<Iterable<KeyValueView>> {
-  for await (const message of messages) yield keysOf(message)
-}
-
-/** Reads the key-values in place. */
-function* keysOf(message: Buffer): Generator<KeyValueView> {
-  const field: FieldSpan = { tag: 0, from: 0, to: 0 }
-  for (let offset = 0; offset < message.length; offset = field.to) {
-    locateField(message, offset, message.length, field)
-    if (field.tag === rangeTag.kvs) yield new KeyValueView(message, field.from, field.to)
-  }
+  for await (const message of messages) yield keyValuesOf(message)
 }
 
 async function readCount(messages: AsyncIterable<Buffer>): Promise<number> {

@@ -13,6 +13,9 @@ export type {
   SettingValues,
   TokenConfig,
 } from '../../../server/setting.js'
+
+import { camelCase } from '../../framework/arguments/parse.js'
+
 export type { LogSettings, ServerConfig } from '../../../server/settings.js'
 export { logSettings, settings, type UnsupportedSetting, unsupportedSettings }
 
@@ -68,6 +71,3 @@ function unquoteEnvValue(value: string): string {
   const text = value.trim()
   return /^(["'])((?!\1).)*\1$/s.test(text) ? text.slice(1, -1) : text
 }
-
-const camelCase = (name: string): string =>
-  name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())

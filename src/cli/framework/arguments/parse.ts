@@ -268,19 +268,22 @@ export function collectFlags(
 export const defaultFlagValues = (flags: readonly DeclaredFlag[]): Record<string, unknown> =>
   Object.fromEntries(flags.map(({ key, defaultValue }) => [key, defaultValue]))
 
+/** Converts the name of a flag to camel case: `prev-kv` becomes `prevKv`. */
+export const camelCase = (name: string): string =>
+  name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())
+
 /** Returns the letter of a flag. Every --yes has -y, without declaring it. */
 export const shorthandOf = ({ short, long }: Option): string | undefined =>
   long === '--yes' ? 'y' : short?.slice(1)
 
 function toDeclaredFlag(option: Option): DeclaredFlag {
   const isBoolean = !option.required && !option.optional
-  const attribute = option.attributeName()
   return {
     name: option.name(),
     short: shorthandOf(option),
     // commander treats `--no-password` as the negation of `--password`. pflag has no negation, so
     // it is a separate flag with the key `noPassword`.
-    key: option.negate ? `no${attribute.charAt(0).toUpperCase()}${attribute.slice(1)}` : attribute,
+    key: camelCase(option.name()),
     isBoolean,
     defaultValue: option.defaultValue,
     parse: option.parseArg ?? (isBoolean ? parseBool : (text) => text),

@@ -28,7 +28,12 @@ import { listWithoutUserInfo } from '../../../platform/user-info.js'
 import { argToBytes } from '../arguments/argument.js'
 import { parseBool, ValueError } from '../arguments/flag-values.js'
 import { UsageError } from '../errors.js'
-import { type ClusterContext, type GlobalFlag, globalFlags } from '../flags/global-flags.js'
+import {
+  type ClusterContext,
+  fileKeys,
+  type GlobalFlag,
+  globalFlags,
+} from '../flags/global-flags.js'
 import { UserArg } from '../flags/user-arg.js'
 import { formatSuggestedCommand } from '../hints/suggested-command.js'
 import { type ContextsContent, createConfigError } from './content.js'
@@ -289,7 +294,7 @@ class ContextParser {
     if (flag.key === 'endpoints') return parseEndpointList(value)
     if (flag.placeholder === 'strings') return parseStringList(value)
     const text = parseString(value)
-    const isFile = flag.key === 'cert' || flag.key === 'key' || flag.key === 'cacert'
+    const isFile = fileKeys.includes(flag.key)
     return isFile && !isPemText(text) ? this.#resolvePath(text) : flag.parse(text, undefined)
   }
 

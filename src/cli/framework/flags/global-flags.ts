@@ -339,6 +339,9 @@ export const globalFlags: readonly GlobalFlag[] = [
   valueFlag('context', 'context', stringKind(), 'name of the context to use (see "help context")'),
 ]
 
+/** The flags whose value is a path, or else the PEM text itself. */
+export const fileKeys: readonly GlobalFlagKey[] = ['cacert', 'cert', 'key']
+
 /** Returns the name of the environment variable for a global flag. */
 export function envVariableName(name: string): string {
   if (name === 'context') return 'TSCTL_CONTEXT'

@@ -31,6 +31,7 @@ import { envSelectsCluster } from '../contexts/location.js'
 import {
   type ClusterContext,
   envVariableName,
+  fileKeys,
   type GlobalFlag,
   type GlobalFlagKey,
   type GlobalOptions,
@@ -49,7 +50,7 @@ interface SettingsLayer {
 
 export const tlsKeys: readonly GlobalFlagKey[] = [
   ...(['insecureTransport', 'insecureSkipTlsVerify', 'tlsServerName'] as const),
-  ...(['cacert', 'cert', 'key'] as const),
+  ...fileKeys,
 ]
 export const loginKeys: readonly GlobalFlagKey[] = ['user', 'password', 'authJwtToken']
 

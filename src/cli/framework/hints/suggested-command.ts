@@ -16,7 +16,12 @@ import { isBucketPath } from '../../../platform/url-scheme.js'
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
 import type { CommandContext } from '../command.js'
-import type { GlobalFlag, GlobalFlagKey, Setting } from '../flags/global-flags.js'
+import {
+  fileKeys,
+  type GlobalFlag,
+  type GlobalFlagKey,
+  type Setting,
+} from '../flags/global-flags.js'
 import { hasValue, parseEnvVariable, tlsKeys } from '../flags/settings.js'
 import { UserArg } from '../flags/user-arg.js'
 import { type Shell, shellQuote } from './shell-quote.js'
@@ -136,7 +141,6 @@ export function settingsForBoth(
 }
 
 const secretKeys: readonly GlobalFlagKey[] = ['password', 'authJwtToken']
-const fileKeys: readonly GlobalFlagKey[] = ['cacert', 'cert', 'key']
 const identityKeys: readonly GlobalFlagKey[] = [...tlsKeys, 'user', 'proxyUrl']
 const discoveryKeys: readonly GlobalFlagKey[] = [
   'discoverySrv',

@@ -43,7 +43,7 @@ export async function openDestination(
   }
   await requireSingleKeyspace(location.ctx)
   const connection = await location.ctx.connect(overrides)
-  const call = { deadlineMs: location.ctx.globals.commandTimeoutMs }
+  const call = location.ctx.commandTimeout()
   const name = await clusterName(location.ctx)
   return { ...location, [isWritable]: true, name, connection, call }
 }

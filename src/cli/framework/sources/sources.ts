@@ -37,7 +37,7 @@ export async function openCommandSource(
   const isOwnerRevision = time === undefined && history === undefined
   if (isOwnerRevision) {
     // The timeout applies to each RPC, because a whole listing may take longer.
-    const call = { deadlineMs: clusterCtx.globals.commandTimeoutMs }
+    const call = clusterCtx.commandTimeout()
     const warn = (text: string): void => ctx.warning(text)
     const cluster = await openClusterSource(
       { ...deps, call, connection: await clusterCtx.connect() },
