@@ -9,7 +9,8 @@ import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/so
 import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
-import type { DecodeFlags } from '../../framework/flags/decode-flags.js'
+import { once } from '../../framework/command-run/once.js'
+import { type DecodeFlags, loadValueDecoder } from '../../framework/flags/decode-flags.js'
 import { resolveLocation } from '../../framework/sources/location.js'
 import { withSource } from '../../framework/sources/sources.js'
 import type { ValueDecoder } from '../../output/decode.js'
@@ -68,18 +69,11 @@ export async function openSessions(
 /** Reads the encryption keys at once, so that a wrong file is reported before the UI starts. */
 async function prepareDecoder(
   { files }: CommandContext,
-  { encryptionProviderConfig: file, showManagedFields }: SessionOptions,
+  options: SessionOptions,
 ): Promise<() => Promise<ValueDecoder>> {
-  const keys =
-    file === undefined
-      ? []
-      : await (await import('../../framework/sources/encryption-config.js')).readEncryptionKeys(
-          files,
-          file,
-        )
-  const managedFields = showManagedFields ? 'shown' : 'hidden'
-  return async () =>
-    (await import('../../output/decode.js')).createValueDecoder({ keys, managedFields })
+  const loadDecoder = once(() => loadValueDecoder({ files, isTerminal: true }, options))
+  if (options.encryptionProviderConfig !== undefined) await loadDecoder()
+  return loadDecoder
 }
 
 /** Resolves --from to a cluster or a file, and to a revision or time within it. */

@@ -231,9 +231,8 @@ async function loadRequestedDecoder(
   { files, stdout }: Io,
 ): Promise<ValueDecoder | undefined> {
   if (values.decode !== true) return undefined
-  const { parseDecodeOptions, loadValueDecoder } = await import('../flags/decode-flags.js')
-  const options = parseDecodeOptions(values as DecodeFlags)
-  return loadValueDecoder({ files, isTerminal: stdout.isTTY === true }, options)
+  const { loadValueDecoder } = await import('../flags/decode-flags.js')
+  return loadValueDecoder({ files, isTerminal: stdout.isTTY === true }, values as DecodeFlags)
 }
 
 const toDecodeSettings = (decoder: ValueDecoder | undefined): Partial<FormatSettings> =>

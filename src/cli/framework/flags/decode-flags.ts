@@ -14,9 +14,6 @@ export interface DecodeFlags {
 
 export interface DecodeOptions {
   shouldDecode: boolean
-  /** The path of the API server's EncryptionConfiguration file. */
-  encryptionConfigPath?: string
-  showsManagedFields?: boolean
 }
 
 /** The arguments of `option()` that declare --encryption-provider-config. */
@@ -41,28 +38,21 @@ export function parseDecodeOptions({
     throw new UsageError('--encryption-provider-config needs --decode')
   }
   if (!decode && showManagedFields) throw new UsageError('--show-managed-fields needs --decode')
-  return {
-    shouldDecode: decode,
-    ...(encryptionProviderConfig !== undefined && {
-      encryptionConfigPath: encryptionProviderConfig,
-    }),
-    ...(showManagedFields && { showsManagedFields: true }),
-  }
+  return { shouldDecode: decode }
 }
 
 /**
- * Loads the value decoder, or returns undefined without --decode.
+ * Loads the value decoder that the flags describe.
  * @throws UsageError if the encryption configuration is invalid
  */
 export async function loadValueDecoder(
   { files, isTerminal }: { files: Files; isTerminal: boolean },
-  { shouldDecode, encryptionConfigPath, showsManagedFields }: DecodeOptions,
-): Promise<ValueDecoder | undefined> {
-  if (!shouldDecode) return undefined
+  { encryptionProviderConfig: file, showManagedFields }: Omit<DecodeFlags, 'decode'>,
+): Promise<ValueDecoder> {
   const { createValueDecoder } = await import('../../output/decode.js')
-  const managedFields = showsManagedFields ? 'shown' : isTerminal ? 'hidden' : undefined
-  if (encryptionConfigPath === undefined) return createValueDecoder({ managedFields })
+  const managedFields = showManagedFields ? 'shown' : isTerminal ? 'hidden' : undefined
+  if (file === undefined) return createValueDecoder({ managedFields })
   const { readEncryptionKeys } = await import('../sources/encryption-config.js')
-  const keys = await readEncryptionKeys(files, encryptionConfigPath)
+  const keys = await readEncryptionKeys(files, file)
   return createValueDecoder({ keys, managedFields })
 }
