@@ -206,7 +206,7 @@ async function restoreNewMember(
   return undefined
 }
 
-/** Saves a moment of a backup as a temporary snapshot beside the data directory, and restores it. */
+/** Restores a moment of a backup through a temporary snapshot next to the data directory. */
 async function restoreMoment(
   ctx: CommandContext,
   spec: MomentSpec,
