@@ -6,9 +6,8 @@ import type { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_intern
 import type { AppliedState } from '../../../storage/apply/state.js'
 import type { Item } from '../../../storage/bbolt/page.js'
 import { sortByKey } from '../../../storage/bucket-items.js'
-import { encodeRevision } from '../../../storage/schema.js'
 import { canChangeAuth, canChangeKeys } from '../../snapshot/wal/operations.js'
-import { type LoggedRequest, loadKeys } from '../../snapshot/wal/replay.js'
+import { type LoggedRequest, loadKeys, recordsAfter } from '../../snapshot/wal/replay.js'
 import type { KeyLeaf } from '../database/key-leaf.js'
 import { type LeafStore, withValue } from '../database/leaf-store.js'
 import type { IndexRange, MemberLog } from '../log/member-log.js'
@@ -136,10 +135,7 @@ export class Replay {
     }
     const { store } = state
     this.#revisions = { revision: store.revision, compactRevision: store.compactRevision }
-    return Array.from(store.records(lastRevision + 1), ({ main, sub, tombstone, encoded }) => ({
-      key: encodeRevision(main, sub, tombstone),
-      value: encoded,
-    }))
+    return recordsAfter(state, lastRevision)
   }
 
   #applyRequest(state: AppliedState, { request, index }: LoggedRequest): void {

@@ -8,7 +8,6 @@ import { type Entry, EntryType } from '../../../protocol/etcd/gen/raft.js'
 import type { AlarmRequest } from '../../../protocol/etcd/gen/rpc.js'
 import type { Request } from '../../../protocol/etcd/gen/v2.js'
 import { decodeBucket } from '../../../storage/apply/restore.js'
-import type { Database } from '../../../storage/bbolt/reader.js'
 import { segmentPaths } from '../../../storage/data-dir.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import * as schema from '../../../storage/schema.js'
@@ -18,7 +17,7 @@ import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
 import { unpackSnapshot } from '../file/compressed.js'
 import { openSnapshot } from '../keys/key-bucket.js'
 import type { Progress } from '../progress.js'
-import { findDatabaseOfDamaged } from '../wal/member-records.js'
+import { findDatabaseOfDamaged, readConsistentIndex, readMembers } from '../wal/member-records.js'
 import { decodeRequest } from '../wal/operations.js'
 import { membersAtSnapshot, readSnapFile, type WalMember } from '../wal/wal-members.js'
 import { type SnapshotReport, verifySnapshot } from './verify.js'
@@ -122,9 +121,8 @@ async function unlessDamaged<T>(read: () => Promise<T>): Promise<T | undefined> 
 
 async function readDatabaseInfo(file: string, files: Files): Promise<DatabaseInfo> {
   await using database = await openSnapshot(file, { files })
-  const index = await database.get('meta', schema.metaKey.consistentIndex)
   return {
-    consistentIndex: index === undefined ? 0 : (schema.decodeUint64(index) ?? 0),
+    consistentIndex: await readConsistentIndex(database),
     storageVersion: (await database.get('meta', schema.metaKey.storageVersion))?.toString(),
     clusterVersion: (await database.get('cluster', schema.clusterKey.clusterVersion))?.toString(),
     members: await readMembers(database),
@@ -134,9 +132,6 @@ async function readDatabaseInfo(file: string, files: Files): Promise<DatabaseInf
     ),
   }
 }
-
-const readMembers = (database: Database): Promise<schema.MemberRecord[]> =>
-  decodeBucket(database, 'members', ({ value }) => schema.decodeMember(value.toString()))
 
 async function readWalInfo(
   { snapDir, walDir }: { snapDir: string; walDir: string },

@@ -3,9 +3,9 @@
 // database without it counts as 3.5. Nothing else differs between these versions.
 
 import { silentLog } from '../../../platform/log.js'
-import { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js'
 import type { Database } from '../../../storage/bbolt/reader.js'
 import type { Item } from '../../../storage/bbolt/writer.js'
+import { sortByKey } from '../../../storage/bucket-items.js'
 import { decodeUint64, metaKey } from '../../../storage/schema.js'
 import {
   parseVersion,
@@ -14,9 +14,9 @@ import {
   unsupportedStorageReason,
   type Version,
 } from '../../../storage/storage-version.js'
-import { decodeV2Request } from '../../../storage/v2-request.js'
 import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
 import { SnapshotError } from '../errors.js'
+import { decodeRequest } from '../wal/operations.js'
 import { rewriteDatabase, type StoppedMemberDeps, withLockedDatabase } from './stopped-member.js'
 
 export interface MigrateOptions {
@@ -77,9 +77,8 @@ async function checkWal(dataDir: string, target: Version, deps: StoppedMemberDep
   const walDir = `${dataDir}/member/wal`
   const last = (await readWalSnapshots(walDir, options)).at(-1)
   const { entries } = await readWal(walDir, last ?? { index: 0, term: 0 }, options)
-  for (const { Type, Data } of entries) {
-    if (Type !== 0 || Data === undefined || decodeV2Request(Data)) continue
-    const { downgrade_version_test: test } = InternalRaftRequest.decode(Data)
+  for (const entry of entries) {
+    const test = decodeRequest(entry)?.downgrade_version_test
     const version = parseVersion(test?.ver ?? '')
     if (version === undefined || version.minor <= target.minor) continue
     throw new SnapshotError(
@@ -94,5 +93,5 @@ function withVersion(meta: readonly Item[], { major, minor }: Version): Item[] {
   const otherItems = meta.filter(({ key }) => !metaKey.storageVersion.equals(key))
   if (minor <= minorMin) return otherItems
   const field = { key: metaKey.storageVersion, value: Buffer.from(`${major}.${minor}.0`) }
-  return [...otherItems, field].sort((a, b) => Buffer.compare(a.key, b.key))
+  return sortByKey([...otherItems, field])
 }

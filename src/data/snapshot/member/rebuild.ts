@@ -6,6 +6,7 @@ import { hexId } from '../../../protocol/etcd/ids.js'
 import type { Leaf } from '../../../storage/bbolt/leaf.js'
 import { type Database, openDatabase } from '../../../storage/bbolt/reader.js'
 import { type BucketStream, createDatabase, type Item } from '../../../storage/bbolt/writer.js'
+import { sortByKey } from '../../../storage/bucket-items.js'
 import * as schema from '../../../storage/schema.js'
 import { invalidRecordMessage, SnapshotError } from '../errors.js'
 
@@ -87,7 +88,7 @@ class DatabaseCopier {
       key: Buffer.from(hexId(member.id)),
       value: Buffer.from(schema.encodeMember(member)),
     }))
-    yield items.sort((a, b) => Buffer.compare(a.key, b.key))
+    yield sortByKey(items)
   }
 
   async *#records(): AsyncGenerator<Iterable<Item | Leaf>> {
@@ -134,7 +135,7 @@ class DatabaseCopier {
       })
     }
     for (const item of replacements) items.set(Buffer.from(item.key).toString('latin1'), item)
-    yield [...items.values()].sort((a, b) => Buffer.compare(a.key, b.key))
+    yield sortByKey([...items.values()])
     await this.#options.verified
   }
 }

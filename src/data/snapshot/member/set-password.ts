@@ -9,12 +9,11 @@
 import type { Files } from '../../../platform/files.js'
 import { silentLog } from '../../../platform/log.js'
 import type { Random } from '../../../platform/random.js'
-import { decodeBucket } from '../../../storage/apply/restore.js'
 import { defaultCost, PasswordError, PasswordHasher } from '../../../storage/auth/password.js'
-import { decodeMember, decodeUser, encodeUser, type MemberRecord } from '../../../storage/schema.js'
+import { decodeUser, encodeUser, type MemberRecord } from '../../../storage/schema.js'
 import { readWal } from '../../../storage/wal/reader.js'
 import { SnapshotError } from '../errors.js'
-import { readUnappliedRequests } from '../wal/member-records.js'
+import { readMembers, readUnappliedRequests } from '../wal/member-records.js'
 import { rewriteDatabase, type StoppedMemberDeps, withLockedDatabase } from './stopped-member.js'
 
 interface PasswordChange {
@@ -64,7 +63,7 @@ export async function setPassword(
     await rewriteDatabase(database, deps, {
       authUsers: (items) => items.map((item) => (key.equals(item.key) ? { key, value } : item)),
     })
-    const members = await decodeBucket(database, 'members', (item) => decodeMember(`${item.value}`))
+    const members = await readMembers(database)
     const id = await readMemberId(walDir, deps)
     return { memberCount: members.length, localMember: members.find((member) => member.id === id) }
   })

@@ -13,16 +13,13 @@
 
 import type { Files } from '../../../platform/files.js'
 import { silentLog } from '../../../platform/log.js'
-import { type Entry, EntryType } from '../../../protocol/etcd/gen/raft.js'
-import { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js'
-import type { TxnRequest } from '../../../protocol/etcd/gen/rpc.js'
-import { decodeV2Request } from '../../../storage/v2-request.js'
 import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
 import { type Interval, isInInterval, toInterval } from '../keys/interval.js'
 import { keyAt, keyValueAt, revisionAt } from '../keys/key-bucket.js'
 import type { Records } from '../keys/records.js'
 import { findDeniedRequests } from './denied-requests.js'
-import type { LoggedRequest } from './replay.js'
+import { visitOperations } from './operations.js'
+import { type LoggedRequest, toLoggedRequests } from './replay.js'
 
 interface Authors {
   /** The first revision that the WAL accounts for, or undefined if there is none. */
@@ -49,7 +46,7 @@ export async function readAuthors(
   const options = { files, log: silentLog }
   const [oldest = { index: 0, term: 0 }] = await readWalSnapshots(walDir, options)
   const { entries } = await readWal(walDir, oldest, options)
-  const requests = entries.flatMap(decodeRequest)
+  const requests = toLoggedRequests(entries)
   const denied = await findDeniedRequests(requests, { dataDir, files })
   const writes = requests.flatMap((request) => (denied.has(request) ? [] : toWrites(request)))
   const revisions = await readLastRevisions(records, writes.length)
@@ -64,38 +61,19 @@ interface WriteRequest {
   readonly revokedLeaseId: bigint | undefined
 }
 
-function decodeRequest({ Type, Data, Index: index }: Entry): LoggedRequest[] {
-  if (Type !== EntryType.EntryNormal || !Data?.length || decodeV2Request(Data)) return []
-  return [{ request: InternalRaftRequest.decode(Data), index }]
-}
-
 function toWrites({ request }: LoggedRequest): WriteRequest[] {
-  const { header, put, delete_range, txn, lease_revoke } = request
+  const { header, lease_revoke } = request
   const user = header?.username ?? ''
   if (lease_revoke)
     return [{ user, puts: [], deletions: [], revokedLeaseId: BigInt(lease_revoke.ID) }]
-  const write = { user, puts: [], deletions: [], revokedLeaseId: undefined }
-  if (put) addOperation({ request_put: put }, write)
-  if (delete_range) addOperation({ request_delete_range: delete_range }, write)
-  if (txn) addTxn(txn, write)
-  return write.puts.length + write.deletions.length > 0 ? [write] : []
-}
-
-type Operation = Partial<TxnRequest['success'][number]>
-interface MutableWrite {
-  readonly puts: { key: Buffer; value: Buffer | undefined }[]
-  readonly deletions: Interval[]
-}
-
-function addTxn({ success, failure }: TxnRequest, write: MutableWrite): void {
-  for (const operation of [...success, ...failure]) addOperation(operation, write)
-}
-
-function addOperation(operation: Operation, write: MutableWrite): void {
-  const { request_put: put, request_delete_range: deletion, request_txn: txn } = operation
-  if (put) write.puts.push({ key: put.key, value: put.ignore_value ? undefined : put.value })
-  if (txn) addTxn(txn, write)
-  if (deletion) write.deletions.push(toInterval(deletion))
+  const puts: { key: Buffer; value: Buffer | undefined }[] = []
+  const deletions: Interval[] = []
+  visitOperations(request, {
+    onPut: (put) => puts.push({ key: put.key, value: put.ignore_value ? undefined : put.value }),
+    onDelete: (deletion) => deletions.push(toInterval(deletion)),
+  })
+  if (puts.length + deletions.length === 0) return []
+  return [{ user, puts, deletions, revokedLeaseId: undefined }]
 }
 
 interface RevisionChanges {

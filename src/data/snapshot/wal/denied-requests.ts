@@ -12,11 +12,10 @@ import { Permission_Type } from '../../../protocol/etcd/gen/auth.js'
 import type { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { checkRequestPermissions } from '../../../storage/apply/permission.js'
-import { applyRequest } from '../../../storage/apply/request.js'
 import type { AppliedState } from '../../../storage/apply/state.js'
 import { openSnapshot } from '../keys/key-bucket.js'
 import { findStoppedDatabase, readUnappliedRequests } from './member-records.js'
-import { type LoggedRequest, loadStateWithoutKeys } from './replay.js'
+import { applyLoggedRequest, type LoggedRequest, loadStateWithoutKeys } from './replay.js'
 
 /**
  * Returns the requests that were certainly denied. `requests` must be all requests of the WAL, in
@@ -54,8 +53,8 @@ async function readFinalAuthState(dataDir: string, files: Files): Promise<Applie
   await using database = await openSnapshot(await findStoppedDatabase(dataDir, files), { files })
   const state = await loadStateWithoutKeys(database)
   const { committed } = await readUnappliedRequests(`${dataDir}/member/wal`, database, files)
-  for (const { request, index } of committed)
-    if (isAuthRequest(request)) succeeds(() => applyRequest(state, request, index))
+  for (const logged of committed)
+    if (isAuthRequest(logged.request)) applyLoggedRequest(state, logged)
   return state
 }
 
@@ -81,15 +80,11 @@ function isDenied(state: AppliedState, request: InternalRaftRequest): boolean {
   const user = request.header?.username ?? ''
   if (user === '') return false
   const identity = { user, revision: state.auth.revision }
-  return !succeeds(() => checkRequestPermissions(state, request, identity))
-}
-
-function succeeds(action: () => unknown): boolean {
   try {
-    action()
-    return true
+    checkRequestPermissions(state, request, identity)
+    return false
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error
-    return false
+    return true
   }
 }

@@ -3,7 +3,7 @@
 // replayed in memory. Nothing in the directory is modified, so it may be on a read-only disk.
 
 import type { Files } from '../../../platform/files.js'
-import type { Log } from '../../../platform/log.js'
+import { silentLog } from '../../../platform/log.js'
 import { formatCount } from '../../../platform/plural.js'
 import { readTrimmedFile } from '../../../platform/process-state.js'
 import {
@@ -20,13 +20,12 @@ import { currentProcessOwner, pidFromIdentity } from '../../../storage/dir-lock.
 import { CorruptionError } from '../../../storage/errors.js'
 import { describeHolder, findFileLockedByEtcd } from '../../../storage/etcd-lock.js'
 import { checkNotBeingReplaced } from '../../../storage/replacement-marker.js'
-import { decodeMember, decodeUint64, metaKey } from '../../../storage/schema.js'
+import { decodeMember, decodeUint64, type MemberRecord, metaKey } from '../../../storage/schema.js'
 import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
 import { SnapshotError } from '../errors.js'
 import { openSnapshot } from '../keys/key-bucket.js'
 import { openRecords, type Records } from '../keys/records.js'
-import { decodeRequest } from './operations.js'
-import { type LoggedRequest, replayRequests } from './replay.js'
+import { type LoggedRequest, replayRequests, toLoggedRequests } from './replay.js'
 
 /**
  * Opens the records of a stopped member. Throws SnapshotError if the member is running, and
@@ -132,10 +131,13 @@ async function readFileIndex(file: string, files: Files): Promise<number> {
   }
 }
 
-async function readConsistentIndex(database: Database): Promise<number> {
+export async function readConsistentIndex(database: Database): Promise<number> {
   const value = await database.get('meta', metaKey.consistentIndex)
   return value === undefined ? 0 : (decodeUint64(value) ?? 0)
 }
+
+export const readMembers = (database: Database): Promise<MemberRecord[]> =>
+  decodeBucket(database, 'members', ({ value }) => decodeMember(value.toString()))
 
 /** Throws if the member is running, because its database would change while it is read. */
 async function checkStopped(
@@ -157,8 +159,6 @@ async function checkStopped(
   if (typeof locked === 'object') throw inUseError(describeHolder(locked))
 }
 
-const noopLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
-
 /**
  * Returns the requests in the WAL that are not yet in the database: those that are known to be
  * committed, and the later ones.
@@ -176,7 +176,7 @@ export async function readUnappliedRequests(
       `the WAL, which holds the newest changes, was not found at ${walDir}; ${hint}`,
     )
   }
-  const options = { files, log: noopLog }
+  const options = { files, log: silentLog }
   const index = await readConsistentIndex(database)
   const from = (await readWalSnapshots(walDir, options)).findLast(
     (snapshot) => snapshot.index <= index,
@@ -186,14 +186,12 @@ export async function readUnappliedRequests(
     keepsData: ({ Index }) => Index > index,
   })
   const unapplied = entries.filter(({ Index }) => Index > index)
+  const voters = (await readMembers(database)).filter(({ isLearner }) => !isLearner)
   // The only voter of a cluster commits its whole log at startup. With several voters, entries
   // after the commit index are excluded, because the others may have committed different ones.
-  const isOnlyVoter = hasSingleVoter(await readVoters(database), unapplied)
+  const isOnlyVoter = hasSingleVoter(voters, unapplied)
   const commitIndex = isOnlyVoter ? Number.POSITIVE_INFINITY : hardState.commit
-  const requests = unapplied.flatMap((entry) => {
-    const request = decodeRequest(entry)
-    return request === undefined ? [] : [{ request, index: entry.Index }]
-  })
+  const requests = toLoggedRequests(unapplied)
   return {
     committed: requests.filter(({ index }) => index <= commitIndex),
     uncommitted: requests.filter(({ index }) => index > commitIndex).map(({ request }) => request),
@@ -205,8 +203,8 @@ export async function readUnappliedRequests(
  * Any change other than adding a voter makes the result false. The entries matter because a new
  * member's log begins by adding all initial members.
  */
-function hasSingleVoter(voters: readonly bigint[], entries: readonly Entry[]): boolean {
-  const ids = new Set(voters)
+function hasSingleVoter(voters: readonly MemberRecord[], entries: readonly Entry[]): boolean {
+  const ids = new Set(voters.map(({ id }) => id))
   for (const { Type, Data } of entries) {
     if (Type === EntryType.EntryNormal || Data === undefined) continue
     const { type, node_id: id } = ConfChange.decode(Data)
@@ -214,11 +212,4 @@ function hasSingleVoter(voters: readonly bigint[], entries: readonly Entry[]): b
     ids.add(id)
   }
   return ids.size === 1
-}
-
-async function readVoters(database: Database): Promise<bigint[]> {
-  const members = await decodeBucket(database, 'members', ({ value }) =>
-    decodeMember(value.toString()),
-  )
-  return members.filter(({ isLearner }) => !isLearner).map(({ id }) => id)
 }

@@ -7,6 +7,7 @@
 // a lease is involved, every key that has a lease.
 
 import { type Random, systemRandom } from '../../../platform/random.js'
+import type { Entry } from '../../../protocol/etcd/gen/raft.js'
 import type { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js'
 import type { DeleteRangeRequest, PutRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
@@ -18,16 +19,23 @@ import { SimpleTokens } from '../../../storage/auth/token.js'
 import type { Database } from '../../../storage/bbolt/reader.js'
 import type { Item } from '../../../storage/bbolt/writer.js'
 import { encodeRevision } from '../../../storage/schema.js'
-import { type Interval, isInInterval } from '../keys/interval.js'
+import { type Interval, isInInterval, toInterval } from '../keys/interval.js'
 import { keyAt, keyValueAt, revisionAt } from '../keys/key-bucket.js'
 import { appendRecords, type Records } from '../keys/records.js'
-import { visitOperations } from './operations.js'
+import { decodeRequest, visitOperations } from './operations.js'
 
 export interface LoggedRequest {
   readonly request: InternalRaftRequest
   /** The index of the request's log entry. */
   readonly index: number
 }
+
+/** Returns the v3 requests of those entries that have one. */
+export const toLoggedRequests = (entries: readonly Entry[]): LoggedRequest[] =>
+  entries.flatMap((entry) => {
+    const request = decodeRequest(entry)
+    return request === undefined ? [] : [{ request, index: entry.Index }]
+  })
 
 /** The minimum lease TTL with the default --heartbeat-interval and --election-timeout. */
 const minTtlSeconds = 2
@@ -43,19 +51,20 @@ export async function replayRequests(
   for (const request of requests) applyLoggedRequest(state, request)
   const { revision: lastRevision, compactRevision } = state.store
   const ttls = new Map(state.lessor.records().map(({ id, ttlSeconds }) => [id, ttlSeconds]))
-  const newItems = Array.from(
-    state.store.records(records.lastRevision + 1),
-    ({ main, sub, tombstone, encoded }): Item => {
-      return { key: encodeRevision(main, sub, tombstone), value: encoded }
-    },
-  )
-  return appendRecords(records, newItems, {
+  return appendRecords(records, recordsAfter(state, records.lastRevision), {
     lastRevision,
     compactRevision,
     leaseTtls: async () => ttls,
     replayedAuth: state.auth.records(),
   })
 }
+
+/** Returns the records of the revisions after `revision`, as items of the `key` bucket. */
+export const recordsAfter = ({ store }: AppliedState, revision: number): Item[] =>
+  Array.from(store.records(revision + 1), ({ main, sub, tombstone, encoded }) => ({
+    key: encodeRevision(main, sub, tombstone),
+    value: encoded,
+  }))
 
 /** Applies a request, unless the member rejects it too. */
 export function applyLoggedRequest(state: AppliedState, { request, index }: LoggedRequest): void {
@@ -176,8 +185,7 @@ function addPutKey({ key, lease }: PutRequest, affected: AffectedKeys): void {
 /**
  * Adds a key range. An empty `range_end` means the single key, and a NUL byte means no upper bound.
  */
-function addRange({ key, range_end: end }: RequestRange, affected: AffectedKeys): void {
-  if (end.length === 0) affected.keys.add(key.toString('latin1'))
-  else
-    affected.intervals.push({ from: key, end: end.length === 1 && end[0] === 0 ? undefined : end })
+function addRange(range: RequestRange, affected: AffectedKeys): void {
+  if (range.range_end.length === 0) affected.keys.add(range.key.toString('latin1'))
+  else affected.intervals.push(toInterval(range))
 }
