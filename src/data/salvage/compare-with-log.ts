@@ -156,10 +156,7 @@ async function compareCommit(
   }
 
   const recovery = await recoverFromCommit(last, evidence)
-  const loggedFrom =
-    startsEmpty || recovery.loggedFrom === undefined
-      ? recovery.loggedFrom
-      : await findFirstLogged(tree.leaves, recovery.loggedFrom, evidence)
+  const loggedFrom = await findFirstLogged(tree.leaves, recovery.loggedFrom, evidence)
   const logged = { from: loggedFrom ?? revision + 1, to: revision }
   await addChangedRecords(found, { stored: tree.leaves, recovery, from: logged.from }, evidence)
   const contradicted = mergeRanges([

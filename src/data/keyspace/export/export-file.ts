@@ -10,6 +10,7 @@
 // Keys are sorted. Data that is not text is stored in base64, in a field whose name ends in
 // `Base64`. A file without the last line was truncated and is rejected as a whole.
 
+import { countWhile } from '../../../platform/count-while.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { conflictMessage, isConflictMarker } from '../../documents/conflict-markers.js'
@@ -106,13 +107,10 @@ export async function openExportFile(
   const { name } = text
   const indexer = new ExportIndexer(name)
   for await (const batch of readRows(text, startOfText)) indexer.add(batch)
-  const { directory, revision, count, index: keyIndex, ttls } = indexer.finish()
+  const { contents, keyIndex } = indexer.finish()
   return createExportSource({
     name,
-    directory,
-    revision,
-    keyCount: count,
-    ttls,
+    ...contents,
     close: () => text.close(),
     async *keyValues(range, { detail = 'keys' } = {}) {
       let isPastRange = false
@@ -146,13 +144,8 @@ interface IndexEntry {
 
 /** Returns the position from which to read in order to find `key`. */
 function seekPosition(keyIndex: readonly IndexEntry[], key: Buffer): LinePosition {
-  let [low, high] = [0, keyIndex.length]
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if ((keyIndex[middle]?.key.compare(key) ?? 1) <= 0) low = middle + 1
-    else high = middle
-  }
-  return keyIndex[low - 1]?.position ?? startOfText
+  const count = countWhile(keyIndex, (entry) => entry.key.compare(key) <= 0)
+  return keyIndex[count - 1]?.position ?? startOfText
 }
 
 /**
@@ -161,10 +154,9 @@ function seekPosition(keyIndex: readonly IndexEntry[], key: Buffer): LinePositio
  */
 class ExportIndexer {
   readonly #name: string
-  readonly index: IndexEntry[] = []
-  readonly ttls = new Map<bigint, number | undefined>()
+  readonly #index: IndexEntry[] = []
+  readonly #ttls = new Map<bigint, number | undefined>()
   #directory: KeyDirectory = { prefix: Buffer.alloc(0), separator: Buffer.from('/') }
-  #revision = 0
   #count = 0
   #header: RowFields | undefined
   #endCount: unknown
@@ -172,18 +164,6 @@ class ExportIndexer {
 
   constructor(name: string) {
     this.#name = name
-  }
-
-  get directory(): KeyDirectory {
-    return this.#directory
-  }
-
-  get revision(): number {
-    return this.#revision
-  }
-
-  get count(): number {
-    return this.#count
   }
 
   add({ position, rows }: RowBatch): void {
@@ -195,7 +175,7 @@ class ExportIndexer {
       else if ('end' in fields) this.#readEnd(row)
       else {
         const key = this.#addKey(row)
-        if (!isIndexed) this.index.push({ key, position })
+        if (!isIndexed) this.#index.push({ key, position })
         isIndexed = true
       }
     }
@@ -204,7 +184,6 @@ class ExportIndexer {
   #readHeader(header: RowFields): void {
     this.#header = validateHeader(header, this.#name)
     this.#directory = headerDirectory(header)
-    this.#revision = headerRevision(header)
   }
 
   #readEnd({ line, fields }: Row): void {
@@ -230,21 +209,24 @@ class ExportIndexer {
     }
     if (!hasBytes(fields, 'value')) throw lineError(this.#name, line, missingValueMessage(fields))
     const lease = rowLease(row, this.#name)
-    if (lease !== 0n) this.ttls.set(lease, rowTtl(fields))
+    if (lease !== 0n) this.#ttls.set(lease, rowTtl(fields))
     this.#lastKey = key
     this.#count++
     return key
   }
 
   /**
-   * Returns this object if the file was complete. Throws SourceError if any part of the export is
-   * missing.
+   * Returns what was collected. Throws SourceError if any part of the export is missing.
    */
-  finish(): this {
+  finish() {
     if (this.#header === undefined) throw new SourceError(`${this.#name} is empty`)
     const { count } = this.#header
     const endCount = this.#endCount
-    if (count === this.#count && endCount === count) return this
+    if (count === this.#count && endCount === count) {
+      const revision = headerRevision(this.#header)
+      const contents = { directory: this.#directory, revision, keyCount: count, ttls: this.#ttls }
+      return { contents, keyIndex: this.#index }
+    }
     // The numbers are spelled as in the file, without separators.
     const countText = `it has ${this.#count} ${this.#count === 1 ? 'key' : 'keys'}`
     if (typeof count === 'number' && this.#count > count) {

@@ -23,12 +23,16 @@ export function findEntry(records: readonly KeyRecord[], { survey }: Evidence): 
 export const confirms = ({ txn }: InternalRaftRequest, [record]: readonly KeyRecord[]): boolean =>
   record !== undefined && (!txn?.compare.length || viewOf(record).version !== 1)
 
-/** Returns the first revision, from `from` on, that an entry of the log has certainly written. */
+/**
+ * Returns the first revision, from `from` on, that an entry of the log has certainly written. If
+ * the log starts with an empty store, that is `from` itself.
+ */
 export async function findFirstLogged(
   leaves: readonly KeyLeaf[],
-  from: number,
+  from: number | undefined,
   evidence: Evidence,
 ): Promise<number | undefined> {
+  if (from === undefined || evidence.startsEmpty) return from
   for (const leaf of leaves) {
     if (leaf.lastMain < from) continue
     for (const record of await evidence.store.readRecords(leaf)) {

@@ -14,10 +14,7 @@ export async function findLostWrite(
 ): Promise<number | undefined> {
   const { leaves, losses } = recovery
   const firstLost = losses.revisions[0]?.from ?? Number.POSITIVE_INFINITY
-  const loggedFrom =
-    evidence.startsEmpty || recovery.loggedFrom === undefined
-      ? recovery.loggedFrom
-      : await findFirstLogged(leaves, recovery.loggedFrom, evidence)
+  const loggedFrom = await findFirstLogged(leaves, recovery.loggedFrom, evidence)
   if (firstLost <= Math.max(loggedFrom ?? 0, 2)) return undefined
   // The entries after the commit have just been replayed, so they need no verification.
   const { divergence } = await verifyWrites(

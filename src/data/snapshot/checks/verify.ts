@@ -2,19 +2,18 @@
 // both meta pages, every page, every record, and every item in the metadata buckets. Problems are
 // collected instead of thrown, so that one run reports them all.
 import type { Files } from '../../../platform/files.js'
-import { formatSystemError } from '../../../platform/system-error.js'
 import { checkDatabase } from '../../../storage/bbolt/check.js'
 import type { Leaf } from '../../../storage/bbolt/leaf.js'
 import { checkMetaPages } from '../../../storage/bbolt/reader.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { bucketNames, decodeRevision, type RevisionKey } from '../../../storage/schema.js'
 import { awaitBoth } from '../await-both.js'
-import { SnapshotError } from '../errors.js'
 import {
   blockSize,
   type DigestResult,
   digestMismatchMessage,
   digestSize,
+  openForReading,
   readDigest,
 } from '../file/digest.js'
 import { decodeRecord, isWholeMessage } from '../keys/record.js'
@@ -48,9 +47,7 @@ export async function verifySnapshot(
   options: { files: Pick<Files, 'open' | 'stat'>; progress?: Progress },
 ): Promise<SnapshotReport> {
   const report = new FindingCollector(file)
-  await using handle = await options.files.open(file, 'read').catch((error) => {
-    throw new SnapshotError(formatSystemError('open', file, error), { cause: error })
-  })
+  await using handle = await openForReading(file, options.files)
   for (const error of await checkMetaPages(file, handle)) report.addCorruption(error)
   const digestIndex = report.findings.length
   const content = verifyContent(file, options, report)

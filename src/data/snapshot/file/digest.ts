@@ -60,6 +60,12 @@ async function hashInline(handle: FileHandle, sizeBytes: number, signal: AbortSi
   return hash.digest()
 }
 
+/** Opens a snapshot file as plain bytes. Throws SnapshotError if it cannot be opened. */
+export const openForReading = (file: string, files: Pick<Files, 'open'>): Promise<FileHandle> =>
+  files.open(file, 'read').catch((error) => {
+    throw new SnapshotError(formatSystemError('open', file, error), { cause: error })
+  })
+
 /**
  * Returns an error message if the file's digest is wrong, or undefined if it is correct or absent.
  */
@@ -67,9 +73,7 @@ export async function findDigestProblem(
   file: string,
   { files }: { files: Files },
 ): Promise<string | undefined> {
-  await using handle = await files.open(file, 'read').catch((error) => {
-    throw new SnapshotError(formatSystemError('open', file, error), { cause: error })
-  })
+  await using handle = await openForReading(file, files)
   if (!hasDigest(await handle.size())) return undefined
   const { stored, computed } = await readDigest(handle)
   if (stored === undefined || stored.equals(computed)) return undefined

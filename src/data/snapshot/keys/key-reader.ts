@@ -150,11 +150,7 @@ export class KeyReader {
   async *usage(interval: Interval): AsyncGenerator<readonly KeyUsage[], void, undefined> {
     const options = { ...this.#options, keepsDeleted: true }
     const reader = new KeyReader(this.#records, this.#revision, options)
-    for await (const { window, first, last } of reader.#windows(interval)) {
-      for (let at = first; at < last; at += batchKeysMax) {
-        yield window.slice(at, Math.min(at + batchKeysMax, last)).map(toUsage)
-      }
-    }
+    for await (const batch of reader.#batches(interval)) yield batch.map(toUsage)
   }
 
   async count(interval: Interval): Promise<number> {

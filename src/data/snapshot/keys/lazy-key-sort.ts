@@ -10,6 +10,8 @@
 //     partitions by three bytes         ├────┤├──────────────────────┤├───────────┤├────────────┤
 //     partitions by three more bytes    ├┤├──┤
 
+import { countWhile } from '../../../platform/count-while.js'
+
 /** The start and end of each key in `bytes`, by key ID. */
 export interface KeySpans {
   readonly bytes: Uint8Array
@@ -75,7 +77,8 @@ export class LazySortedKeys {
 
   #sortRange(partition: Partition, from: number, to: number): void {
     partition.children ??= this.#divide(partition)
-    for (let at = firstEndingAfter(partition.children, from); ; at++) {
+    const firstOverlapping = countWhile(partition.children, (child) => child.to <= from)
+    for (let at = firstOverlapping; ; at++) {
       const child = partition.children[at]
       if (child === undefined || child.from >= to) return
       this.#sortRange(child, from, to)
@@ -126,17 +129,6 @@ export class LazySortedKeys {
       ids[at] = id
     }
   }
-}
-
-/** Returns the index of the first partition that ends after `position`. */
-function firstEndingAfter(partitions: readonly Partition[], position: number): number {
-  let [low, high] = [0, partitions.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((partitions[middle]?.to ?? 0) <= position) low = middle + 1
-    else high = middle
-  }
-  return low
 }
 
 /** Returns the length of the common prefix of the keys, which is at least `knownLength`. */

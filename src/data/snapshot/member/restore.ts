@@ -37,7 +37,7 @@ import { awaitBoth } from '../await-both.js'
 import { SnapshotError } from '../errors.js'
 import { unpackSnapshot } from '../file/compressed.js'
 import { diagnoseFile } from '../file/diagnose-file.js'
-import { digestMismatchMessage, hasDigest, readDigest } from '../file/digest.js'
+import { digestMismatchMessage, hasDigest, openForReading, readDigest } from '../file/digest.js'
 import { findOwner, giveToOwner, listPaths } from './ownership.js'
 import { rebuildDatabase } from './rebuild.js'
 import { findStartRevisionProblem } from './start-revision.js'
@@ -126,7 +126,7 @@ export async function restoreSnapshot(
   const paths = await resolveTargetPaths(options, deps.files)
   await using unpacked = await unpackSnapshot(file, deps)
   const { files } = unpacked
-  await using source = await openSource(file, files)
+  await using source = await openForReading(file, files)
   await checkHasDigest(file, source, options)
   const restored: RestoredMember = {
     dataDir: paths.dataDir,
@@ -254,14 +254,6 @@ async function checkDigest(
   const { stored, computed } = await readDigest(source, { signal })
   if (stored !== undefined && !stored.equals(computed)) {
     throw new SnapshotError(digestMismatchMessage(stored, computed))
-  }
-}
-
-async function openSource(file: string, files: Files): Promise<FileHandle> {
-  try {
-    return await files.open(file, 'read')
-  } catch (error) {
-    throw new SnapshotError(formatSystemError('open', file, error), { cause: error })
   }
 }
 

@@ -17,6 +17,7 @@ import { DataDirError } from '../../../storage/errors.js'
 import { describeHolder, findFileLockedByEtcd } from '../../../storage/etcd-lock.js'
 import { checkNotBeingReplaced } from '../../../storage/replacement-marker.js'
 import { SnapshotError } from '../errors.js'
+import type { Progress } from '../progress.js'
 
 export interface StoppedMemberDeps {
   files: Files
@@ -25,7 +26,7 @@ export interface StoppedMemberDeps {
   timeoutMs?: number
   /** Whether to continue if the system cannot tell whether etcd is using the directory. */
   assumesStopped?: boolean
-  progress?: (amount: { doneBytes: number; totalBytes: number }) => void
+  progress?: Progress
   /** Aborts the operation and leaves everything unchanged. */
   signal?: AbortSignal
 }
