@@ -1,6 +1,6 @@
 // This module indents single-line JSON for editing, and converts it back to one line for writing.
 // It uses no Node APIs, because the web UI also runs it in the browser.
-import { compactSpacing, isValidJson, type JsonSpacing, JsonText } from './json-text.js'
+import { compactSpacing, findJsonError, type JsonSpacing, JsonText } from './json-text.js'
 
 interface EditableJson {
   /** The JSON, indented over several lines. */
@@ -36,7 +36,7 @@ export function indentForEditing(original: string): EditableJson | undefined {
   return {
     text: json.toIndented() + ending,
     toStored(edited) {
-      if (!isValidJson(edited)) return edited
+      if (findJsonError(edited) !== undefined) return edited
       const editedLine = new JsonText(edited).toLine(spacing)
       return editedLine === originalLine ? original : editedLine + ending
     },

@@ -1,6 +1,8 @@
 // `JsonText` reads and formats JSON that is shown to a user. It keeps the text of every token and
 // their order, whereas `JSON.parse()` would turn `1.10` into `1.1`, round long numbers and sort
 // numeric names. The module uses no Node APIs, because the web UI also runs it in the browser.
+
+import { errorMessage } from '../../platform/error-message.js'
 import {
   type ChildSpan,
   locateChildren,
@@ -166,12 +168,13 @@ export const parseIndex = (name: string): number =>
 const decodeString = (token: string): string =>
   token.includes('\\') ? String(JSON.parse(token)) : token.slice(1, -1)
 
-export function isValidJson(text: string): boolean {
+/** Returns the syntax error in `text`, or undefined if it is valid JSON. */
+export function findJsonError(text: string): string | undefined {
   try {
     JSON.parse(text)
-    return true
-  } catch {
-    return false
+    return undefined
+  } catch (error) {
+    return errorMessage(error)
   }
 }
 

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { indentForEditing } from '../../../src/data/values/json-layout.js'
-import { isValidJson, JsonText } from '../../../src/data/values/json-text.js'
+import { findJsonError, JsonText } from '../../../src/data/values/json-text.js'
 import { jsonTexts, withoutLayout } from '../../support/json-texts.js'
 import { repetitions } from '../../support/repetitions.js'
 
@@ -63,7 +63,7 @@ test('accepts exactly the objects and arrays that JSON.parse() accepts', () => {
   const property = fc.property(jsonTexts, fc.nat(), insertion, fc.nat(2), (json, at, text, cut) => {
     const offset = at % (json.length + 1)
     const damaged = json.slice(0, offset) + text + json.slice(offset + cut)
-    const isContainer = /^\s*[[{]/.test(damaged) && isValidJson(damaged)
+    const isContainer = /^\s*[[{]/.test(damaged) && findJsonError(damaged) === undefined
     expect(JsonText.parse(damaged) !== undefined).toBe(isContainer)
   })
   fc.assert(property, { numRuns: repetitions({ always: 3000, all: 300_000 }) })

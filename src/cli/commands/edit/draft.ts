@@ -3,6 +3,7 @@
 
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { stripLineEnding } from '../../../data/documents/file-text.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
 export interface Draft {
@@ -39,7 +40,7 @@ export async function createDraft(
       throw new CommandError('nothing written: the editor has removed the file')
     }
     const content = await files.readFile(file)
-    return endsWithNewline(value) ? content : stripTrailingNewline(content)
+    return endsWithNewline(value) ? content : stripLineEnding(content)
   }
   await write(value)
   return {
@@ -52,12 +53,6 @@ export async function createDraft(
 }
 
 const endsWithNewline = (text: Buffer): boolean => text.at(-1) === 0x0a
-
-/** Removes one trailing newline, which most editors add on saving. */
-function stripTrailingNewline(text: Buffer): Buffer {
-  if (!endsWithNewline(text)) return text
-  return text.subarray(0, text.at(-2) === 0x0d ? -2 : -1)
-}
 
 /** Derives a safe file name from the last path segment of the key. */
 function fileName(key: Buffer, extension: string): string {

@@ -1,8 +1,7 @@
 // This module detects whether a value is JSON or YAML, so that `edit` can reject an edit that
 // breaks its syntax.
 
-import { JsonText } from '../../../data/values/json-text.js'
-import { errorMessage } from '../../../platform/error-message.js'
+import { findJsonError, JsonText } from '../../../data/values/json-text.js'
 
 export interface ValueSyntax {
   readonly name: 'JSON' | 'YAML'
@@ -39,13 +38,4 @@ export async function detectSyntax(value: Buffer): Promise<ValueSyntax | undefin
   const isYaml = parseDocuments(text).some(({ contents }) => isCollection(contents))
   if (!isYaml || findYamlError(text) !== undefined) return undefined
   return { name: 'YAML', extension: '.yaml', findError: (edited) => findYamlError(String(edited)) }
-}
-
-function findJsonError(text: string): string | undefined {
-  try {
-    JSON.parse(text)
-    return undefined
-  } catch (error) {
-    return errorMessage(error)
-  }
 }

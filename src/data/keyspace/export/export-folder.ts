@@ -4,6 +4,7 @@
 import path from 'node:path'
 import type { Files } from '../../../platform/files.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { stripLineEnding } from '../../documents/file-text.js'
 import { childPrefix, type KeyDirectory } from '../key-directory.js'
 import { createKeyValue } from '../key-values.js'
 import { SourceError } from '../sources/source.js'
@@ -25,7 +26,6 @@ import {
   type EmptyFolderListener,
   findKeyFiles,
   type KeyFile,
-  stripLineEnding,
 } from './key-files.js'
 import { startOfText, textFromBuffer } from './text-lines.js'
 

@@ -111,9 +111,3 @@ export const createKeyFileReader = (
   }
 
 const noBytes = Buffer.alloc(0)
-
-/** Removes the final line ending that editors add: LF, or CRLF on Windows. */
-export function stripLineEnding(content: Buffer): Buffer {
-  if (content.at(-1) !== 0x0a) return content
-  return content.subarray(0, content.at(-2) === 0x0d ? -2 : -1)
-}

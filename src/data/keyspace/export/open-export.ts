@@ -2,6 +2,7 @@
 // opens it as a `Source`.
 import path from 'node:path'
 import type { Files } from '../../../platform/files.js'
+import { utf16EncodingOf } from '../../documents/file-text.js'
 import { SourceError } from '../sources/source.js'
 import { openExportFile, readJsonRows } from './export-file.js'
 import type { ExportSource } from './export-source.js'
@@ -83,7 +84,7 @@ async function detectAndOpen(
   if (start.indexOf(gzipMagic) === 0) {
     throw new SourceError(`${text.name} is compressed: unpack it first, as with gunzip`)
   }
-  const encoding = utf16Encodings[start.toString('hex', 0, 2)]
+  const encoding = utf16EncodingOf(start)
   if (encoding !== undefined)
     return detectAndOpen(await convertToUtf8(text, encoding), openOtherFormat)
   const startText = start.toString('utf8', 0, size)
@@ -97,9 +98,6 @@ async function detectAndOpen(
 const detectionBytes = 4096
 
 const gzipMagic = Buffer.of(0x1f, 0x8b)
-
-/** The UTF-16 encodings by byte order mark. Windows shells write redirected output as UTF-16. */
-const utf16Encodings: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
 
 async function convertToUtf8(text: ClosableText, encoding: string): Promise<ClosableText> {
   const decoder = new TextDecoder(encoding, { fatal: true })

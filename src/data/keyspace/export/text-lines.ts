@@ -1,6 +1,7 @@
 // This module reads a text line by line, from any position and any number of times, without holding
 // it in memory.
 import { isUtf8 } from 'node:buffer'
+import { firstInvalidLine } from '../../documents/file-text.js'
 import { SourceError } from '../sources/source.js'
 
 /** Text with random access: an open file, or bytes in memory. */
@@ -53,7 +54,10 @@ export async function* readLines(
     const start = offset === 0 && bytes.indexOf(byteOrderMark) === 0 ? byteOrderMark.length : 0
     if (end > start) {
       const completeLines = bytes.subarray(start, end)
-      if (!isUtf8(completeLines)) throw invalidUtf8Error(text.name, completeLines, line)
+      if (!isUtf8(completeLines)) {
+        const badLine = line - 1 + firstInvalidLine(completeLines)
+        throw new SourceError(`${text.name}, line ${badLine}: the line is not UTF-8 text`)
+      }
       const lines = completeLines.toString().split('\n')
       if (bytes[end - 1] === lineFeed) lines.pop()
       yield { offset: offset + start, line, lines }
@@ -70,16 +74,6 @@ const lineFeed = 0x0a
 
 /** The byte order mark that Windows editors write at the start of a file. */
 const byteOrderMark = Buffer.from('\ufeff')
-
-function invalidUtf8Error(name: string, bytes: Buffer, line: number): SourceError {
-  let badLine = line
-  for (let from = 0; from < bytes.length; badLine++) {
-    const end = bytes.indexOf(lineFeed, from) + 1 || bytes.length
-    if (!isUtf8(bytes.subarray(from, end))) break
-    from = end
-  }
-  return new SourceError(`${name}, line ${badLine}: the line is not UTF-8 text`)
-}
 
 /** Wraps a buffer as a `TextInput`. */
 export const textFromBuffer = (name: string, content: Buffer): TextInput => ({

@@ -7,6 +7,7 @@
 import { isUtf8 } from 'node:buffer'
 import path from 'node:path'
 import type { Files } from '../../../platform/files.js'
+import { stripLineEnding, utf16EncodingOf } from '../../documents/file-text.js'
 import { lfsPointerMessage, lfsPointerPattern } from '../../documents/text-mistakes.js'
 import { createExportSource, type ExportSource } from '../export/export-source.js'
 import { stagingName } from '../export/file-names.js'
@@ -15,7 +16,6 @@ import {
   type EmptyFolderListener,
   findKeyFiles,
   type KeyFile,
-  stripLineEnding,
 } from '../export/key-files.js'
 import { type KeyDirectory, startsWith } from '../key-directory.js'
 import { createKeyValue } from '../key-values.js'
@@ -115,7 +115,7 @@ function toValue(content: Buffer): Buffer {
 
 /** Returns what an editor or git may have added to a value without the user seeing it. */
 function findInvisibleEncoding(value: Buffer): string | undefined {
-  if (['fffe', 'feff'].includes(value.toString('hex', 0, 2))) return 'UTF-16'
+  if (utf16EncodingOf(value) !== undefined) return 'UTF-16'
   if (!isText(value)) return undefined
   if (hasByteOrderMark(value)) return 'a byte-order mark'
   return value.includes('\r\n') ? 'CRLF line endings' : undefined
