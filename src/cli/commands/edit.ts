@@ -1,6 +1,7 @@
 // `edit <key>` opens a value in the user's editor and stores the result, unless the key was
 // modified concurrently. An edit that cannot be stored is kept in its temporary file.
 
+import { planChange } from '../../data/keyspace/plans/plan.js'
 import { indentForEditing } from '../../data/values/json-layout.js'
 import { textOf } from '../../data/values/value-kind.js'
 import { startChild } from '../../platform/child-process.js'
@@ -53,8 +54,10 @@ export const editCommand = defineCommand({
         return
       }
       const lease = BigInt(kv.lease)
-      const before = { value: kv.value, lease }
-      const change = { key, before, expectedModRevision: Number(kv.mod_revision), value, lease }
+      const before = { value: kv.value, lease, modRevision: Number(kv.mod_revision) }
+      // The user named this key, so it is written even if it has a lease, and stays on that lease.
+      const rules = { prune: false, onlyNew: false, leases: 'keep' } as const
+      const change = planChange({ key, before, after: { value, lease } }, rules)
       const plan = {
         destination,
         fetchLeaseTtl: undefined,
@@ -62,7 +65,7 @@ export const editCommand = defineCommand({
           yield [change]
         },
       }
-      // The user named this key, so it is written, and stays on its lease. No rule is applied.
+      // Without `fetchLeaseTtl`, 'renew' grants no lease. 'keep' would need a source to verify.
       await executePlan(ctx, plan, { dryRun: false, yes: false, leases: 'renew' })
     })
   },

@@ -16,7 +16,7 @@ import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { createKeyValue } from '../key-values.js'
 import { lookUpKeys } from '../sources/key-lookup.js'
 import type { ComparableSource, ReadOptions, Source } from '../sources/source.js'
-import { compareSources, type Difference } from './compare.js'
+import { compareSources } from './compare.js'
 
 export const leaseRules = ['skip', 'keep', 'renew', 'drop'] as const
 /**
@@ -99,8 +99,15 @@ type LeasedSides = Readonly<Record<'before' | 'after', { readonly lease?: bigint
 export const involvesLease = ({ before, after }: LeasedSides): boolean =>
   (before?.lease ?? 0n) !== 0n || (after?.lease ?? 0n) !== 0n
 
+/** What a plan needs of a `Difference`. A desired state need not come from a source. */
+interface KeyStates {
+  readonly key: Buffer
+  readonly before: Pick<KeyValueView, 'value' | 'lease' | 'modRevision'> | undefined
+  readonly after: Pick<KeyValueView, 'value' | 'lease'> | undefined
+}
+
 /** Returns the change that resolves one difference, or the reason why `rules` skip it. */
-export function planChange(difference: Difference, rules: PlanRules): PlanItem {
+export function planChange(difference: KeyStates, rules: PlanRules): PlanItem {
   const { key, before, after } = difference
   const expectedModRevision = before?.modRevision ?? 0
   const skipsLeased = rules.leases === 'skip' || (after === undefined && rules.mayOmitLeasedKeys)

@@ -21,7 +21,6 @@ import { unsignedHexId } from '../../../protocol/etcd/ids.js'
 import { type Row, readJsonRows, rowBytes, rowLease } from '../export/export-file.js'
 import { compareToRange } from '../export/export-source.js'
 import type { RevisionSpan } from '../history/touched-keys.js'
-import { createKeyValue } from '../key-values.js'
 import type { Source } from '../sources/source.js'
 import type { RecordedChange } from './fingerprint.js'
 import { type LeaseRule, type PlanItem, planChange } from './plan.js'
@@ -281,7 +280,7 @@ async function planRevertRows(
     const expectedRevision = row.fields.isDeleted === true ? undefined : rowRevision(row)
     if (before?.modRevision !== expectedRevision) return [{ key, skipReason: 'newer' }]
     if (value !== undefined && before?.value.equals(value)) return []
-    const after = value && createKeyValue({ key, value, lease: rowLease(row, 'the undo log') })
+    const after = value && { value, lease: rowLease(row, 'the undo log') }
     return [planChange({ key, before, after }, { prune: true, onlyNew: false, leases })]
   })
 }
