@@ -16,7 +16,6 @@ import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { argToBytes, CommandExit, defineCommand, UsageError } from '../framework/command.js'
 import {
-  type DecodeOptions,
   encryptionConfigFlag,
   managedFieldsFlag,
   parseDecodeOptions,
@@ -29,7 +28,7 @@ import { loadValueComparer } from '../output/changes/load-comparer.js'
 import type { ValueChange } from '../output/changes/value-change.js'
 import { displayText } from '../output/display-text.js'
 
-export interface DiffOptions extends DecodeOptions, Pick<Side, 'format' | 'lists' | 'force'> {
+export interface DiffOptions extends Pick<Side, 'format' | 'lists' | 'force'> {
   /** The prefix on the new side, and also on the old side unless `before` is set. */
   directory: KeyDirectory
   /** The prefix on the old side. It is set only if two prefixes were given. */
@@ -102,6 +101,7 @@ export const diffCommand = defineCommand({
     const filePrefix = flags.filePrefix ?? flags.toPrefix
     const separator = parseSeparator(flags.separator)
     const directory = { prefix: argToBytes(prefix), separator }
+    parseDecodeOptions(flags) // Only validates; `ctx.loadDecoder()` reads these flags.
     const options = {
       directory,
       from,
@@ -113,7 +113,6 @@ export const diffCommand = defineCommand({
       force: flags.force,
       keysOnly,
       failsOnDifference,
-      ...parseDecodeOptions(flags),
     }
     return otherPrefix === undefined
       ? options

@@ -106,8 +106,8 @@ export const findCommand = defineCommand({
     }
     const includesLeased = flags.includeLeased || lease !== undefined
     const deleted = flags.deleted ? { since: flags.since, includesLeased } : undefined
-    const output = { endsWithNul, isLong, order, limit, ...parseDecodeOptions(flags) }
-    return { directory, search, from, deleted, ...output }
+    parseDecodeOptions(flags) // Only validates; `ctx.loadDecoder()` reads these flags.
+    return { directory, search, from, deleted, endsWithNul, isLong, order, limit }
   },
   formats: 'rows',
   async rows({ deleted }) {

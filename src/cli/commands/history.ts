@@ -79,16 +79,8 @@ export const historyCommand = defineCommand({
     const isPrefix = keyArg.endsWith(separator.toString())
     const range = isPrefix ? prefixRange(name) : { key: name, range_end: Buffer.alloc(0) }
     const { diff: withDiff, who: withAuthors, from, since } = flags
-    return {
-      name,
-      separator,
-      range,
-      withDiff,
-      ...parseDecodeOptions(flags),
-      from,
-      withAuthors,
-      since,
-    }
+    const { shouldDecode } = parseDecodeOptions(flags)
+    return { name, separator, range, withDiff, shouldDecode, from, withAuthors, since }
   },
   formats: 'rows',
   rows: ({ diff, who }) => ({
