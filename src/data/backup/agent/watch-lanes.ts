@@ -8,10 +8,12 @@
 //
 // Changes from the first lane are delivered immediately. Those of a later lane are buffered until
 // all lanes before it have finished.
+
+import { revisionsPerBatch } from '../../../connection/watch/merge-guard.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 
 /** The number of revisions per lane, which is what etcd sends a watch in one round. */
-const revisionsPerLane = 1000
+const revisionsPerLane = revisionsPerBatch
 /** A watch that lags by fewer revisions than this catches up without extra lanes. */
 const minLagRevisions = 3000
 const maxLanes = 33

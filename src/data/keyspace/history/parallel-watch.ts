@@ -7,6 +7,7 @@
 //     one watch        ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── …
 //     many watches     ▒▒▒▒ ─── scan ─── ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒
 
+import { revisionsPerBatch } from '../../../connection/watch/merge-guard.js'
 import type { PastSpan } from '../../../connection/watch/past-events.js'
 import type { Clock } from '../../../platform/clock.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
@@ -15,9 +16,6 @@ type ChangeStream = AsyncGenerator<readonly Change[], void, undefined>
 
 /** Reads the changes in a span of revisions, for example with a watch. */
 export type ReadChanges = (span: PastSpan) => ChangeStream
-
-/** The number of revisions that etcd sends an unsynced watcher in one batch. */
-const batchRevisions = 1000
 
 /** A pause longer than this between batches means that the server is scanning its store again. */
 const pauseMs = 40
@@ -65,7 +63,7 @@ export async function* readChangesAdaptively(
       const startMs = clock.now()
       const { value: changes, done } = await firstWatch.next()
       if (done) return
-      if (revisionCount >= batchRevisions) roundMs = clock.now() - startMs
+      if (revisionCount >= revisionsPerBatch) roundMs = clock.now() - startMs
       for (const { revision, pair } of changes) {
         if (revision !== last || first === undefined) revisionCount++
         first ??= revision
@@ -78,7 +76,7 @@ export async function* readChangesAdaptively(
     await firstWatch.return()
   }
   if (last >= span.to) return
-  const batchCount = revisionCount / batchRevisions
+  const batchCount = revisionCount / revisionsPerBatch
   const watches = Math.min(
     watchesMax,
     Math.floor((bufferedBytesMax * batchCount) / bytes),
