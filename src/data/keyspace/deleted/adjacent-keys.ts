@@ -10,7 +10,7 @@ import type { Source } from '../sources/source.js'
 import { type DeletedKeysQuery, findDeletedKeys } from './deleted-keys.js'
 
 /** Returns the ranges between the directory's own key and its children, and after its children. */
-export function adjacentRanges(directory: KeyDirectory): KeyRange[] {
+function adjacentRanges(directory: KeyDirectory): KeyRange[] {
   const { prefix } = directory
   if (childPrefix(directory).equals(prefix)) return []
   const [all, children] = [prefixRange(prefix), prefixRange(childPrefix(directory))]

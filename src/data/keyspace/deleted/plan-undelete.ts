@@ -47,14 +47,14 @@ const listedKeysMax = 3
  */
 export async function groupByDeletion(
   deleted: Pick<DeletedKeys, 'read'>,
-  { leases, isWanted = () => true }: UndeleteRules,
+  { leases }: Pick<UndeleteRules, 'leases'>,
   liveLeases?: LiveLeases,
 ): Promise<DeletionGroups> {
   const groups: { deletion: Deletion; keyCount: number; firstKeys: Buffer[] }[] = []
   let keyCount = 0
   for await (const batch of deleted.read()) {
     const ended = await liveLeases?.findEnded(batch.map(({ kv }) => kv.lease))
-    for (const deletedKey of batch.filter(isWanted)) {
+    for (const deletedKey of batch) {
       const { kv, deletion } = deletedKey
       if (isSkipped(planRestoration(deletedKey, leases)) || ended?.has(kv.lease)) continue
       keyCount++

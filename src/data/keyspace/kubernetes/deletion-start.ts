@@ -35,7 +35,7 @@ export interface DeletionSearch {
 }
 
 /** Searches the source's history for the newest deletion of `container` up to a revision. */
-export async function findDeletionStart(
+async function findDeletionStart(
   { source, keys }: ExportScope,
   container: Container,
   lastRevision = Number.POSITIVE_INFINITY,
