@@ -21,7 +21,13 @@ import { hexId } from '../../protocol/etcd/ids.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { isKineHeader } from '../known-server.js'
 import { isSameAddress, routeAdvice } from '../reach-member.js'
-import { type EndpointView, hasNoId, type MemberView, type StatusResult } from './cluster-view.js'
+import {
+  type EndpointView,
+  hasNoId,
+  isUnlisted,
+  type MemberView,
+  type StatusResult,
+} from './cluster-view.js'
 import { type MemberQuotas, spaceOf } from './database-space.js'
 import { diagnosisTable, type Observation, type Symptom } from './diagnosis.js'
 import { type Alarm, alarmsIn, isVoter, memberLabel, shortageOf } from './member-status.js'
@@ -96,7 +102,7 @@ const hasStatus = <View extends MemberView>(view: View): view is View & Reporter
   view.result !== undefined
 
 export function assessCluster(reports: ClusterReports): ClusterHealth {
-  if (reports.members.every(({ member }) => hasNoId(member))) return assessUnlisted(reports)
+  if (isUnlisted(reports.members)) return assessUnlisted(reports)
   const allViews = withRouteProblems(reports)
   const reference = findReference({ ...reports, members: allViews })
   // A member that has just been removed may be gone while a slower member still lists it.
@@ -106,7 +112,8 @@ export function assessCluster(reports: ClusterReports): ClusterHealth {
   const divergence = findDivergence(sound, reports)
   const members = views.map((view): AssessedMember => {
     const isDivergent = divergence?.memberIds.includes(view.member.ID)
-    const state = faults.get(view)?.state ?? (isDivergent ? 'inconsistent' : 'healthy')
+    const dataState = isDivergent ? 'inconsistent' : 'healthy'
+    const state = faults.get(view)?.state ?? dataState
     return { ...view, state, isLeader: view.member.ID === reference.leaderId }
   })
   const voters = members.filter((view) => isVoter(view) && reference.isListed(view))
@@ -135,24 +142,39 @@ export function assessCluster(reports: ClusterReports): ClusterHealth {
     findFullDatabases(members, alarms, reports),
   ].filter((violation) => violation !== undefined)
   const isComplete = countIn(members, ['unknown']) === 0
-  // etcd rejects the requests for the member list and for the hash on a learner.
-  const lacksList = voters.filter(hasStatus).some((view) => listOf(view).length === 0)
-  const lacksRead = voters.some((it) => it.state === 'healthy' && it.result?.isServing !== true)
-  const lacksHash = voters.some(({ member }) => !reports.hashes?.has(member.ID))
   return {
     reports,
-    verdict: violations.length > 0 ? 'unhealthy' : isComplete ? 'healthy' : 'unknown',
+    verdict: verdictOf(violations, { isComplete }),
     members,
     violations,
     alarms,
     hasQuorum,
     toleratedFailureCount: isComplete ? Math.max(0, spareCount) : undefined,
-    uncompared: [
-      ...(lacksRead ? (['reads'] as const) : []),
-      ...(members.length > 1 && lacksList ? (['member lists'] as const) : []),
-      ...(members.length > 1 && lacksHash ? (['data'] as const) : []),
-    ],
+    uncompared: findUncompared({ members, voters }, reports),
   }
+}
+
+function verdictOf(
+  violations: readonly Violation[],
+  { isComplete }: { isComplete: boolean },
+): ClusterHealth['verdict'] {
+  if (violations.length > 0) return 'unhealthy'
+  return isComplete ? 'healthy' : 'unknown'
+}
+
+function findUncompared(
+  { members, voters }: Record<'members' | 'voters', readonly AssessedMember[]>,
+  { hashes }: ClusterReports,
+): ClusterHealth['uncompared'] {
+  const uncompared: ClusterHealth['uncompared'][number][] = []
+  const healthy = voters.filter(({ state }) => state === 'healthy')
+  if (healthy.some(({ result }) => result?.isServing !== true)) uncompared.push('reads')
+  if (members.length <= 1) return uncompared
+  // etcd rejects the requests for the member list and for the hash on a learner.
+  const lacksList = voters.filter(hasStatus).some((view) => listOf(view).length === 0)
+  if (lacksList) uncompared.push('member lists')
+  if (voters.some(({ member }) => !hashes?.has(member.ID))) uncompared.push('data')
+  return uncompared
 }
 
 /** A member in one of these states fails its clients, who then turn to another member. */
@@ -195,16 +217,15 @@ function findReference({ members, isSettled }: ClusterReports): Reference {
   const [follower] = largestGroup(
     reporters
       .filter((view) => isVoter(view) && view.result.status.leader !== '0')
-      .filter((view) => [membership, ''].includes(membershipOf(view))),
+      .filter((view) => !contradictsList(view, membership)),
     ({ result }) => result.status.leader,
   )
   const namedId = follower?.result.status.leader
   const named = members.find(({ member }) => member.ID === namedId)
-  // Members name a dead leader until the next election. A `permanentProblem`, such as a rejected
-  // certificate, means only that this client cannot connect to the leader.
+  // Members name a dead leader until the next election, which is over if they are settled.
   const isAlive = named?.result
     ? named.result.status.leader === namedId
-    : named?.isResponding || named?.hasNoRoute || named?.permanentProblem !== undefined || isSettled
+    : isSettled || (named !== undefined && mayBeRunning(named))
   const list = lister && listOf(lister)
   return {
     clusterId: reporters[0] && clusterIdOf(reporters[0]),
@@ -215,6 +236,13 @@ function findReference({ members, isSettled }: ClusterReports): Reference {
     leaderId: isAlive ? namedId : undefined,
   }
 }
+
+/**
+ * Returns whether a member that has returned no status may run nevertheless. A `permanentProblem`,
+ * such as a rejected certificate, means only that this client cannot connect to it.
+ */
+const mayBeRunning = ({ isResponding, hasNoRoute, permanentProblem }: MemberView): boolean =>
+  isResponding || hasNoRoute === true || permanentProblem !== undefined
 
 /** Returns the largest group of items with one key, and the first of those that are as large. */
 function largestGroup<T>(items: readonly T[], keyOf: (item: T) => unknown): T[] {
@@ -235,16 +263,20 @@ const membershipOf = (view: MemberView): string =>
     .sort()
     .join('\n')
 
+/** Returns whether the member's list is known, and differs from `membership`. */
+const contradictsList = (view: MemberView, membership: string): boolean =>
+  listOf(view).length > 0 && membershipOf(view) !== membership
+
 /** Marks the silent members as having no route, if the cluster shows that some of them run. */
 function withRouteProblems(reports: ClusterReports): readonly MemberView[] {
   const { members: views, isSettled } = reports
   const { reporters, leaderId, membership, isListed } = findReference(reports)
   const reads = reporters
-    .filter((view) => isVoter(view) && [membership, ''].includes(membershipOf(view)))
+    .filter((view) => isVoter(view) && !contradictsList(view, membership))
     .map(({ result }) => result.isServing)
   // A linearizable read needs a quorum, and a leader without one steps down.
-  const showsQuorum =
-    reads.includes(true) || (isSettled && leaderId !== undefined && !reads.includes(false))
+  const hasLastingLeader = isSettled && leaderId !== undefined
+  const showsQuorum = reads.includes(true) || (hasLastingLeader && !reads.includes(false))
   const voters = views.filter((view) => isVoter(view) && isListed(view))
   const respondingCount = voters.filter(({ isResponding }) => isResponding).length
   if (!showsQuorum || respondingCount >= quorumSize(voters.length)) return views
@@ -310,7 +342,7 @@ function findFault(
   }
   const shortage = shortageOf(status)
   if (shortage !== undefined) return fault(shortage, shortage)
-  const hasOtherList = listOf(view).length > 0 && membershipOf(view) !== reference.membership
+  const hasOtherList = contradictsList(view, reference.membership)
   // --force-new-cluster keeps the cluster ID.
   if (hasOtherList && status.leader === ID && listOf(view).length === 1)
     return fault('separate', 'separateCluster', transient)
@@ -333,8 +365,10 @@ function hasCopies({ member, successiveViews = [] }: MemberView): boolean {
     .filter(({ ID, clientURLs }) => ID === member.ID && clientURLs.length > 0)
     .map(({ name, clientURLs }) => `${name} ${clientURLs}`)
   const statuses = successiveViews.flatMap(({ result }) => result?.status ?? [])
-  const decreases = (counterOf: (status: StatusResponse) => string): boolean =>
-    statuses.map((it) => BigInt(counterOf(it))).some((it, index, all) => it < (all[index - 1] ?? 0))
+  const decreases = (counterOf: (status: StatusResponse) => string): boolean => {
+    const counters = statuses.map((status) => BigInt(counterOf(status)))
+    return counters.some((counter, index) => counter < (counters[index - 1] ?? 0))
+  }
   return (
     new Set(published).size > 1 ||
     decreases(({ raftAppliedIndex }) => raftAppliedIndex) ||
@@ -460,28 +494,22 @@ function findFullDatabases(
  */
 function assessUnlisted(reports: ClusterReports): ClusterHealth {
   const members = reports.members.map((view): AssessedMember => {
-    const status = view.result?.status
-    // Kine is not a Raft member and never has a leader.
-    const isKine = isKineHeader(status?.header)
-    const service = view.result?.isServing === false ? 'notServing' : 'healthy'
-    const leadership = status?.leader === '0' && !isKine ? 'noLeader' : service
-    const state = status === undefined ? 'down' : (shortageOf(status) ?? leadership)
-    return { ...view, state, isLeader: isKine }
+    const isLeader = isKineHeader(view.result?.status.header)
+    return { ...view, state: unlistedStateOf(view), isLeader }
   })
   const alarms = collectAlarms(members.filter(hasStatus), reports)
   // Only the endpoint that returned this list is known to be a proxy.
   const facts = { where: members[0]?.listedBy ?? 'the endpoint' }
-  const fullDatabases = findFullDatabases(members, alarms, reports)
   const isServed = members.length === 0 || countIn(members, ['healthy']) > 0
-  const violations: Violation[] = [
-    ...(isServed ? [] : [{ symptom: 'noClusterBehind' as const, facts, memberIds: [] }]),
+  const violations = [
+    isServed ? undefined : { symptom: 'noClusterBehind' as const, facts, memberIds: [] },
     ...alarmViolations(alarms),
-    ...(fullDatabases ? [fullDatabases] : []),
-  ]
+    findFullDatabases(members, alarms, reports),
+  ].filter((violation) => violation !== undefined)
   const isComplete = members.length > 0 && countIn(members, ['healthy']) === members.length
   return {
     reports,
-    verdict: violations.length > 0 ? 'unhealthy' : isComplete ? 'healthy' : 'unknown',
+    verdict: verdictOf(violations, { isComplete }),
     members,
     violations,
     alarms,
@@ -489,6 +517,16 @@ function assessUnlisted(reports: ClusterReports): ClusterHealth {
     toleratedFailureCount: undefined,
     uncompared: [],
   }
+}
+
+function unlistedStateOf({ result }: MemberView): MemberState {
+  if (result === undefined) return 'down'
+  const { status, isServing } = result
+  const shortage = shortageOf(status)
+  if (shortage !== undefined) return shortage
+  // Kine is not a Raft member and never has a leader.
+  if (status.leader === '0' && !isKineHeader(status.header)) return 'noLeader'
+  return isServing === false ? 'notServing' : 'healthy'
 }
 
 /** These problems leave requests without a response. */
@@ -520,6 +558,6 @@ export function explainTimeout(
 export const diagnoseUnformedCluster = (views: readonly EndpointView[]): readonly Observation[] =>
   views.flatMap(({ endpoint: where, result }) => {
     const { leader, raftTerm, header } = result?.status ?? {}
-    const isNew = leader === '0' && Number(raftTerm) < 2 && header?.member_id !== '0'
+    const isNew = leader === '0' && Number(raftTerm) < 2 && !isKineHeader(header)
     return isNew ? [{ symptom: 'neverMet', facts: { where } }] : []
   })

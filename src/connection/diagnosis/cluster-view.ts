@@ -456,6 +456,10 @@ export const targetOf = (
 /** Returns whether the member has no ID, which means that it is not a Raft member. */
 export const hasNoId = ({ ID }: Member): boolean => ID === '0'
 
+/** Returns whether no Raft member is listed, as by kine and by etcd's gRPC proxy. */
+export const isUnlisted = (views: readonly MemberView[]): boolean =>
+  views.every(({ member }) => hasNoId(member))
+
 /**
  * Returns the permanent problem that `classifyDialFailures` attached to the error or to one of its
  * causes.

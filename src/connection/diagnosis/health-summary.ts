@@ -2,32 +2,34 @@
 import { formatCount } from '../../platform/plural.js'
 import { isKineHeader } from '../known-server.js'
 import type { ClusterHealth } from './cluster-health.js'
-import { hasNoId } from './cluster-view.js'
+import { isUnlisted } from './cluster-view.js'
 import { diagnose } from './diagnosis.js'
 import { memberLabel } from './member-status.js'
 
 /** Returns a summary such as `3 of 3 members healthy, tolerates 1 failure`. */
 export function summarizeCluster(health: ClusterHealth): string {
-  const { members, hasQuorum, toleratedFailureCount } = health
+  const { members } = health
   if (members.length === 0) return noMembersText
   const count = `${members.filter(({ state }) => state === 'healthy').length} of ${members.length}`
   const alarms = listAlarms(health)
   const suffix = [alarms && `alarm: ${alarms}`, describeFullDatabases(health)]
     .map((text) => text && `; ${text}`)
     .join('')
-  if (members.every(({ member }) => hasNoId(member)))
+  if (isUnlisted(members))
     return `${count} endpoints healthy (${describeUnlisted(health)})${suffix}`
-  const tolerance = !hasQuorum
-    ? (describeSilence(health) ?? 'no quorum: the cluster cannot accept writes')
-    : toleratedFailureCount === undefined
-      ? 'the others could not all be checked'
-      : describeTolerance(toleratedFailureCount)
-  return `${count} members healthy, ${tolerance}${suffix}`
+  return `${count} members healthy, ${describeQuorum(health)}${suffix}`
+}
+
+function describeQuorum(health: ClusterHealth): string {
+  const { hasQuorum, toleratedFailureCount } = health
+  if (!hasQuorum) return describeSilence(health) ?? 'no quorum: the cluster cannot accept writes'
+  if (toleratedFailureCount === undefined) return 'the others could not all be checked'
+  return describeTolerance(toleratedFailureCount)
 }
 
 /** Returns whether the endpoints list no members, although a member has sent its status. */
 export const isBehindGrpcProxy = ({ members }: ClusterHealth): boolean =>
-  members.every(({ member }) => hasNoId(member)) &&
+  isUnlisted(members) &&
   members.some(({ result }) => result !== undefined && !isKineHeader(result.status.header))
 
 /** Returns why only the endpoints were assessed, for a server that lists members without IDs. */

@@ -10,6 +10,7 @@ import {
   type EndpointView,
   hasNoId,
   indexEndpointViews,
+  isUnlisted,
   queryEndpoints,
   queryKnownMembers,
   queryMembers,
@@ -86,8 +87,7 @@ export function healthFindings(health: ClusterHealth, facts: Observation['facts'
 
 function describeQuorum(health: ClusterHealth): Finding[] {
   const { members, toleratedFailureCount, uncompared } = health
-  if (members.every(({ member }) => hasNoId(member)))
-    return [unmeasuredFinding('quorum', describeUnlisted(health))]
+  if (isUnlisted(members)) return [unmeasuredFinding('quorum', describeUnlisted(health))]
   if (toleratedFailureCount === undefined) {
     const remedy = describeRouteRemedy(health)
     return members
@@ -119,7 +119,7 @@ export async function compareData(
 ): Promise<{ health: ClusterHealth; findings: Finding[] }> {
   const { members } = health
   // The finding about the quorum already says that a proxy or kine lists no members.
-  if (members.every(({ member }) => hasNoId(member))) return { health, findings: [] }
+  if (isUnlisted(members)) return { health, findings: [] }
   if (members.some(({ state }) => state === 'inconsistent')) return { health, findings: [] }
   if (members.length === 1)
     return { health, findings: [okFinding('consistency', 'there is only one member')] }

@@ -2,6 +2,7 @@
 // cluster IDs do not show that. Other changes compare only the IDs, because they are how a member
 // with wrong data is replaced.
 
+import { isKineHeader } from '../../../connection/known-server.js'
 import type { EndpointCluster } from '../../../connection/single-cluster-channel.js'
 import { type CommandContext, CommandError } from '../command.js'
 import { probeTimeoutMs, requireSingleCluster } from './single-cluster.js'
@@ -11,8 +12,8 @@ export async function requireSingleKeyspace(ctx: CommandContext): Promise<void> 
   const probes = await requireSingleCluster(ctx)
   // Only a voting member that has a leader serves linearizable reads, and kine reports no leader.
   const readable = probes.filter(
-    ({ status, clusterId }) =>
-      status?.isLearner === false && (status.leader !== '0' || clusterId === '0'),
+    ({ status }) =>
+      status?.isLearner === false && (status.leader !== '0' || isKineHeader(status.header)),
   )
   const problem = await describeEqualIds(ctx, readable)
   if (problem !== undefined) throw new CommandError(`nothing was changed: ${problem}`)

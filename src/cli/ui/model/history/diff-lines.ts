@@ -49,21 +49,28 @@ export function toDiffLines(lines: Lines): (DiffLine | undefined)[] {
       after: mark === '-' ? undefined : after,
     }
   })
-  for (const [index, partner] of partners)
-    Object.assign(diffLines[index] ?? {}, { pairedLine: diffLines[partner] })
-  if (lines.every(({ mark }) => mark === ' ')) return diffLines
-  const isNearChange = diffLines.map((_, index) =>
-    lines
-      .slice(Math.max(0, index - contextLines), index + contextLines + 1)
-      .some((line) => line.mark !== ' '),
-  )
-  // A single unchanged line is not collapsed, because its placeholder would take a line too.
-  const isShown = (index: number): boolean =>
-    isNearChange[index] === true ||
-    (isNearChange[index - 1] !== false && isNearChange[index + 1] !== false)
-  return diffLines.flatMap((line, index) =>
-    isShown(index) ? [line] : isShown(index - 1) || index === 0 ? [undefined] : [],
-  )
+  for (const [index, line] of diffLines.entries()) {
+    const partner = partners.get(index)
+    if (partner !== undefined) line.pairedLine = diffLines[partner]
+  }
+  return diffLines.some(isChanged) ? collapseUnchanged(diffLines) : diffLines
+}
+
+const isChanged = ({ mark }: DiffLine): boolean => mark !== ' '
+
+/** Replaces each run of lines that are far from every change with one `undefined`. */
+function collapseUnchanged(lines: readonly DiffLine[]): (DiffLine | undefined)[] {
+  const isFar = lines.map((_, index) => {
+    const context = lines.slice(Math.max(0, index - contextLines), index + contextLines + 1)
+    return !context.some(isChanged)
+  })
+  return lines.flatMap((line, index) => {
+    if (!isFar[index]) return [line]
+    // The first line of the run has already added the placeholder.
+    if (isFar[index - 1]) return []
+    // A single unchanged line is not collapsed, because its placeholder would take a line too.
+    return isFar[index + 1] ? [undefined] : [line]
+  })
 }
 
 /**
@@ -75,15 +82,14 @@ function pairReplacedLines(lines: Lines): Map<number, number> {
   for (let start = 0; start < lines.length; ) {
     const deletedEnd = endOfRun(lines, start, '-')
     const addedEnd = endOfRun(lines, deletedEnd, '+')
+    const count = deletedEnd - start
     // Runs of different lengths stay unpaired, because there is no way to know which lines belong
     // together.
-    for (
-      let index = start;
-      deletedEnd - start === addedEnd - deletedEnd && index < deletedEnd;
-      index++
-    ) {
-      partners.set(index, index + deletedEnd - start)
-      partners.set(index + deletedEnd - start, index)
+    if (addedEnd - deletedEnd === count) {
+      for (let index = start; index < deletedEnd; index++) {
+        partners.set(index, index + count)
+        partners.set(index + count, index)
+      }
     }
     start = Math.max(addedEnd, start + 1)
   }
@@ -103,26 +109,21 @@ function endOfRun(lines: Lines, from: number, mark: '+' | '-'): number {
 function findChangedRange(text: string, other: string): CharRange | undefined {
   let from = 0
   while (from < text.length && text[from] === other[from]) from++
-  let suffixLength = 0
-  const maxSuffixLength = Math.min(text.length, other.length) - from
-  while (
-    suffixLength < maxSuffixLength &&
-    text.at(-1 - suffixLength) === other.at(-1 - suffixLength)
-  )
-    suffixLength++
-  const isWordCharacter = (character: string | undefined): boolean =>
-    /[\w.%-]/.test(character ?? ' ')
-  while (from > 0 && isWordCharacter(text[from - 1]) && isWordCharacter(text[from] ?? other[from]))
-    from--
-  let to = text.length - suffixLength
-  while (
-    to < text.length &&
-    isWordCharacter(text[to]) &&
-    (isWordCharacter(text[to - 1]) || to === from)
-  )
-    to++
-  return to - from > text.length * 0.8 ? undefined : [from, Math.max(from, to)]
+  // The common suffix must not overlap the common prefix in either line.
+  let to = text.length
+  let otherTo = other.length
+  while (to > from && otherTo > from && text[to - 1] === other[otherTo - 1]) {
+    to--
+    otherTo--
+  }
+  // If `text` ends where the difference begins, its last word may continue in `other`.
+  if (isWordCharacter(text[from] ?? other[from])) while (isWordCharacter(text[from - 1])) from--
+  // An empty range marks the word before which `other` has more text.
+  if (to === from || isWordCharacter(text[to - 1])) while (isWordCharacter(text[to])) to++
+  return to - from > text.length * 0.8 ? undefined : [from, to]
 }
+
+const isWordCharacter = (character = ''): boolean => /[\w.%-]/.test(character)
 
 type SideBySideRow = readonly [before: DiffLine | undefined, after: DiffLine | undefined]
 
