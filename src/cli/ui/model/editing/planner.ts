@@ -4,13 +4,21 @@
 // executed exactly as previewed. It can be undone afterward. A key is written only if it has not
 // changed since the plan was made, so concurrent changes are never overwritten.
 
+import assert from 'node:assert'
 import type { GuardError } from '../../../../connection/guard.js'
 import { type KeyRange, prefixRange } from '../../../../connection/key-range.js'
 import { directoryRanges, type KeyDirectory } from '../../../../data/keyspace/key-directory.js'
+import { createKeyValue } from '../../../../data/keyspace/key-values.js'
 import { applyChanges, findDeniedKey } from '../../../../data/keyspace/plans/apply.js'
-import { isSkipped, type PlannedChange, planSync } from '../../../../data/keyspace/plans/plan.js'
+import {
+  isSkipped,
+  type PlannedChange,
+  planChange,
+  planSync,
+} from '../../../../data/keyspace/plans/plan.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../../platform/plural.js'
+import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
 import { formatKeyCount, type PluralForms } from '../../../framework/plans/plan-notices.js'
 import type { UndoRecorder } from '../../../framework/plans/undo.js'
@@ -18,6 +26,7 @@ import type { Destination } from '../../../framework/sources/destination.js'
 import { kubectlEditHint, type ValueDecoder } from '../../../output/decode.js'
 import { commandArgs } from '../equivalent-command.js'
 import { type ChangeSummarizer, createChangeSummarizer } from '../history/change-summary.js'
+import { changeKindOf } from '../keys/rows.js'
 import { diffValues } from '../keys/value.js'
 import type { ChangeIntent, Plan, PlanItem, WriteResult } from '../protocol.js'
 import { ScreenError } from '../screen-error.js'
@@ -117,9 +126,6 @@ export class Planner {
       throw new ScreenError('this preview has expired: preview the change again')
     this.#plans.delete(id)
     const { connection, call } = this.#deps.destination
-    async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
-      yield prepared?.steps ?? []
-    }
     const writeId = ++this.#lastId
     let changedCount = 0
     let command = ''
@@ -131,7 +137,7 @@ export class Planner {
     const revisions = new Set<number>()
     const { writtenCount, deletedCount, conflictingKeys, deniedKeys } = await applyChanges(
       connection,
-      changes(),
+      asOneBatch(prepared.steps),
       {
         call,
         leaseFor: async (lease) => String(lease),
@@ -176,10 +182,7 @@ export class Planner {
       rejection = connection.guard?.refusal(deleted, rejection)
     }
     if (rejection !== undefined) return `${rejection.message}; ${rejection.hint}`
-    async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
-      yield steps
-    }
-    const denied = await findDeniedKey(connection, changes(), call)
+    const denied = await findDeniedKey(connection, asOneBatch(steps), call)
     return denied && `this user may not write ${bytesToArg(denied)}`
   }
 
@@ -240,13 +243,7 @@ export class Planner {
       )
     }
     const lease = kv?.lease ?? 0n
-    const step = {
-      key,
-      expectedModRevision: revision,
-      value: argToBytes(value),
-      lease,
-      before: copyContent(kv),
-    }
+    const step = planStep(key, { current: kv, desired: { value: argToBytes(value), lease } })
     rejectKubernetesObjects([step])
     const title = revision === 0 ? `New key ${name}` : `Change ${name}`
     const args = commandArgs(['put', ...(lease === 0n ? [] : ['--ignore-lease'])], [name, value])
@@ -258,17 +255,7 @@ export class Planner {
     for await (const kvs of (await this.#deps.openLatest()).keyValues(range, {
       detail: 'values',
     })) {
-      for (const kv of kvs) {
-        const { modRevision: expected } = kv
-        const before = copyContent(kv)
-        steps.add({
-          key: Buffer.from(kv.key),
-          before,
-          expectedModRevision: expected,
-          value: undefined,
-          lease: 0n,
-        })
-      }
+      for (const kv of kvs) steps.add(planStep(kv.key, { current: kv, desired: undefined }))
     }
     rejectKubernetesObjects(steps.steps)
     return steps.steps
@@ -353,23 +340,13 @@ export class Planner {
     const latest = await (await this.#deps.openLatest()).get(
       executedPlan.steps.map(({ key }) => key),
     )
-    let changedSinceCount = 0
-    const steps = executedPlan.steps.flatMap((step, index): PlannedChange[] => {
+    const steps = executedPlan.steps.flatMap(({ key, before, value, lease }, index) => {
       const kv = latest[index]
       const isUnchangedSinceWrite =
-        step.value === undefined
-          ? kv === undefined
-          : kv?.lease === step.lease && kv.value.equals(step.value)
-      if (!isUnchangedSinceWrite) {
-        changedSinceCount++
-        return []
-      }
-      const { value, lease = 0n } = step.before ?? {}
-      const expected = kv?.modRevision ?? 0
-      return [
-        { key: step.key, before: copyContent(kv), expectedModRevision: expected, value, lease },
-      ]
+        value === undefined ? kv === undefined : kv?.lease === lease && kv.value.equals(value)
+      return isUnchangedSinceWrite ? [planStep(key, { current: kv, desired: before })] : []
     })
+    const changedSinceCount = executedPlan.steps.length - steps.length
     const notes = keyCountNote(changedSinceCount, [
       'was changed again and is skipped',
       'were changed again and are skipped',
@@ -378,6 +355,21 @@ export class Planner {
     const undoneId = changedSinceCount === 0 ? writeId : undefined
     return { title: `Undo: ${title}`, steps, notes, command, undoneId }
   }
+}
+
+/** Plans one key that the user has chosen, so it is changed whatever its lease. */
+function planStep(
+  key: Buffer,
+  { current, desired }: { current: KeyValueView | undefined; desired: PlannedChange['before'] },
+): PlannedChange {
+  const difference = { key, before: current, after: desired && createKeyValue({ key, ...desired }) }
+  const step = planChange(difference, { prune: true, onlyNew: false, leases: 'keep' })
+  assert(!isSkipped(step), 'these rules skip no key')
+  return copyChange(step)
+}
+
+async function* asOneBatch(steps: readonly PlannedChange[]) {
+  yield steps
 }
 
 function storeBounded<T>(entries: Map<number, T>, id: number, entry: T): void {
@@ -403,12 +395,9 @@ const leasedDeletionsNote = (steps: readonly PlannedChange[]): string[] =>
 const copyChange = ({ key, value, before, ...change }: PlannedChange): PlannedChange => ({
   ...change,
   key: Buffer.from(key),
-  before: copyContent(before),
+  before: before && { value: Buffer.from(before.value), lease: before.lease },
   value: value && Buffer.from(value),
 })
-
-const copyContent = (kv: PlannedChange['before']): PlannedChange['before'] =>
-  kv && { value: Buffer.from(kv.value), lease: kv.lease }
 
 /** Collects the changes of a plan, and throws once they exceed the size limits. */
 class StepCollector {
@@ -442,10 +431,9 @@ function rejectKubernetesObjects(steps: readonly PlannedChange[]): void {
 }
 
 function toPlanItem({ key, before, value }: PlannedChange, summarize: ChangeSummarizer): PlanItem {
-  const mark = before === undefined ? 'added' : value === undefined ? 'deleted' : 'changed'
   return {
     key: bytesToArg(key),
-    mark,
+    mark: changeKindOf({ before, after: value }),
     summary: summarize({ key, before: before?.value, after: value }),
   }
 }

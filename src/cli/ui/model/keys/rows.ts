@@ -158,7 +158,7 @@ function toComparedRow({ key, before, after }: Difference): Row {
   }
 }
 
-export function changeKindOf({ before, after }: Pick<Difference, 'before' | 'after'>) {
+export function changeKindOf({ before, after }: Record<'before' | 'after', object | undefined>) {
   if (before === undefined) return 'added'
   return after === undefined ? 'deleted' : 'changed'
 }
