@@ -13,6 +13,7 @@ import { isUnnamedRejection } from './failure-rules.js'
 import type { Call } from './identify-server.js'
 import type { Ability } from './kine.js'
 import { type KnownServer, observe } from './known-server.js'
+import { replaceCalls } from './replace-calls.js'
 
 export interface Abilities {
   /** Throws only if the cluster is unavailable, in which case the next call tries again. */
@@ -44,7 +45,7 @@ export function createAbilities(server: KnownServer | undefined, calls: Calls): 
 /** Returns a channel that adapts requests to kine, and names kine when it rejects one. */
 export function adaptChannel(server: KnownServer): Channel {
   const { channel } = server
-  return {
+  return replaceCalls(channel, {
     unary: (path, request, options = {}) =>
       server.isEtcd
         ? channel.unary(path, request, options)
@@ -53,15 +54,7 @@ export function adaptChannel(server: KnownServer): Channel {
       const stream = channel.stream(path, options)
       return server.isEtcd ? stream : adaptStream(server, stream, { path, options })
     },
-    get lastConnectError() {
-      return channel.lastConnectError
-    },
-    get disconnectCount() {
-      return channel.disconnectCount
-    },
-    switchAddress: (failure, options) => channel.switchAddress(failure, options),
-    close: () => channel.close(),
-  }
+  })
 }
 
 async function adaptUnary(server: KnownServer, call: Call): Promise<Buffer> {

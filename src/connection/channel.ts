@@ -9,7 +9,7 @@ import {
 } from '../protocol/grpc/client/channel.js'
 import { adaptChannel } from './abilities.js'
 import type { ConnectDeps, ConnectOptions, TlsSettings } from './connection.js'
-import type { DiagnoseDeps } from './diagnosis/diagnose-failure.js'
+import type { DiagnoseDeps } from './diagnosis/probe.js'
 import { isTlsSet, parseEndpoints } from './endpoints.js'
 import { ConnectionError } from './errors.js'
 import type { KnownServer } from './known-server.js'

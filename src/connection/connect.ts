@@ -47,9 +47,9 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
     createLogin,
   })
   const { guard, calls } = await applyGuard(unguardedCalls, options)
-  const { dialTimeoutMs, tls, proxy, user } = options
+  const { dialTimeoutMs, tls, user } = options
   const { seenRevision } = deps
-  const settings = { dialTimeoutMs, tls, proxy, guard, seenRevision, userName: user?.name }
+  const settings = { dialTimeoutMs, tls, guard, seenRevision, userName: user?.name }
   const connection = createConnection(calls, channel, settings)
   if (deps.logsInLazily) return connection
   try {
@@ -92,7 +92,6 @@ async function applyGuard(
 interface ConnectionSettings {
   dialTimeoutMs: number
   tls: ConnectOptions['tls']
-  proxy: ConnectOptions['proxy']
   guard: Guard | undefined
   seenRevision: SeenRevision | undefined
   userName: string | undefined
@@ -101,7 +100,7 @@ interface ConnectionSettings {
 function createConnection(
   calls: Calls,
   { channel, server, endpointCount, getStreamLimit }: OpenedChannel,
-  { dialTimeoutMs, tls, proxy, guard, seenRevision, userName }: ConnectionSettings,
+  { dialTimeoutMs, tls, guard, seenRevision, userName }: ConnectionSettings,
 ): Connection {
   const callable = createCallable(calls, seenRevision)
   // Service clients are created on access, because a command uses few of them. The cast is needed
@@ -112,7 +111,6 @@ function createConnection(
   let keeper: LeaseKeeper | undefined
   return {
     tls,
-    proxy,
     guard,
     userName,
     abilities: createAbilities(server, calls),

@@ -259,12 +259,10 @@ export interface Connection {
    */
   readonly clock: Clock
   /**
-   * The TLS settings, for HTTP requests to the same members.
+   * The TLS settings, which show whether the client has a certificate.
    * @internal
    */
   readonly tls: TlsSettings
-  /** @internal The proxy, for HTTP requests to the same members. */
-  readonly proxy?: ForwardProxy | undefined
   /** @internal The user who logs in with a password, if any. */
   readonly userName?: string | undefined
   /**

@@ -54,6 +54,9 @@ export class ContextError extends OperatingError {
   }
 }
 
+export const isTimeout = (error: unknown): boolean =>
+  error instanceof ContextError && error.code === 'deadlineExceeded'
+
 /**
  * Returns the server's text from an RpcError, or undefined for any other error. After
  * `convertCallError`, these are the errors that etcd's Go client does not recognize, such as one

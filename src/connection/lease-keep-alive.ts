@@ -16,7 +16,7 @@ import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions, Calls } from './calls.js'
 import { ClockJumps, type ClockReading } from './clock-jumps.js'
 import type { KeepAliveOptions } from './connection.js'
-import { ContextError, UnsupportedError } from './errors.js'
+import { ContextError, isTimeout, UnsupportedError } from './errors.js'
 import { LeaseExpiry } from './lease-expiry.js'
 import { toCallSignal } from './lease-signal.js'
 import { LinkedAbortController } from './linked-abort.js'
@@ -285,9 +285,7 @@ async function retryRenewal(
     } catch (error) {
       // The deadline can also pass before the request is sent.
       const isTimedOut =
-        error instanceof RpcError
-          ? error.code === Status.deadlineExceeded
-          : error instanceof ContextError && error.code === 'deadlineExceeded'
+        error instanceof RpcError ? error.code === Status.deadlineExceeded : isTimeout(error)
       if (isTimedOut) throw lastServerError ?? (await findProxyError(calls, signal)) ?? error
       if (!(error instanceof RpcError)) throw error
       if (!calls.isTokenRenewable(error) && !calls.recoverStream(error)) throw error

@@ -11,7 +11,7 @@ import type { Random } from '../platform/random.js'
 import { quorumSize } from '../protocol/etcd/quorum-size.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError } from '../protocol/grpc/status.js'
-import { ContextError, isDeadlineExceeded } from './errors.js'
+import { ContextError, isDeadlineExceeded, isTimeout } from './errors.js'
 import { chooseRecovery, classifyFailure } from './failure-rules.js'
 import { LinkedAbortController } from './linked-abort.js'
 
@@ -117,9 +117,7 @@ export async function withRetry<T>(
 }
 
 const hasTimedOut = (error: unknown): error is Error =>
-  error instanceof RpcError
-    ? isDeadlineExceeded(error)
-    : error instanceof ContextError && error.code === 'deadlineExceeded'
+  error instanceof RpcError ? isDeadlineExceeded(error) : isTimeout(error)
 
 const isLeaderless = (error: unknown): error is RpcError =>
   error instanceof RpcError && classifyFailure(error) === 'noLeader'

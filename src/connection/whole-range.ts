@@ -173,10 +173,9 @@ class PageReader {
     const start = clock.now()
     const message = await this.#fetchMessage()
     const page = { ...summarizeRange(message), message }
-    const { metadata, lastKvFrom, lastKvTo, kvCount } = page
+    const { metadata, kvCount } = page
     if (kvCount === 0) return { ...page, metadata: { ...metadata, more: false } }
-    const { key } = new KeyValueView(message, lastKvFrom, lastKvTo)
-    this.#range = { ...this.#range, key: keyAfter(key) }
+    this.#range = rangeAfterPage(this.#range, page)
     const durationMs = clock.now() - start
     this.#firstPageMs ??= durationMs
     const byTime = targetPageMs / Math.max(1, durationMs - this.#firstPageMs)

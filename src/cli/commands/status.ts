@@ -8,10 +8,10 @@ import {
   describeRouteRemedy,
   summarizeCluster,
 } from '../../connection/diagnosis/health-summary.js'
+import { nameOrId } from '../../connection/diagnosis/member-status.js'
 import { pause } from '../../connection/retry.js'
 import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
-import { hexId } from '../../protocol/etcd/ids.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import { memberTimeoutMs } from '../framework/cluster/connect-options.js'
 import { surveyHealth } from '../framework/cluster/member-survey.js'
@@ -175,6 +175,5 @@ const healthStyle = ({ name }: TextColumn, cell: string): TextStyle | undefined 
 
 function problemLines({ member, problem }: StatusRow, { wrapAtSpaces, width }: Terminal): string[] {
   if (problem === undefined) return []
-  const name = member.name || hexId(member.ID)
-  return wrapAtSpaces(cellFormatter.text(`${name}: ${problem}`), width)
+  return wrapAtSpaces(cellFormatter.text(`${nameOrId(member)}: ${problem}`), width)
 }

@@ -10,7 +10,7 @@ import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, etcdErrorCode, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Connection, ConnectOptions } from '../connection.js'
-import { ConnectionError, ContextError, serverMessageOf } from '../errors.js'
+import { ConnectionError, isTimeout, serverMessageOf } from '../errors.js'
 import {
   abortOnClosedPort,
   isSameAddress,
@@ -479,6 +479,3 @@ function describeProblem([view]: readonly EndpointView[], { timeoutMs }: StatusQ
   if (isTimeout(error)) return `no response within ${timeoutMs / 1000}s`
   return errorMessage(error)
 }
-
-export const isTimeout = (error: unknown): boolean =>
-  error instanceof ContextError && error.code === 'deadlineExceeded'

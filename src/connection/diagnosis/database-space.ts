@@ -2,12 +2,16 @@
 // leases, old revisions and free pages each need a different remedy. It does no I/O.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
+import type { MemberReading } from '../metrics/metrics-reader.js'
 import type { MemberView } from './cluster-view.js'
 import type { Observation } from './diagnosis.js'
 import { memberLabel, shortageOf } from './member-status.js'
 
 /** The quota of each member by its ID in hexadecimal. Before 3.6, only the metrics have it. */
 export type MemberQuotas = ReadonlyMap<string, number | undefined>
+
+export const quotasOf = (readings: readonly MemberReading[]): MemberQuotas =>
+  new Map(readings.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
 
 export interface DatabaseSpace {
   readonly sizeBytes: number
@@ -76,7 +80,7 @@ export interface KeySpace {
 
 const pageSizeBytes = 4096
 /** The revision, the other fields and the page's entry that are stored with each key. */
-const recordOverheadBytes = 50
+export const recordOverheadBytes = 50
 
 /**
  * Estimates the space of one key and its value. etcd fills a page to 90%, but puts at least two

@@ -46,6 +46,7 @@ import { LoginTimeoutError } from './cluster-view.js'
 import { diagnose, type Observation, type Symptom } from './diagnosis.js'
 import { diagnoseOverHttp } from './http-probe.js'
 import {
+  type DiagnoseDeps,
   http2Hello,
   isHttp2Reply,
   type ProbeDeps,
@@ -63,11 +64,6 @@ class EndpointError extends OperatingError {
     super(cause.message, { cause })
     this.observation = observation
   }
-}
-
-export interface DiagnoseDeps extends ProbeDeps {
-  /** Undefined for a plaintext connection. */
-  readonly tls: TlsOptions | undefined
 }
 
 /**

@@ -2,9 +2,8 @@
 // follows the rules of Go's `http.ProxyFromEnvironment`, and uses HTTPS_PROXY even for endpoints
 // without TLS. tsctl ignores that variable, and uses only the proxy of --proxy-url.
 import { BlockList, isIP } from 'node:net'
+import type { Environment } from '../system-authorities.js'
 import type { Observation, Symptom } from './diagnosis.js'
-
-type Env = Readonly<Record<string, string | undefined>>
 
 /** The symptoms of a network that allows connections only through its proxy. */
 const blockedSymptoms: ReadonlySet<Symptom> = new Set([
@@ -16,7 +15,7 @@ const blockedSymptoms: ReadonlySet<Symptom> = new Set([
  * Adds a note about the proxy if it may explain the observation. The note refers to the variable
  * instead of showing its value, which may include a password.
  */
-export function withProxyNote(observation: Observation, env: Env): Observation {
+export function withProxyNote(observation: Observation, env: Environment): Observation {
   // A Unix socket has no `address`, and is never proxied.
   const { address: host, port } = observation.facts
   if (!blockedSymptoms.has(observation.symptom) || host === undefined || port === undefined) {
@@ -31,7 +30,7 @@ export function withProxyNote(observation: Observation, env: Env): Observation {
 }
 
 /** Returns the variable in the syntax of this machine's shell. Go allows it to have no scheme. */
-function formatProxyVariable(name: string, env: Env): string {
+function formatProxyVariable(name: string, env: Environment): string {
   const scheme = env[name]?.includes('://') ? '' : 'http://'
   return `"${scheme}$${process.platform === 'win32' ? 'env:' : ''}${name}"`
 }
@@ -43,7 +42,7 @@ interface Target {
 }
 
 /** Returns the name of the variable whose proxy etcdctl would use for `target`, if there is one. */
-export function findProxyVariable(target: Target, env: Env): string | undefined {
+export function findProxyVariable(target: Target, env: Environment): string | undefined {
   const exclusions = (env.NO_PROXY || env.no_proxy || '').toLowerCase().split(',')
   const isDirect =
     target.host === 'localhost' ||

@@ -5,12 +5,12 @@ import type { X509Certificate } from 'node:crypto'
 import type { ClientRequest } from 'node:http'
 import { isIP } from 'node:net'
 import { TLSSocket } from 'node:tls'
-import type { Address, TlsOptions } from '../../protocol/grpc/client/channel.js'
+import type { Address } from '../../protocol/grpc/client/channel.js'
 import { sentChain } from '../../protocol/grpc/tls/certificate-chain.js'
 import type { TlsSettings } from '../connection.js'
 import { parseEndpoints } from '../endpoints.js'
 import type { Observation } from './diagnosis.js'
-import type { ProbeDeps } from './probe.js'
+import type { DiagnoseDeps } from './probe.js'
 
 export interface PortInfo {
   /**
@@ -29,8 +29,7 @@ export interface PortInfo {
   readonly clock: { readonly serverMs: number; readonly localMs: number } | undefined
 }
 
-interface PortProbeDeps extends ProbeDeps {
-  readonly tls: TlsOptions | undefined
+interface PortProbeDeps extends DiagnoseDeps {
   readonly timeoutMs: number
 }
 
@@ -125,17 +124,13 @@ export async function inspectEndpoint(
 /** The timeout of each request to a port that is known to be open. */
 const timeoutMs = 1000
 
-interface HttpProbeDeps extends ProbeDeps {
-  readonly tls: TlsOptions | undefined
-}
-
 /**
  * Detects a port that responds to HTTP but is unusable for clients: a proxy or the peer port.
  * Returns undefined otherwise.
  */
 export async function diagnoseOverHttp(
   address: Address,
-  deps: HttpProbeDeps,
+  deps: DiagnoseDeps,
   facts: Observation['facts'],
 ): Promise<Observation | undefined> {
   const version = await fetchPath(address, '/version', deps)
@@ -175,7 +170,7 @@ const maxBodyBytes = 64 * 1024
 async function fetchPath(
   address: Address,
   path: string,
-  deps: HttpProbeDeps,
+  deps: DiagnoseDeps,
 ): Promise<ProbeResponse | undefined> {
   let result: ProbeResponse | undefined
   await sendProbeRequest(address, { ...deps, path, timeoutMs }, (clientRequest, finish) => {

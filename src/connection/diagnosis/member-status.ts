@@ -1,6 +1,7 @@
 // This module reads the status response of one member. It draws no conclusion about the cluster,
 // which is the job of `assessCluster`.
-import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { MemberView } from './cluster-view.js'
 
@@ -9,6 +10,9 @@ export const isVoter = ({ member }: Pick<MemberView, 'member'>): boolean => !mem
 /** Returns a member's name, or its peer URLs if it has no name yet. */
 export const memberLabel = ({ member: { name, peerURLs } }: Pick<MemberView, 'member'>): string =>
   name || peerURLs.join(', ')
+
+/** Returns a member's name, or its ID if it has never started and so has no name yet. */
+export const nameOrId = ({ name, ID }: Member): string => name || hexId(ID)
 
 /** Returns the resource that a member lacks. Only the bundled server reports that. */
 export const shortageOf = (status: StatusResponse | undefined) =>

@@ -23,6 +23,11 @@ export interface ProbeDeps extends Route {
   readonly clock: Clock
 }
 
+export interface DiagnoseDeps extends ProbeDeps {
+  /** Undefined for a plaintext connection. */
+  readonly tls: TlsOptions | undefined
+}
+
 /** The HTTP/2 connection preface and an empty SETTINGS frame (RFC 9113 §3.4). */
 export const http2Hello = Buffer.concat([
   Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),

@@ -2,7 +2,7 @@
 // whose messages do not reach the leader, still returns its status and names the leader.
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Connection } from '../connection.js'
-import { ContextError } from '../errors.js'
+import { isTimeout } from '../errors.js'
 
 /** A `brief` read that times out is only a suspicion, which a `full` one confirms. */
 export type ReadCheck = 'brief' | 'full'
@@ -31,7 +31,6 @@ export async function checkRead(
     if (signal.aborted) throw error
     // A member checks the permission only after it has caught up with the leader.
     if (isEtcdError(error, 'userEmpty') || isEtcdError(error, 'permissionDenied')) return true
-    const isTimeout = error instanceof ContextError && error.code === 'deadlineExceeded'
-    return isTimeout || isEtcdError(error, 'timeout') ? false : undefined
+    return isTimeout(error) || isEtcdError(error, 'timeout') ? false : undefined
   }
 }

@@ -10,7 +10,7 @@ import { hasNoId } from '../diagnosis/cluster-view.js'
 import { HttpGetError, httpGet } from '../diagnosis/http-get.js'
 import { parseEndpoints } from '../endpoints.js'
 import type { ForwardProxy } from '../proxy/proxy-url.js'
-import { isSameAddress, ownUrlsOf } from '../reach-member.js'
+import { isSameAddress, ownUrlsOf, withoutScheme } from '../reach-member.js'
 import { waitAtMost } from '../retry.js'
 import type { Environment } from '../system-authorities.js'
 import { type MemberMetrics, parseMemberMetrics } from './member-metrics.js'
@@ -80,7 +80,7 @@ export class MetricsReader {
   async read(members: readonly Member[], signal?: AbortSignal): Promise<MemberReading[]> {
     const scrapes = new Map<string, Promise<Scrape>>()
     const scrapeOnce = (endpoint: string): Promise<Scrape> => {
-      const address = endpoint.replace(/^https?:\/\//, '')
+      const address = withoutScheme(endpoint)
       const scrape = scrapes.get(address) ?? this.#scrape(endpoint, signal)
       scrapes.set(address, scrape)
       return scrape

@@ -5,6 +5,7 @@ import { alarmsIn } from '../../../connection/diagnosis/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { ValueError } from '../../framework/arguments/flag-values.js'
+import { shortTimeoutMs } from '../../framework/cluster/connect-options.js'
 import {
   type EndpointTarget,
   isFatalError,
@@ -85,7 +86,7 @@ export async function shouldDefragmentEndpoint(
   let status: StatusResponse
   try {
     // --command-timeout is for the defragmentation, and may be many minutes.
-    const callOptions = { deadlineMs: ctx.globals.dialTimeoutMs || 2000 }
+    const callOptions = { deadlineMs: shortTimeoutMs(ctx.globals) }
     status = await withEndpoint(ctx, target, ({ maintenance }) => maintenance.status(callOptions))
   } catch (error) {
     if (isFatalError(error)) throw error

@@ -3,6 +3,7 @@
 import { assessCluster } from '../../../connection/diagnosis/cluster-health.js'
 import { hasNoId, targetOf } from '../../../connection/diagnosis/cluster-view.js'
 import { memberLabel } from '../../../connection/diagnosis/member-status.js'
+import { shortTimeoutMs } from '../../framework/cluster/connect-options.js'
 import type { EndpointTarget } from '../../framework/cluster/endpoints.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -13,7 +14,7 @@ export async function listReachableEndpoints(
   ctx: CommandContext,
 ): Promise<readonly EndpointTarget[]> {
   // --command-timeout is for the defragmentation, and may be many minutes.
-  const views = await surveyMembers(ctx, { timeoutMs: ctx.globals.dialTimeoutMs || 2000 })
+  const views = await surveyMembers(ctx, { timeoutMs: shortTimeoutMs(ctx.globals) })
   const endpoints: EndpointTarget[] = []
   for (const view of assessCluster({ members: views }).members) {
     // A member that rejects the status request or has no route is kept, so that its error is shown.

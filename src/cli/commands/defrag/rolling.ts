@@ -10,10 +10,10 @@
 import type { AssessedMember, ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
 import { hasNoId, targetOf } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
-import { isVoter } from '../../../connection/diagnosis/member-status.js'
+import { isVoter, nameOrId } from '../../../connection/diagnosis/member-status.js'
+import { pause } from '../../../connection/retry.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
-import { hexId } from '../../../protocol/etcd/ids.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { connectToMember } from '../../framework/cluster/member-endpoints.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
@@ -78,8 +78,7 @@ const pollHealth = (ctx: CommandContext): Promise<ClusterHealth> =>
 const isHealthy = ({ state }: AssessedMember): boolean => state === 'healthy'
 const isLeader = (view: AssessedMember): boolean => view.isLeader
 
-const memberName = ({ member: { name, ID } }: AssessedMember): string =>
-  escapeControlCharacters(name) || hexId(ID)
+const memberName = ({ member }: AssessedMember): string => escapeControlCharacters(nameOrId(member))
 
 /** An alarm is no obstacle, because a defragmentation is part of the remedy for NOSPACE. */
 function checkHealthy({ members, violations }: ClusterHealth): void {
@@ -214,7 +213,7 @@ async function waitUntil(
       checkHealthy(health)
       throw new CommandError(`timed out after ${waitTimeoutMs / 1000}s waiting until ${condition}`)
     }
-    await new Promise<void>((resolve) => ctx.clock.after(pollIntervalMs, resolve))
+    await pause(ctx, pollIntervalMs)
   }
 }
 

@@ -4,7 +4,6 @@
 import { isIP } from 'node:net'
 import {
   type EndpointView,
-  isTimeout,
   queryEndpoint,
   type StatusQueryDeps,
   type StatusResult,
@@ -17,6 +16,7 @@ import {
   type Observation,
 } from '../../../connection/diagnosis/diagnosis.js'
 import { inspectEndpoint, type PortInfo } from '../../../connection/diagnosis/http-probe.js'
+import { isTimeout } from '../../../connection/errors.js'
 import type { ForwardProxy } from '../../../connection/proxy/proxy-url.js'
 import { routeThrough } from '../../../connection/proxy/tunnel.js'
 import { transportFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'

@@ -6,7 +6,7 @@
 // member sync once. Only if that looks slow does `doctor` take the time to measure more syncs.
 
 import type { Connection } from '../../../connection/connect.js'
-import type { MemberQuotas } from '../../../connection/diagnosis/database-space.js'
+import { type MemberQuotas, quotasOf } from '../../../connection/diagnosis/database-space.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { hasHighCount } from '../../../connection/metrics/assess-leaks.js'
 import { callRates, loadPeriodMsMin, looksLoaded } from '../../../connection/metrics/assess-load.js'
@@ -29,12 +29,13 @@ import {
   type MemberPeriod,
   PeriodTracker,
 } from '../../../connection/metrics/member-period.js'
-import { type MemberReading, MetricsReader } from '../../../connection/metrics/metrics-reader.js'
+import type { MemberReading } from '../../../connection/metrics/metrics-reader.js'
 import { waitAtMost } from '../../../connection/retry.js'
 import { formatRoughDuration } from '../../../platform/durations.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
+import { createMetricsReader } from '../../framework/cluster/member-metrics.js'
 import type { CommandContext } from '../../framework/command.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 import { TestWrites } from './test-writes.js'
@@ -76,10 +77,8 @@ export async function startMetricsCheck(
   { connection, members, sendTestWrite }: MetricsCheckDeps,
   { durationMs, ...options }: MetricsOptions,
 ): Promise<MetricsCheck> {
-  const { env, clock } = ctx
-  const endpoints = await ctx.endpoints()
-  const { tls, proxy } = connection
-  const reader = new MetricsReader({ ...options, endpoints, tls, proxy, env, clock })
+  const { clock } = ctx
+  const reader = await createMetricsReader(ctx, { ...options, endpoints: await ctx.endpoints() })
   const isReadOnly = connection.guard?.refusal() !== undefined
   const tracker = new PeriodTracker()
   const first = tracker.advance(await reader.read(members))
@@ -115,8 +114,7 @@ export async function startMetricsCheck(
     const others = silent.filter(({ id }) => !periods.some((period) => period.id === id))
     return report([...periods, ...others])
   }
-  const quotas = new Map(first.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
-  return { quotas, readings: first, finish }
+  return { quotas: quotasOf(first), readings: first, finish }
 }
 
 /** A write returns when a majority has synced it, so a slow member may still be busy with it. */

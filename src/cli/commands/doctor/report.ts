@@ -1,5 +1,6 @@
 // This module prints the findings of `doctor` and its verdict, and decides the exit code.
 
+import { withoutScheme } from '../../../connection/reach-member.js'
 import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
@@ -90,7 +91,7 @@ async function printRows(
     const { step, endpoint = '', seen, remedy } = row
     // Scripts depend on the labels in a pipe.
     const result = isForReader && row.isIncomplete ? 'unknown' : row.result
-    const mentionsEndpoint = seen.includes(endpoint.replace(/^https?:\/\//, ''))
+    const mentionsEndpoint = seen.includes(withoutScheme(endpoint))
     const endpointPrefix = mentionsEndpoint ? '' : `${endpoint}: `
     out
       .styled([[resultStyles[result], resultLabels[result].padEnd(8)]])

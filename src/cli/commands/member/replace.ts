@@ -6,7 +6,7 @@
 import type { Connection } from '../../../connection/connect.js'
 import { assessCluster } from '../../../connection/diagnosis/cluster-health.js'
 import { targetOf } from '../../../connection/diagnosis/cluster-view.js'
-import { isVoter } from '../../../connection/diagnosis/member-status.js'
+import { isVoter, nameOrId } from '../../../connection/diagnosis/member-status.js'
 import { pause } from '../../../connection/retry.js'
 import { absolutePath } from '../../../platform/absolute-path.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
@@ -251,7 +251,7 @@ const nothingChangedError = (reason: string): CommandError =>
 function checkCanAddLearner(otherMembers: readonly Member[], peerUrlList: readonly string[]): void {
   const learner = otherMembers.find(({ isLearner }) => isLearner)
   if (learner !== undefined) {
-    const name = learner.name || hexId(learner.ID)
+    const name = nameOrId(learner)
     throw nothingChangedError(
       `${name} is still a learner, and only one is allowed at a time; promote it first`,
     )

@@ -2,7 +2,7 @@
 // only the metrics have it.
 
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
-import type { MemberQuotas } from '../../../connection/diagnosis/database-space.js'
+import { type MemberQuotas, quotasOf } from '../../../connection/diagnosis/database-space.js'
 import { readMemberMetrics } from '../../framework/cluster/member-metrics.js'
 import type { CommandContext } from '../../framework/command.js'
 
@@ -15,6 +15,5 @@ export async function readQuotas(
   if (lacking.length === 0) return new Map()
   const members = lacking.map(({ member }) => member)
   const endpoints = lacking.flatMap(({ result }) => result?.endpoint ?? [])
-  const readings = await readMemberMetrics(ctx, members, { endpoints, timeoutMs })
-  return new Map(readings.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
+  return quotasOf(await readMemberMetrics(ctx, members, { endpoints, timeoutMs }))
 }

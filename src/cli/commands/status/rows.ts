@@ -9,6 +9,7 @@ import type {
 import { hasNoId, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import { spaceOf } from '../../../connection/diagnosis/database-space.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import { nameOrId } from '../../../connection/diagnosis/member-status.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { Column } from '../../output/column.js'
@@ -105,8 +106,7 @@ function sizeColumn(
   }
 }
 
-/** Returns the member's name, or its ID if it has never started and so has no name yet. */
-const nameOf = ({ member: { name, ID } }: MemberView): string => name || hexId(ID)
+const nameOf = ({ member }: MemberView): string => nameOrId(member)
 
 export const statusColumns: readonly Column<StatusRow>[] = [
   { name: 'name', isLeftAligned: true, fit: { narrowing: 'middle' }, value: nameOf },

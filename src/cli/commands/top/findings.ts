@@ -1,6 +1,7 @@
 // This module collects the findings of `top` about a running cluster. It does no I/O.
 
 import { assessCluster, type Violation } from '../../../connection/diagnosis/cluster-health.js'
+import { quotasOf } from '../../../connection/diagnosis/database-space.js'
 import { diagnose, diagnosisTable, type Symptom } from '../../../connection/diagnosis/diagnosis.js'
 import { assessMetrics, countLateHeartbeats } from '../../../connection/metrics/assess-metrics.js'
 import { defragPrecaution } from '../../../connection/metrics/assess-retention.js'
@@ -62,7 +63,7 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
 
 /** Before etcd 3.6, only the metrics have the quotas. */
 function findViolations({ health, members }: Activity): readonly Violation[] {
-  const quotas = new Map(members.map(({ id, sample }) => [id, sample?.metrics.quotaBytes]))
+  const quotas = quotasOf(members)
   return health === undefined ? [] : assessCluster({ ...health.reports, quotas }).violations
 }
 

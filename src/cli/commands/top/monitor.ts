@@ -11,7 +11,7 @@ import {
   type MemberPeriod,
   PeriodTracker,
 } from '../../../connection/metrics/member-period.js'
-import { type MemberReading, MetricsReader } from '../../../connection/metrics/metrics-reader.js'
+import type { MemberReading, MetricsReader } from '../../../connection/metrics/metrics-reader.js'
 import { waitAtMost } from '../../../connection/retry.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import type { WriteGrouping } from '../../../data/keyspace/writes/write-counter.js'
@@ -24,6 +24,7 @@ import {
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { createMetricsReader } from '../../framework/cluster/member-metrics.js'
 import { confirmSurvey, surveyMembers } from '../../framework/cluster/member-survey.js'
 import type { CommandContext } from '../../framework/command.js'
 import { lacksRootRole, maintenanceCommands } from '../../framework/hints/maintenance-commands.js'
@@ -110,19 +111,12 @@ export class ClusterMonitor {
 
   /** Starts the first period. Throws unless the endpoints lead to exactly one cluster. */
   static async start(ctx: CommandContext, options: MonitorOptions): Promise<ClusterMonitor> {
-    const { env, clock } = ctx
     const connection = await ctx.connect()
     const views = await surveyMembers(ctx, { timeoutMs })
     const members = views.map(({ member }) => member)
-    const reader = new MetricsReader({
-      endpoints: await ctx.endpoints(),
-      metricsEndpoints: options.metricsEndpoints,
-      tls: connection.tls,
-      proxy: connection.proxy,
-      env,
-      clock,
-      timeoutMs,
-    })
+    const endpoints = await ctx.endpoints()
+    const { metricsEndpoints } = options
+    const reader = await createMetricsReader(ctx, { endpoints, metricsEndpoints, timeoutMs })
     const monitor = new ClusterMonitor(ctx, { connection, reader, views })
     monitor.#assess(async () => views)
     monitor.#lacksRoot = await lacksRootRole({ ctx, connection, timeoutMs })

@@ -103,3 +103,6 @@ export const hasTwoPasswords = ({ user, password }: UserOptions): boolean =>
  */
 export const memberTimeoutMs = (globals: GlobalOptions, timeoutMs: number): number =>
   timeoutMs + (transportFromFlags(globals).proxy === undefined ? 0 : globals.dialTimeoutMs)
+
+/** Returns how long to wait for a status in a command whose --command-timeout may be minutes. */
+export const shortTimeoutMs = ({ dialTimeoutMs }: GlobalOptions): number => dialTimeoutMs || 2000

@@ -13,6 +13,7 @@ import type { MemberListResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../command.js'
 import { ownExitCodeOf } from '../errors.js'
+import { shortTimeoutMs } from './connect-options.js'
 
 /** An endpoint to query, and with --cluster the member that must respond. */
 export interface EndpointTarget {
@@ -60,10 +61,9 @@ export async function connectToMember(
   ctx: CommandContext,
   target: MemberTarget,
 ): Promise<ReachedMember> {
-  const { commandTimeoutMs, dialTimeoutMs } = ctx.globals
   const budget = ctx.startCommandTimeout()
   // --command-timeout may be many minutes, which is too long to wait before trying another route.
-  const timeoutMs = Math.min(commandTimeoutMs, dialTimeoutMs || 2000)
+  const timeoutMs = Math.min(ctx.globals.commandTimeoutMs, shortTimeoutMs(ctx.globals))
   const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
   try {
     return await reachMember(target, deps)

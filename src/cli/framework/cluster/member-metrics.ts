@@ -1,17 +1,29 @@
-// This module reads the metrics of some members once, with the transport of the command.
+// This module reads the metrics of members with the transport of the command.
 
-import type { MemberReading } from '../../../connection/metrics/metrics-reader.js'
+import type {
+  MemberReading,
+  MetricsReader,
+  MetricsReaderOptions,
+} from '../../../connection/metrics/metrics-reader.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../command.js'
 import { transportFromFlags } from './connect-options.js'
 
+/** Returns a reader that remembers where it has found each member, for repeated readings. */
+export async function createMetricsReader(
+  { env, clock, globals }: CommandContext,
+  options: Pick<MetricsReaderOptions, 'endpoints' | 'metricsEndpoints' | 'timeoutMs'>,
+): Promise<MetricsReader> {
+  const { MetricsReader } = await import('../../../connection/metrics/metrics-reader.js')
+  return new MetricsReader({ ...options, ...transportFromFlags(globals), env, clock })
+}
+
 /** `endpoints` are tried before the URLs that the members advertise. It never rejects. */
 export async function readMemberMetrics(
-  { env, clock, globals, signal }: CommandContext,
+  ctx: CommandContext,
   members: readonly Member[],
-  { endpoints, timeoutMs }: { endpoints: readonly string[]; timeoutMs: number },
+  options: { endpoints: readonly string[]; timeoutMs: number },
 ): Promise<MemberReading[]> {
-  const { MetricsReader } = await import('../../../connection/metrics/metrics-reader.js')
-  const options = { ...transportFromFlags(globals), env, clock, timeoutMs }
-  return new MetricsReader({ ...options, endpoints, metricsEndpoints: [] }).read(members, signal)
+  const reader = await createMetricsReader(ctx, { ...options, metricsEndpoints: [] })
+  return reader.read(members, ctx.signal)
 }

@@ -4,7 +4,10 @@
 // next compaction frees. The metrics show only the sum. The watch tells the two apart, and
 // shows when the writes do not explain the growth, as with leases.
 
-import { leaseRecordBytes } from '../../../../connection/diagnosis/database-space.js'
+import {
+  leaseRecordBytes,
+  recordOverheadBytes,
+} from '../../../../connection/diagnosis/database-space.js'
 import {
   forecastMsMax,
   growthPeriodMsMin,
@@ -29,9 +32,6 @@ import { missingFinding, type TopFinding, warning } from './finding.js'
 
 /** Kubernetes compacts at this interval, and few clusters are compacted more often. */
 const compactionIntervalMsMin = 300_000
-
-/** The revisions and the page entry of a record take about this much beside its key and value. */
-const recordOverheadBytes = 50
 
 /** Growth that exceeds the written bytes by this factor is not due to them. */
 const unexplainedFactor = 5

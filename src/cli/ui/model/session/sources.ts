@@ -1,6 +1,7 @@
 // This module lists the sources that a UI can switch to: the clusters of the user's contexts, and
 // the backups that those contexts refer to.
 
+import { withoutScheme } from '../../../../connection/reach-member.js'
 import { errorMessage } from '../../../../platform/error-message.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { readContexts } from '../../../framework/contexts/file.js'
@@ -27,7 +28,7 @@ export async function listSources(ctx: SourceListDeps): Promise<Omit<SourceList,
       const addresses = Array.isArray(values.endpoints) ? values.endpoints : [values.discoverySrv]
       sources.clusters.push({
         name,
-        endpoints: addresses.map((address) => String(address).replace(/^https?:\/\//, '')),
+        endpoints: addresses.map((address) => withoutScheme(String(address))),
         isReadOnly: guard?.isReadOnly ?? false,
         protected: guard?.protected.map(({ prefix }) => prefix) ?? [],
       })
