@@ -2,8 +2,9 @@
 // report on the next seconds, or as a report on a past period of a backup.
 
 import type { WriteGrouping } from '../../data/keyspace/writes/write-counter.js'
-import { type WriteOrder, writeOrders } from '../../data/keyspace/writes/write-tally.js'
+import { writeOrders } from '../../data/keyspace/writes/write-tally.js'
 import {
+  parseChoice,
   parseSafeInt,
   parseShortDurationMs,
   ValueError,
@@ -21,7 +22,11 @@ export const topCommand = defineCommand({
       .argument('[prefix]')
       .option('--for <duration>', 'measure for this long and print one report', parseDurationMs)
       .option('--depth <int>', 'group keys by this many path segments', parseSafeInt, 2)
-      .option('--sort-by <order>', 'sort prefixes by bytes (the default) or writes', parseOrder)
+      .option(
+        '--sort-by <order>',
+        'sort prefixes by bytes (the default) or writes',
+        parseChoice(writeOrders),
+      )
       .option('--limit <int>', 'number of prefixes in a report', parseSafeInt, 20)
       .option('--separator <string>', 'separator between key path segments', '/')
       .option(...metricsEndpointsFlag)
@@ -77,10 +82,4 @@ function parseDurationMs(text: string): number {
   const ms = parseShortDurationMs(text)
   if (ms > 0) return ms
   throw new ValueError('must be more than 0')
-}
-
-function parseOrder(text: string): WriteOrder {
-  const order = writeOrders.find((candidate) => candidate === text)
-  if (order !== undefined) return order
-  throw new ValueError(`must be one of ${writeOrders.join(', ')}`)
 }

@@ -2,14 +2,12 @@
 // those of the peer ports, and the one that `doctor` itself presents.
 import type { X509Certificate } from 'node:crypto'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { inspectEndpoint } from '../../../connection/diagnosis/http-probe.js'
-import { routeThrough } from '../../../connection/proxy/tunnel.js'
 import { dayMs } from '../../../platform/durations.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { readClientCertificates } from '../../framework/cluster/caller.js'
-import { transportFromFlags } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 import { type Finding, problemFinding } from './finding.js'
+import { probePort } from './port-probe.js'
 
 /** This leaves time to renew a certificate during working hours. */
 const expiryWarningMs = 30 * dayMs
@@ -39,17 +37,15 @@ export const checkClientCertificate = async (ctx: CommandContext): Promise<Findi
  * cannot be reached is no finding, because peer ports are often closed to clients.
  */
 export async function checkPeerCertificates(
-  { globals, lookup, clock }: CommandContext,
+  ctx: CommandContext,
   members: readonly Member[],
   timeoutMs: number,
 ): Promise<Finding[]> {
-  const { tls, proxy } = transportFromFlags(globals)
-  const deps = { clock, timeoutMs, ...routeThrough(proxy, { lookup }) }
   const urls = members.flatMap(({ peerURLs }) => peerURLs).filter((url) => /^https:/.test(url))
   const findings = [...new Set(urls)].map(async (where) => {
-    const probe = await inspectEndpoint(where, tls, deps).catch(() => undefined)
+    const probe = await probePort(ctx, where, { timeoutMs })
     const chain = probe?.portInfo.chain ?? []
-    return checkExpiry(chain, { symptom: 'peerExpiresSoon', where, now: clock.wall() })
+    return checkExpiry(chain, { symptom: 'peerExpiresSoon', where, now: ctx.clock.wall() })
   })
   return (await Promise.all(findings)).flat()
 }

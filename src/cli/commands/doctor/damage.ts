@@ -11,7 +11,7 @@ import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/display-text.js'
 import { humanSize } from '../../output/numbers.js'
 import { formatRanges } from '../snapshot/revision-ranges.js'
-import { type FileFinding, okFileFinding } from './finding.js'
+import { type FileFinding, okFileFinding, unmeasuredFileFinding } from './finding.js'
 
 export type Inspection = SnapshotInspection & { readonly comparison?: LogComparison | undefined }
 
@@ -79,7 +79,7 @@ function checkDatabase(inspection: SnapshotInspection): FileFinding {
   const seen = `its structure is valid, ${size}`
   if (wal !== undefined) return okFileFinding('database', seen)
   const caveat = 'it has no checksum that verifies its values, so restore it with --skip-hash-check'
-  return { ...okFileFinding('database', `${seen}; ${caveat}`), isIncomplete: true }
+  return unmeasuredFileFinding('database', `${seen}; ${caveat}`)
 }
 
 function checkLog(
@@ -126,7 +126,7 @@ function checkValues(
   records: RecordComparison | undefined,
   database: DatabaseInfo | undefined,
 ): FileFinding {
-  const incomplete = (seen: string) => ({ ...okFileFinding('values', seen), isIncomplete: true })
+  const incomplete = (seen: string) => unmeasuredFileFinding('values', seen)
   if (records === undefined) return incomplete('the database could not be compared with the WAL')
   const { wrong, examples, divergence, doubtful, loggedFrom, completeFrom, revision } = records
   if (wrong.length > 0) {

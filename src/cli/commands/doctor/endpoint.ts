@@ -15,7 +15,7 @@ import {
   diagnosisSteps,
   type Observation,
 } from '../../../connection/diagnosis/diagnosis.js'
-import { inspectEndpoint, type PortInfo } from '../../../connection/diagnosis/http-probe.js'
+import type { PortInfo } from '../../../connection/diagnosis/http-probe.js'
 import { isTimeout } from '../../../connection/errors.js'
 import type { ForwardProxy } from '../../../connection/proxy/proxy-url.js'
 import { routeThrough } from '../../../connection/proxy/tunnel.js'
@@ -24,6 +24,7 @@ import type { CommandContext } from '../../framework/command.js'
 import { PasswordCommandError } from '../../framework/errors.js'
 import { checkExpiry, formatDate } from './certificates.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
+import { type PortProbe, probePort } from './port-probe.js'
 
 export interface EndpointReport {
   readonly endpoint: string
@@ -66,7 +67,7 @@ export async function checkEndpoint(
   // Without an address, there is no port to probe.
   const hasAddress =
     connectFailure === undefined || stepIndex(connectFailure) > diagnosisSteps.indexOf('address')
-  const portProbe = hasAddress ? await probeEndpointPort(ctx, endpoint, probeDeps) : undefined
+  const portProbe = hasAddress ? await probePort(ctx, endpoint, probeDeps) : undefined
   const failedStepIndex =
     connectFailure === undefined ? lastStepIndex + 1 : stepIndex(connectFailure)
   const transportSteps =
@@ -119,7 +120,7 @@ export async function checkAdvertisedEndpoint(
   { endpoint, status }: StatusResult,
   probeDeps: StatusQueryDeps,
 ): Promise<Pick<EndpointReport, 'port' | 'findings'>> {
-  const port = (await probeEndpointPort(ctx, endpoint, probeDeps))?.portInfo
+  const port = (await probePort(ctx, endpoint, probeDeps))?.portInfo
   const expiry = port === undefined ? [] : checkCertificateExpiry(endpoint, port, ctx.clock.wall())
   return { port, findings: [...expiry, checkVersion(endpoint, status.version)] }
 }
@@ -130,19 +131,6 @@ export async function checkAdvertisedEndpoint(
  */
 const lastStepIndex = diagnosisSteps.indexOf('version')
 const stepIndex = (symptom: Observation): number => diagnosisSteps.indexOf(diagnose(symptom).step)
-
-type PortProbe = NonNullable<Awaited<ReturnType<typeof inspectEndpoint>>>
-
-async function probeEndpointPort(
-  { globals, lookup }: CommandContext,
-  endpoint: string,
-  { clock, timeoutMs }: StatusQueryDeps,
-): Promise<PortProbe | undefined> {
-  const { tls, proxy } = transportFromFlags(globals)
-  const deps = { clock, timeoutMs, ...routeThrough(proxy, { lookup }) }
-  // Unreadable TLS files have already been reported as a finding.
-  return inspectEndpoint(endpoint, tls, deps).catch(() => undefined)
-}
 
 function transportFindings(
   endpoint: string,

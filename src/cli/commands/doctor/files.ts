@@ -14,7 +14,7 @@ import { openCommandSource } from '../../framework/sources/sources.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { openBackupStore } from '../backup/folder.js'
 import { asksForRecovery, type CheckedPaths } from './checked-paths.js'
-import { type FileFinding, okFileFinding, runFileCheck } from './finding.js'
+import { type FileFinding, okFileFinding, runFileCheck, unmeasuredFileFinding } from './finding.js'
 import { checkIntegrity } from './integrity.js'
 import { formatReplaceOnMachine } from './other-members.js'
 import { planMemberRecovery } from './recovery.js'
@@ -105,7 +105,7 @@ async function checkOtherMembers(
   if (isRequested) return failure('noQuorum', 'the cluster needs a recovery')
   const seen = 'no quorum of other members responds, so this member was not compared with them'
   const hasOthers = plan.kind === 'collectMembers'
-  return hasOthers ? [{ ...okFileFinding('members', seen), isIncomplete: true }] : []
+  return hasOthers ? [unmeasuredFileFinding('members', seen)] : []
 }
 
 /** The environment and the current context do not count, so that a check of files stays offline. */

@@ -101,40 +101,29 @@ export function withRemedy({ observation, ...finding }: Finding, ctx: CommandCon
 }
 
 /** The result of one `doctor --from` check on a data directory, snapshot or backup. */
-export interface FileFinding {
+export interface FileFinding
+  extends Pick<Finding, 'result' | 'problem' | 'seen' | 'remedy' | 'isIncomplete'> {
   readonly step:
     | ('database' | 'log' | 'values' | 'space' | 'access' | 'alarms')
     | ('members' | 'version' | 'upgrade' | 'kubernetes')
-  readonly result: 'ok' | 'warning' | 'failure'
-  /** A stable identifier of the problem, for scripts. */
-  readonly problem?: string
-  readonly seen: string
-  readonly remedy?: string
-  /** Whether the check has passed only because something could not be examined. */
-  readonly isIncomplete?: boolean
 }
 
-/** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
-export type FindingRow = Pick<
-  Finding,
-  | 'result'
-  | 'seen'
-  | 'isIncomplete'
-  | 'incompleteReasons'
-  | 'lacksMetrics'
-  | 'otherMember'
-  | 'version'
-> & {
+/** A `Finding` or a `FileFinding`, as it is printed. */
+export interface FindingRow extends Omit<Finding, 'step' | 'endpoint' | 'observation'> {
   readonly step: string
   readonly endpoint?: string
-  readonly problem?: string
-  readonly remedy?: string
 }
 
 export const okFileFinding = (step: FileFinding['step'], description: string): FileFinding => ({
   step,
   result: 'ok',
   seen: description,
+})
+
+/** Like `unmeasuredFinding`, for a check of `doctor --from`. */
+export const unmeasuredFileFinding = (step: FileFinding['step'], reason: string): FileFinding => ({
+  ...okFileFinding(step, reason),
+  isIncomplete: true,
 })
 
 /** Like `runCheck`, for a check of `doctor --from`. */

@@ -300,7 +300,7 @@ const numbered = (steps: readonly (readonly string[])[]): string[] =>
 const stampOf = ({ nowMs }: RecoverySituation): string =>
   new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')
 
-const labelOf = ({ id, name }: MemberRecord): string => name || hexId(id)
+export const labelOf = ({ id, name }: MemberRecord): string => name || hexId(id)
 
 function listMembers(members: readonly MemberRecord[]): string {
   const labels = members.map(labelOf)

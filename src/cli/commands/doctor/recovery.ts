@@ -24,7 +24,7 @@ import { type CommandContext, UsageError } from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import type { CheckedPaths } from './checked-paths.js'
 import { checkForDamage } from './damage.js'
-import { formatPlan } from './recovery-steps.js'
+import { formatPlan, labelOf } from './recovery-steps.js'
 
 export interface PlannedRecovery {
   readonly plan: RecoveryPlan
@@ -161,6 +161,6 @@ function findOnlyUnnamed(members: readonly MemberRecord[], names: readonly strin
 function checkNames(names: readonly string[], members: readonly MemberRecord[]): void {
   const unknown = names.find((name) => !members.some((member) => isNamed(member, name)))
   if (unknown === undefined || members.length === 0) return
-  const labels = new Set(members.map(({ id, name }) => name || hexId(id)))
+  const labels = new Set(members.map(labelOf))
   throw new UsageError(`the cluster has no member ${unknown}; it has ${[...labels].join(', ')}`)
 }

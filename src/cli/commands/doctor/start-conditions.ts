@@ -14,7 +14,7 @@ import type { CommandContext } from '../../framework/command.js'
 import { quoteForLocalShell as quote } from '../../framework/hints/suggested-command.js'
 import { humanSize } from '../../output/numbers.js'
 import type { CheckedPaths } from './checked-paths.js'
-import { type FileFinding, okFileFinding } from './finding.js'
+import { type FileFinding, okFileFinding, unmeasuredFileFinding } from './finding.js'
 import { formatCommandOfOthers, readCluster } from './other-members.js'
 import { replaceArgs } from './recovery-steps.js'
 
@@ -35,10 +35,8 @@ export function* checkStartConditions(
   }
 }
 
-const unchecked = (step: FileFinding['step']): FileFinding => ({
-  ...okFileFinding(step, 'it cannot be checked on this system'),
-  isIncomplete: true,
-})
+const unchecked = (step: FileFinding['step']): FileFinding =>
+  unmeasuredFileFinding(step, 'it cannot be checked on this system')
 
 function checkSpace(volume: VolumeSpace): FileFinding {
   const { mountPoint, freeBytes, neededBytes } = volume

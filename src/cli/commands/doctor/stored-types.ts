@@ -8,7 +8,7 @@ import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
-import { type FileFinding, okFileFinding } from './finding.js'
+import { type FileFinding, okFileFinding, unmeasuredFileFinding } from './finding.js'
 
 /**
  * The removed types, by the first Kubernetes version that lacks them, according to its deprecated
@@ -136,18 +136,8 @@ function assessTypes(counts: Map<string, number>): FileFinding[] {
     const version = removalVersions.get(type)
     return version === undefined ? [] : [{ type, count, version }]
   })
-  const encryptedFindings =
-    encryptedCount === 0
-      ? []
-      : [
-          {
-            ...okFileFinding(
-              'kubernetes',
-              `cannot check the API version of ${formatCount(encryptedCount, 'encrypted object')}`,
-            ),
-            isIncomplete: true,
-          },
-        ]
+  const gap = `cannot check the API version of ${formatCount(encryptedCount, 'encrypted object')}`
+  const encryptedFindings = encryptedCount === 0 ? [] : [unmeasuredFileFinding('kubernetes', gap)]
   if (outdatedTypes.length === 0) {
     return [
       okFileFinding(

@@ -14,7 +14,7 @@ import type { V2Data } from '../../../storage/snap-file.js'
 import { isMemberRequest } from '../../../storage/v2-request.js'
 import { quoteForLocalShell } from '../../framework/hints/suggested-command.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
-import { type FileFinding, okFileFinding } from './finding.js'
+import { type FileFinding, okFileFinding, unmeasuredFileFinding } from './finding.js'
 import { membershipFixRelease, oldRequestsFixRelease } from './next-version.js'
 
 /** Formats the command that replaces the member with this ID. */
@@ -56,7 +56,7 @@ function checkVersion(
   const seen = `${origin}; etcd 3.${minor || 4} and later can open it`
   if (minor > newestMinor) {
     const caveat = 'this tsctl does not know what else that version requires'
-    return { ...okFileFinding('version', `${seen}, and ${caveat}`), isIncomplete: true }
+    return unmeasuredFileFinding('version', `${seen}, and ${caveat}`)
   }
   const upgradeNote = minor === 0 ? '' : ' (upgrade a cluster one minor version at a time)'
   return okFileFinding('version', seen + upgradeNote)
@@ -244,7 +244,7 @@ export function* checkSnapshotUpgrade(database: DatabaseInfo): Iterable<FileFind
   if (learners.length === 0) {
     // This is true of every snapshot of these versions, so no remedy could end a warning.
     const seen = `a snapshot does not show whether etcd 3.6 brings back removed members; ${remedy}`
-    yield { ...okFileFinding('upgrade', seen), isIncomplete: true }
+    yield unmeasuredFileFinding('upgrade', seen)
     return
   }
   yield {
