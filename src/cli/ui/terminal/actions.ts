@@ -1,6 +1,7 @@
 // This module defines what each key press does in the terminal UI, as pure functions from a state
 // to the next state. The shortcuts match those of the web UI (`tsctl ui`).
 
+import { ownValue } from '../../../platform/own-value.js'
 import { parentDirectory, splitKey } from '../model/format.js'
 import type { ChangeIntent, Moment } from '../model/protocol.js'
 import type { Shortcut } from './hints.js'
@@ -25,6 +26,7 @@ import {
   selectedEntry,
   selectedKey,
   unloadedList,
+  valueParams,
 } from './state.js'
 
 /**
@@ -91,7 +93,7 @@ export function handleKeyPress(state: State, keyName: string): Transition {
   return (
     (isRestoreView(next) ? handleRestoreViewKey(next, keyName) : undefined) ??
     handleMovementKey(next, keyName) ??
-    (Object.hasOwn(actions, keyName) ? actions[keyName]?.(next) : undefined) ??
+    ownValue(actions, keyName)?.(next) ??
     next
   )
 }
@@ -179,7 +181,7 @@ function handleMovementKey(state: State, keyName: string): State | undefined {
     end: Infinity,
     G: Infinity,
   }
-  const step = Object.hasOwn(steps, keyName) ? steps[keyName] : undefined
+  const step = ownValue(steps, keyName)
   if (step === undefined) return undefined
   if (isRestoreView(state)) return moveRowCursor(state, step)
   if (state.view === 'keys' && state.focus === 'list') {
@@ -304,10 +306,8 @@ const withView = (state: State, view: State['view']): State => ({
   deletedChoice: undefined,
 })
 
-const selectedValue = (state: State) => {
-  const key = selectedKey(state) ?? ''
-  return cachedResult(state, 'value', { key, at: state.at, isRevealed: state.revealedKey === key })
-}
+const selectedValue = (state: State) =>
+  cachedResult(state, 'value', valueParams(state, selectedKey(state) ?? ''))
 
 /**
  * Handles Esc by undoing the first of these that applies: a view other than the keys view, a

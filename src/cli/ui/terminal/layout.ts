@@ -20,6 +20,11 @@ export interface Layout {
   readonly isSplit: boolean
 }
 
+export interface PaneSize {
+  readonly columns: number
+  readonly height: number
+}
+
 /** The minimum terminal width for showing both panes. */
 const minSplitColumns = 80
 

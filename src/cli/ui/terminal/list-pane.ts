@@ -4,14 +4,10 @@
 import { formatCount } from '../../../platform/plural.js'
 import { fitColumns } from '../../output/fitting.js'
 import type { DirectoryEntry, Preview } from '../model/protocol.js'
+import type { PaneSize } from './layout.js'
 import { entryGroupAt } from './queries.js'
 import { fitKeys, fitToWidth, type StyledLine, truncateToWidth, widestText } from './spans.js'
 import { cachedResult, listedEntries, type State } from './state.js'
-
-interface PaneSize {
-  readonly columns: number
-  readonly height: number
-}
 
 /** The width of a summary that is worth showing, such as `120 keys`. */
 const summaryWidthMin = 9

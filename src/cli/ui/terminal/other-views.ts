@@ -114,11 +114,12 @@ function renderSpaceUsage(
   return [[' ', ['heading', heading]], [], ...lines, ...rest]
 }
 
+export const healthStyles = { good: 'good', worse: 'changed', bad: 'bad' } as const
+
 function renderClusterHealth(state: State, health: ClusterHealth): StyledLine[] {
   const { verdict, members, samples } = health
-  const style = ({ good: 'good', worse: 'changed', bad: 'bad' } as const)[health.state]
   return [
-    ...renderParagraph(state, verdict, style),
+    ...renderParagraph(state, verdict, healthStyles[health.state]),
     [],
     ...renderMembers(state, members),
     [],

@@ -1,7 +1,7 @@
 // This module derives the queries that the terminal UI needs for rendering. The queries follow from
 // the UI state alone, so that state does not track requests in flight. A result that arrives when
 // it is no longer needed is simply not used.
-import type { DirectoryEntry, KeyChange } from '../model/protocol.js'
+import type { DirectoryEntry, KeyChange, Moment } from '../model/protocol.js'
 import { computeLayout } from './layout.js'
 import {
   cachedResult,
@@ -10,6 +10,7 @@ import {
   queryKey,
   type State,
   selectedEntry,
+  valueParams,
 } from './state.js'
 
 /**
@@ -108,25 +109,27 @@ function pageQueries({ list, prefix, at, cursor, search, results }: State): Quer
  * directory.
  */
 function selectionQueries(state: State): Query[] {
-  const { at, comparedMoment, revealedKey } = state
+  const { at } = state
   const entry = selectedEntry(state)
   if (entry === undefined) return []
   const { path: key, isDirectory } = entry
   if (isDirectory) return [{ method: 'names', params: { prefix: key, after: undefined, at } }]
-  const valueParams = { key, at, isRevealed: revealedKey === key }
+  const params = valueParams(state, key)
   const queries: Query[] = [
-    { method: 'value', params: valueParams },
+    { method: 'value', params },
     { method: 'history', params: { key } },
   ]
-  const lease = at === undefined && cachedResult(state, 'value', valueParams).result?.lease
+  const lease = at === undefined && cachedResult(state, 'value', params).result?.lease
   if (lease) queries.push({ method: 'ttl', params: { lease: lease.id } })
-  const changeBounds = selectedChangeBounds(state)
-  if (changeBounds !== undefined)
-    queries.push({ method: 'difference', params: { key, ...changeBounds } })
-  else if (comparedMoment !== undefined) {
-    queries.push({ method: 'difference', params: { key, from: comparedMoment, to: at } })
-  }
+  const bounds = diffBounds(state)
+  if (bounds !== undefined) queries.push({ method: 'difference', params: { key, ...bounds } })
   return queries
+}
+
+/** Returns the moments that the value pane compares, or undefined if it shows the value. */
+export function diffBounds(state: State): { from: string; to: Moment } | undefined {
+  const { comparedMoment: from, at: to } = state
+  return selectedChangeBounds(state) ?? (from === undefined ? undefined : { from, to })
 }
 
 /**

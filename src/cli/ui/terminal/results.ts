@@ -1,6 +1,8 @@
 // This module merges query results, failures and live updates into the state of the terminal UI.
 // Entries are inserted and removed in place and the cursor stays on its entry, so the list does not
 // jump while the user reads it.
+
+import { countWhile } from '../../../platform/count-while.js'
 import { affectsDeletedList } from '../model/history/deleted-view.js'
 import { compareKeys, withChangedMatches } from '../model/keys/listing.js'
 import type {
@@ -244,7 +246,7 @@ function applyKeyChange(
   const end = key.indexOf('/', prefix.length + (key.startsWith('/', prefix.length) ? 1 : 0))
   const entry: DirectoryEntry =
     end < 0 ? { path: key, isDirectory: false } : { path: key.slice(0, end + 1), isDirectory: true }
-  const index = insertionIndex(entries, entry.path)
+  const index = countWhile(entries, ({ path }) => compareKeys(path, entry.path) < 0)
   const isListed = entries[index]?.path === entry.path
   // A deletion removes the entry of a key, but never that of a directory. The next `counts` result
   // shows whether the directory has become empty.
@@ -261,17 +263,6 @@ const withoutPaths = (
   entries: readonly DirectoryEntry[],
   removedPaths: ReadonlySet<string>,
 ): readonly DirectoryEntry[] => entries.filter(({ path }) => !removedPaths.has(path))
-
-/** Returns the index at which `path` is or would be inserted, by binary search. */
-function insertionIndex(entries: readonly DirectoryEntry[], path: string): number {
-  let [low, high] = [0, entries.length]
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (compareKeys(entries[middle]?.path ?? '', path) < 0) low = middle + 1
-    else high = middle
-  }
-  return low
-}
 
 const polledMethods: ReadonlySet<Query['method']> = new Set([
   'cluster',

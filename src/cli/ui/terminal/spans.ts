@@ -6,8 +6,6 @@ import { shortenKeys } from '../../output/fitting.js'
 import { textWidth, truncateText, wrapAtSpaces } from '../../output/text-width.js'
 import { escapeInvisible } from '../model/format.js'
 
-export type { Span }
-
 export type StyledLine = readonly Span[]
 
 /** Escapes line breaks and control characters, so that stored data cannot move the cursor. */

@@ -217,6 +217,10 @@ const searchEntries = ({ rows }: Search): readonly DirectoryEntry[] => {
 }
 const entriesByRows = new WeakMap<readonly Row[], readonly DirectoryEntry[]>()
 
+/** Returns whether the list and the value are shown, because nothing else takes their place. */
+export const showsPanes = ({ view, plan, isHelpOpen, sourceCursor }: State): boolean =>
+  view === 'keys' && plan === undefined && !isHelpOpen && sourceCursor === undefined
+
 export const resumeHint = ({ isNew }: Draft): string =>
   `press ${isNew ? 'n' : 'e'} to resume your edit`
 
@@ -235,3 +239,10 @@ export function selectedKey(state: State): string | undefined {
   const entry = selectedEntry(state)
   return entry === undefined || entry.isDirectory ? undefined : entry.path
 }
+
+/** Returns the parameters of the query for the value of `key`, which are also its cache key. */
+export const valueParams = ({ at, revealedKey }: State, key: string) => ({
+  key,
+  at,
+  isRevealed: revealedKey === key,
+})

@@ -22,6 +22,7 @@ import {
   type Query,
   resumeHint,
   type State,
+  showsPanes,
   type TerminalSize,
 } from './state.js'
 
@@ -128,10 +129,7 @@ function handleClick(state: State, { column, row }: { column: number; row: numbe
     row < headerLines + height &&
     (isSplit ? column < listWidth : state.focus === 'list')
   // Ignore clicks while something covers the list or a prompt is open.
-  const { view, plan, input, isHelpOpen, sourceCursor } = state
-  const isListActive =
-    plan === undefined && input === undefined && !isHelpOpen && sourceCursor === undefined
-  if (view !== 'keys' || !isListActive || !isOnList) return state
+  if (!showsPanes(state) || state.input !== undefined || !isOnList) return state
   const index = state.cursor.top + row - headerLines
   // A click on the selected entry opens it.
   if (index === state.cursor.index) return handleKeyPress(state, 'enter')

@@ -14,8 +14,8 @@ import type {
   ValueComparison,
   ValueDetails,
 } from '../model/protocol.js'
-import { historyHeight } from './layout.js'
-import { selectedChangeBounds, selectedChangeIndex } from './queries.js'
+import { historyHeight, type PaneSize } from './layout.js'
+import { diffBounds, selectedChangeIndex } from './queries.js'
 import {
   alignLeftAndRight,
   escapeToOneLine,
@@ -24,12 +24,7 @@ import {
   type StyledLine,
   wrapWords,
 } from './spans.js'
-import { cachedResult, type State, selectedEntry } from './state.js'
-
-interface PaneSize {
-  readonly columns: number
-  readonly height: number
-}
+import { cachedResult, type State, selectedEntry, valueParams } from './state.js'
 
 export function renderValuePane(state: State, pane: PaneSize): StyledLine[] {
   const entry = selectedEntry(state)
@@ -64,24 +59,19 @@ function renderDirectory(
 }
 
 function renderKey(state: State, key: string, { columns, height }: PaneSize): StyledLine[] {
-  const { at, revealedKey, focus, comparedMoment } = state
-  const params = { key, at, isRevealed: revealedKey === key }
-  const { result: value, problem } = cachedResult(state, 'value', params)
+  const { at, focus } = state
+  const { result: value, problem } = cachedResult(state, 'value', valueParams(state, key))
   const { result: history } = cachedResult(state, 'history', { key })
   const lease = at === undefined ? value?.lease?.id : undefined
   const ttlSeconds = lease ? cachedResult(state, 'ttl', { lease }).result?.seconds : undefined
   const isHistoryFocused = focus === 'history'
   const historyRows = historyHeight(height, history?.changes.length ?? 0, isHistoryFocused)
   const availableRows = Math.max(0, height - historyRows - 2)
-  const diffBounds =
-    selectedChangeBounds(state) ??
-    (comparedMoment === undefined ? undefined : { from: comparedMoment, to: at })
-  const lines =
-    problem !== undefined
-      ? renderProblem(problem, columns)
-      : diffBounds === undefined
-        ? renderValue(value, columns)
-        : renderDiff(state, { key, ...diffBounds, columns })
+  const bounds = diffBounds(state)
+  let lines: readonly StyledLine[]
+  if (problem !== undefined) lines = renderProblem(problem, columns)
+  else if (bounds !== undefined) lines = renderDiff(state, { key, ...bounds, columns })
+  else lines = renderValue(value, columns)
   const top = Math.max(0, Math.min(state.scrollOffset, lines.length - availableRows))
   const visibleLines = lines.slice(top, top + availableRows)
   return [

@@ -10,7 +10,7 @@ import { shortcutHelp } from './actions.js'
 import { formatHints, renderShortcuts } from './hints.js'
 import { computeLayout } from './layout.js'
 import { renderListPane } from './list-pane.js'
-import { renderOtherView, renderParagraph, renderSourceList } from './other-views.js'
+import { healthStyles, renderOtherView, renderParagraph, renderSourceList } from './other-views.js'
 import { selectedChangeBounds } from './queries.js'
 import {
   changeSymbols,
@@ -29,7 +29,7 @@ import {
   widestText,
   wrapWords,
 } from './spans.js'
-import { cachedResult, type Prompt, type State, selectedKey } from './state.js'
+import { cachedResult, type Prompt, type State, selectedKey, showsPanes } from './state.js'
 import { renderValuePane } from './value-pane.js'
 
 /**
@@ -120,8 +120,6 @@ function renderPlan(state: State, plan: Plan): StyledLine[] {
   ]
 }
 
-const healthStyles = { good: 'good', worse: 'changed', bad: 'bad' } as const
-
 function renderHeader(state: State): StyledLine {
   const { sessionInfo, at, revision, size } = state
   const { result: cluster } = cachedResult(state, 'cluster', {})
@@ -190,21 +188,10 @@ function renderRule(state: State): StyledLine {
   return [...start, ['faint', rule.slice(lineWidth(start))]]
 }
 
-function horizontalRule(
-  { size, view: currentView, plan, isHelpOpen, sourceCursor }: State,
-  junction: string,
-): string {
-  const { isSplit, listWidth } = computeLayout(size)
-  const rule = '─'.repeat(size.columns)
-  if (
-    !isSplit ||
-    currentView !== 'keys' ||
-    plan !== undefined ||
-    isHelpOpen ||
-    sourceCursor !== undefined
-  ) {
-    return rule
-  }
+function horizontalRule(state: State, junction: string): string {
+  const { isSplit, listWidth } = computeLayout(state.size)
+  const rule = '─'.repeat(state.size.columns)
+  if (!isSplit || !showsPanes(state)) return rule
   return `${rule.slice(0, listWidth)}${junction}${rule.slice(listWidth + 1)}`
 }
 

@@ -25,8 +25,19 @@ export const Icon = ({ name }: { name: keyof typeof icons }): JSX.Element => (
   </svg>
 )
 
+export const changeSymbols = { added: '+', changed: '~', deleted: '−' } as const
+
 /** Focuses the key list, so that the arrow keys move the selection. */
 export const focusRows = (): void => document.querySelector<HTMLElement>('.rows')?.focus()
+
+/** Runs the action for the pressed key if there is one, and then keeps the event from others. */
+export function runKeyAction(event: KeyboardEvent, actions: Record<string, () => void>): void {
+  const action = Object.hasOwn(actions, event.key) ? actions[event.key] : undefined
+  if (action === undefined) return
+  event.preventDefault()
+  event.stopPropagation()
+  action()
+}
 
 export async function copyText(text: string): Promise<void> {
   try {

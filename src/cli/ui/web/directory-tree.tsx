@@ -6,8 +6,9 @@ import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { formatNumber } from '../../../platform/plural.js'
 import { escapeInvisible } from '../model/format.js'
+import { toggleKey } from '../model/history/deleted-view.js'
 import type { ChangeCounts } from '../model/protocol.js'
-import { Icon } from './components.js'
+import { Icon, runKeyAction } from './components.js'
 import { useApp, useQuery } from './hooks.js'
 
 export function DirectoryTree(): JSX.Element {
@@ -23,11 +24,7 @@ export function DirectoryTree(): JSX.Element {
     setExpanded((previous) => new Set([...previous, prefix]))
     navigate({ view: 'keys', in: prefix, key: undefined, find: undefined }, true)
   }
-  const toggle = (prefix: string): void => {
-    const next = new Set(expanded)
-    if (!next.delete(prefix)) next.add(prefix)
-    setExpanded(next)
-  }
+  const toggle = (prefix: string): void => setExpanded(toggleKey([...expanded], prefix))
   return (
     <div
       class="levels"
@@ -240,7 +237,7 @@ function handleTreeKey(event: KeyboardEvent, toggle: (prefix: string) => void): 
   const { path = '' } = item.dataset
   const isOpen = item.ariaExpanded
   const depth = Number(item.ariaLevel)
-  const actions: Record<string, () => void> = {
+  runKeyAction(event, {
     ArrowDown: () => items[index + 1]?.focus(),
     ArrowUp: () => items[index - 1]?.focus(),
     Home: () => items[0]?.focus(),
@@ -255,10 +252,5 @@ function handleTreeKey(event: KeyboardEvent, toggle: (prefix: string) => void): 
         .findLast((candidate) => Number(candidate.ariaLevel) < depth)
         ?.focus()
     },
-  }
-  const action = Object.hasOwn(actions, event.key) ? actions[event.key] : undefined
-  if (action === undefined) return
-  event.preventDefault()
-  event.stopPropagation()
-  action()
+  })
 }

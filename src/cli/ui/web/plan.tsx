@@ -8,18 +8,12 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
 import { escapeInvisible, splitKey } from '../model/format.js'
 import { toDiffLines } from '../model/history/diff-lines.js'
-import type { ChangeKind, Plan } from '../model/protocol.js'
+import type { Plan } from '../model/protocol.js'
 import { callMethod } from './api-client.js'
-import { Icon } from './components.js'
+import { changeSymbols, Icon } from './components.js'
 import { UnifiedDiff } from './diff-view.js'
 import { isJsonEqual, useApp, useQuery } from './hooks.js'
 import { useShortKeys } from './use-short-keys.js'
-
-const changeSymbols: Readonly<Record<ChangeKind, string>> = {
-  added: '+',
-  changed: '~',
-  deleted: '−',
-}
 
 /**
  * Renders the plan for `intent`, the change that the user has requested, in place of the detail

@@ -8,7 +8,8 @@ import { escapeInvisible, parentDirectory, splitKey } from '../model/format.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
 import { indexOfKey, rowCount, rowsBetween } from '../model/keys/listing.js'
-import type { ChangeKind, Preview, Row, Timeline } from '../model/protocol.js'
+import type { Preview, Row, Timeline } from '../model/protocol.js'
+import { changeSymbols, runKeyAction } from './components.js'
 import { useApp } from './hooks.js'
 import type { Route } from './route.js'
 import { useShortKeys } from './use-short-keys.js'
@@ -203,7 +204,7 @@ function handleListKey(
   // Ignore modified keys: Ctrl+Enter confirms a write, and Alt+Left belongs to the browser.
   if (event.ctrlKey || event.metaKey || event.altKey) return
   const focusValue = (): void => document.querySelector<HTMLElement>('.shown')?.focus()
-  const actions: Readonly<Record<string, () => void>> = {
+  runKeyAction(event, {
     ArrowDown: () => moveTo(selectedIndex + 1),
     ArrowUp: () => moveTo(selectedIndex - 1),
     PageDown: () => moveTo(selectedIndex + pageRows),
@@ -214,12 +215,7 @@ function handleListKey(
     ArrowRight: focusValue,
     ArrowLeft: goToParent,
     Backspace: goToParent,
-  }
-  const action = Object.hasOwn(actions, event.key) ? actions[event.key] : undefined
-  if (action === undefined) return
-  event.preventDefault()
-  event.stopPropagation()
-  action()
+  })
 }
 
 interface KeyRowProps {
@@ -241,12 +237,6 @@ interface KeyRowProps {
   previousKey: string | undefined
   lastChangeText: string
   onSelect(): void
-}
-
-const changeSymbols: Readonly<Record<ChangeKind, string>> = {
-  added: '+',
-  changed: '~',
-  deleted: '−',
 }
 
 function KeyRow({

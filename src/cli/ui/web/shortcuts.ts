@@ -2,7 +2,7 @@
 // browse`. The focused element handles a key press first: lists take the arrow keys, and text
 // fields take letters.
 
-import { copyText } from './components.js'
+import { copyText, focusRows } from './components.js'
 import type { AppState } from './hooks.js'
 import { momentToRestore, toggleDeletedList } from './route.js'
 
@@ -86,7 +86,7 @@ function goBack({ route, navigate, intent, setIntent, editing }: AppState): void
   else if (route.at !== undefined) navigate({ at: undefined }, true)
   else if (route.key !== undefined) navigate({ key: undefined })
   else if (route.showsDeleted) navigate({ showsDeleted: undefined }, true)
-  findElement('.rows')?.focus()
+  focusRows()
 }
 
 function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {

@@ -54,9 +54,8 @@ export class HealthMonitor {
     const time = this.#clock.wall()
     this.#polledAtMs = this.#clock.now()
     const pendingPoll = this.#poll()
-    // Callers of `getHealth()` receive the error of a failed poll. This handler prevents an
-    // unhandled rejection when there is no such caller.
-    pendingPoll.catch(() => undefined)
+    // Callers of `getHealth()` receive the error of a failed poll. The second handler also prevents
+    // an unhandled rejection when there is no such caller.
     pendingPoll.then(
       ({ revision, members, state }) => {
         this.#hasNoQuorum = state === 'bad' && revision !== null

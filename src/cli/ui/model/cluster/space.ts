@@ -8,6 +8,7 @@ import {
 } from '../../../../data/keyspace/listing/directory-usage.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
+import { splitKey } from '../format.js'
 import type { SpaceUsage, Usage } from '../protocol.js'
 
 /** The maximum number of top-level entries. Smaller ones would be too small to see. */
@@ -41,7 +42,7 @@ export async function loadSpaceUsage(
   )
   const topLevel: UsageTree[] = []
   for (const tree of trees.values()) {
-    const parent = trees.get(parentPath(tree.name))
+    const parent = trees.get(splitKey(tree.name)[0])
     ;(parent?.children ?? topLevel).push(tree)
   }
   const names = topLevel.slice(0, maxEntries).map(pruneTree)
@@ -60,9 +61,6 @@ function remainingUsage(total: Usage, entries: readonly Usage[]): Usage {
     pastBytes: total.pastBytes && remainder(({ pastBytes = 0 }) => pastBytes),
   }
 }
-
-const parentPath = (name: string): string =>
-  name.slice(0, name.replace(/\/$/, '').lastIndexOf('/') + 1)
 
 /**
  * Reduces a tree to one level of children, taken from the first depth that has more than one entry.

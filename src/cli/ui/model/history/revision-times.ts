@@ -7,6 +7,8 @@
 //     observed  23:40 ── 23:44      23:44 ── 23:58       48299 was written at 23:44
 //
 // The module is pure and uses no Node APIs, because the web UI also runs it in the browser.
+
+import { countWhile } from '../../../../platform/count-while.js'
 import { formatAge } from '../format.js'
 
 /**
@@ -76,7 +78,7 @@ export function revisionTime(
   observations: readonly RevisionObservation[],
   revision: number,
 ): Interval | undefined {
-  const index = lowerBound(observations, revision)
+  const index = countWhile(observations, (observation) => observation.revision < revision)
   const [before, after] = [observations[index - 1], observations[index]]
   return before && after && { from: before.to, to: after.from }
 }
@@ -92,17 +94,4 @@ export function formatRevisionAge(
 ): string | undefined {
   const time = revisionTime(observations, revision)
   return time === undefined || isApproximate(time) ? undefined : formatAge(time.to, now)
-}
-
-/**
- * Returns the index of the first observation of `revision` or a later revision, by binary search.
- */
-function lowerBound(observations: readonly RevisionObservation[], revision: number): number {
-  let [low, high] = [0, observations.length]
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if ((observations[middle]?.revision ?? 0) < revision) low = middle + 1
-    else high = middle
-  }
-  return low
 }

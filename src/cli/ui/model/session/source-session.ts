@@ -24,6 +24,7 @@ import { OldRevisionReader } from '../cluster/old-revision-reader.js'
 import { loadSpaceUsage } from '../cluster/space.js'
 import type { Planner } from '../editing/planner.js'
 import type { UndoableWrite } from '../editing/undo-summary.js'
+import { splitKey } from '../format.js'
 import { countChangesBelow } from '../history/change-counts.js'
 import { listDeletedKeys } from '../history/deleted-rows.js'
 import { findRecentChanges } from '../history/recent-changes.js'
@@ -486,7 +487,7 @@ async function loadInitialInfo(
   const source = await cache.at(undefined)
   const isCluster = file === undefined
   const isDirectory = path === '' || path.endsWith('/') || !(await isKey(source, path))
-  const prefix = isDirectory ? withTrailingSlash(path) : path.slice(0, path.lastIndexOf('/') + 1)
+  const prefix = isDirectory ? withTrailingSlash(path) : splitKey(path)[0]
   const connection = isCluster ? await ctx.connect() : undefined
   const refusal = connection?.guard?.refusal()
   const protectedKeys = isCluster ? (ctx.settings.guardContext?.guard?.protected ?? []) : []
