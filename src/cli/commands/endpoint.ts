@@ -13,6 +13,7 @@ import type {
   ResponseHeader,
   StatusResponse,
 } from '../../protocol/etcd/gen/rpc.js'
+import { AlarmType } from '../../protocol/etcd/gen/rpc_alarm_type.js'
 import { AlarmRequest_AlarmAction as Action } from '../../protocol/etcd/gen/rpc_maintenance.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseBool, parseInt64 } from '../framework/arguments/flag-values.js'
@@ -38,6 +39,7 @@ import {
 } from '../framework/command.js'
 import { parseEnvVariable } from '../framework/flags/settings.js'
 import { showsHints } from '../framework/hints/shows-hints.js'
+import { alarmName } from '../output/response-text.js'
 import type { EndpointHealth, EndpointResponse } from '../output/result.js'
 
 export interface EndpointOptions {
@@ -131,17 +133,16 @@ async function probeRead({ kv }: Connection, budget: Budget): Promise<unknown> {
   }
 }
 
-const alarmNames = new Map<AlarmMember['alarm'], string>([
-  [1, 'NOSPACE'],
-  [2, 'CORRUPT'],
-])
+/** Unlike in `alarm list`, etcdctl prints one name here for every other type. */
+const healthAlarmName = ({ alarm }: AlarmMember): string =>
+  alarm === AlarmType.NOSPACE || alarm === AlarmType.CORRUPT ? alarmName(alarm) : 'UNKNOWN'
 
 /** Returns etcdctl's text for the active alarms, or an empty string if there are none. */
 async function describeAlarms({ maintenance }: Connection, budget: Budget): Promise<string> {
   try {
     const { alarms } = await maintenance.alarm({ action: Action.GET }, budget())
     if (alarms.length === 0) return ''
-    const names = alarms.map(({ alarm }) => `${alarmNames.get(alarm) ?? 'UNKNOWN'} `)
+    const names = alarms.map((alarm) => `${healthAlarmName(alarm)} `)
     return `Active Alarm(s): ${names.join('')}`
   } catch (error) {
     return error instanceof UnsupportedError ? '' : 'Unable to fetch the alarm list'
