@@ -23,6 +23,7 @@ import type {
   WatchResponse,
 } from '../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { findDiscontinuity } from '../cluster-position.js'
 import { isTransientFailure } from '../failure-rules.js'
 
 type WatchedKeys = Partial<WatchCreateRequest> & { key: Buffer }
@@ -79,7 +80,7 @@ const maxSearchedKeys = 10_000
 export class WatchHistory {
   readonly #create: WatchedKeys
   readonly #baseline: Baseline | undefined
-  #clusterId = '0'
+  #clusterId: string | undefined
   #raftTerm = 0n
   /** The highest revision that the cluster is known to have reached. */
   #revision: bigint
@@ -101,9 +102,9 @@ export class WatchHistory {
     this.#lastEvent = events.at(-1) ?? this.#lastEvent
     this.#lastPut = events.findLast(({ type }) => type === Event_EventType.PUT) ?? this.#lastPut
     if (header === undefined) return
-    const [revision, raftTerm] = [BigInt(header.revision), BigInt(header.raft_term)]
+    const { clusterId, revision, raftTerm } = positionOf(header)
     this.#startsAfter ??= revision
-    if (header.cluster_id !== '0') this.#clusterId = header.cluster_id
+    if (clusterId !== '0') this.#clusterId = clusterId
     if (revision > this.#revision) this.#revision = revision
     if (raftTerm > this.#raftTerm) this.#raftTerm = raftTerm
   }
@@ -114,8 +115,8 @@ export class WatchHistory {
    */
   contradicts(header: ResponseHeader | undefined): boolean {
     if (header === undefined) return false
-    if (this.#clusterId !== '0' && header.cluster_id !== this.#clusterId) return true
-    return BigInt(header.revision) < this.#revision || BigInt(header.raft_term) < this.#raftTerm
+    const seen = { clusterId: this.#clusterId, revision: this.#revision, raftTerm: this.#raftTerm }
+    return findDiscontinuity(seen, positionOf(header)) !== undefined
   }
 
   /**
@@ -193,6 +194,12 @@ export class WatchHistory {
     return found !== undefined && BigInt(found.mod_revision) > lastChangedAt
   }
 }
+
+const positionOf = ({ cluster_id, revision, raft_term }: ResponseHeader) => ({
+  clusterId: cluster_id,
+  revision: BigInt(revision),
+  raftTerm: BigInt(raft_term),
+})
 
 /**
  * Returns undefined if the server rejects a read, which is inconclusive: the revision may have been

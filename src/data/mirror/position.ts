@@ -3,6 +3,8 @@
 //
 // Invariant: in the state `following`, the destination prefix equals the source prefix at
 // `revision`, apart from skipped keys and keys that another client wrote.
+
+import { type ClusterPosition, findDiscontinuity } from '../../connection/cluster-position.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import { listWithoutUserInfo } from '../../platform/user-info.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
@@ -19,6 +21,15 @@ export interface SourceIdentity {
   /** A lower bound of the applied Raft index minus the revision, which only a restore lowers. */
   readonly appliedIndexOffset?: number | undefined
 }
+
+/** What a linearizable read of the source reports. */
+export type SourceHeader = Pick<ClusterPosition, 'clusterId' | 'revision'>
+
+export const findSourceChange = ({ clusterId, seenRevision }: SourceIdentity, now: SourceHeader) =>
+  findDiscontinuity({ clusterId, revision: seenRevision }, now)
+
+export const describeReplacement = (known: SourceIdentity, now: SourceHeader): string =>
+  `the source was replaced: its cluster ID has changed from ${known.clusterId} to ${now.clusterId}`
 
 /** Persisted format: the value of the position key. */
 export interface Position extends SourceIdentity {

@@ -3,6 +3,7 @@
 // applied Raft index. A mirror records them continuously and stops for good on a mismatch, so it
 // records only lower bounds, and believes only a member that is known to be up to date.
 
+import { appliedIndexOffsetOf } from '../../connection/cluster-position.js'
 import { rangesOverlap } from '../../connection/key-range.js'
 import { pause } from '../../connection/retry.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -16,7 +17,13 @@ import {
   type Side,
 } from './mirror.js'
 import { findOverlapping } from './overlap.js'
-import type { Position, SourceIdentity } from './position.js'
+import {
+  describeReplacement,
+  findSourceChange,
+  type Position,
+  type SourceHeader,
+  type SourceIdentity,
+} from './position.js'
 import { commitPosition, deletePosition, type StoredPosition } from './position-store.js'
 import { type Assessment, type ClusterPair, type MirrorAction, requireAllowed } from './state.js'
 
@@ -39,13 +46,13 @@ export async function sampleSource(mirror: Mirror, known?: SourceIdentity): Prom
     const timeMs = Math.floor(clock.wall())
     const { clusterId, revision, memberId } = await fetchHeader(mirror, source)
     const identity = { clusterId, seenRevision: revision }
-    if (known !== undefined) requireContinuation(known, identity)
+    if (known !== undefined) requireContinuation(known, { clusterId, revision })
     if (status === undefined) return { identity, timeMs }
-    const appliedIndex = Number(status.raftAppliedIndex)
-    if (appliedIndex - Number(status.header?.revision) >= knownOffset) {
+    if (appliedIndexOffsetOf(status) >= knownOffset) {
       // The revision was read after the index, so the difference is a lower bound. It is lowered by
       // one, because a member raises its revision before its applied index.
-      const appliedIndexOffset = Math.max(knownOffset, appliedIndex - revision - 1)
+      const lowerBound = Number(status.raftAppliedIndex) - revision - 1
+      const appliedIndexOffset = Math.max(knownOffset, lowerBound)
       return { identity: { ...identity, appliedIndexOffset }, timeMs }
     }
     if (upToDateMembers.has(status.header?.member_id)) {
@@ -73,17 +80,12 @@ const restoredError = (evidence: string): Error =>
     'sourceHistory',
   )
 
-function requireContinuation(known: SourceIdentity, current: SourceIdentity): void {
-  if (current.clusterId !== known.clusterId) {
-    const change = `from ${known.clusterId} to ${current.clusterId}`
-    throw new ResetRequiredError(
-      `the source was replaced: its cluster ID has changed ${change}`,
-      'sourceHistory',
-    )
-  }
-  if (current.seenRevision < known.seenRevision) {
-    throw restoredError(`its revision fell from ${known.seenRevision} to ${current.seenRevision}`)
-  }
+function requireContinuation(known: SourceIdentity, current: SourceHeader): void {
+  const change = findSourceChange(known, current)
+  if (change === 'clusterId')
+    throw new ResetRequiredError(describeReplacement(known, current), 'sourceHistory')
+  if (change !== undefined)
+    throw restoredError(`its revision fell from ${known.seenRevision} to ${current.revision}`)
 }
 
 export async function readClusters(mirror: Mirror): Promise<ClusterPair> {

@@ -8,7 +8,7 @@ import { maxClockSkewMs } from '../backup/read/timeline.js'
 import { isInDirectory } from '../keyspace/key-directory.js'
 import { formatLocalTime } from '../keyspace/sources/time-spec.js'
 import { MirrorError, type MirrorSettings } from './mirror.js'
-import { type Position, takeoverMs } from './position.js'
+import { describeReplacement, findSourceChange, type Position, takeoverMs } from './position.js'
 
 /** `useCopy` asks whether applications can use a copy that `forcePromote` has just promoted. */
 export type MirrorAction = 'follow' | 'status' | 'promote' | 'forcePromote' | 'useCopy' | 'reset'
@@ -169,7 +169,7 @@ function overlaps(first: string, second: string, { separator }: Position): boole
 function hasLostHistory(position: Position, source: ClusterIdentity | undefined): boolean {
   if (position.cause === 'sourceHistory') return true
   if (source?.name !== position.source) return false
-  return source.clusterId !== position.clusterId || source.revision < position.seenRevision
+  return findSourceChange(position, source) !== undefined
 }
 
 function assessReversed(reverse: KeyedPosition, { clusters }: MirrorFacts): Assessment {
@@ -285,8 +285,7 @@ function findOtherSource(position: Position, facts: MirrorFacts): Assessment | u
   })
   if (facts.hasOtherName) return refuse(describeFinding(position, facts))
   if (source === undefined || source.clusterId === position.clusterId) return undefined
-  const ids = `from ${position.clusterId} to ${source.clusterId}`
-  const reason = `the source was replaced: its cluster ID has changed ${ids}`
+  const reason = describeReplacement(position, source)
   return source.name === position.source
     ? assessStop(position, { reason, cause: 'sourceHistory' })
     : refuse(`${describeSource(position)}, but ${source.name} has another cluster ID`)

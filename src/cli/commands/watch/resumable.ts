@@ -7,6 +7,7 @@
 // printed it and run its command. The checkpoint is saved only then, so delivery is at least once:
 // a process that is killed in between handles that response again, but never misses one.
 
+import { hasStartedFromSnapshot } from '../../../connection/cluster-position.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
 import { isHistoryChanged } from '../../../connection/errors.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
@@ -215,7 +216,10 @@ async function* resumeWatch(
     if (isHistoryChanged(response)) return { reason: 'the cluster was restored', isRestored: true }
     if (response.canceled && response.compact_revision !== '0') {
       const reason = `changes after revision ${deliveredRevision} were compacted`
-      return { reason, isRestored: await wasRestored(ctx, params) }
+      const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
+      const status = await connection.maintenance.status(call)
+      // A restore with --bump-revision also looks like a compaction.
+      return { reason, isRestored: hasStartedFromSnapshot(status) }
     }
     deliveredRevision = response.events.at(-1)?.kv?.mod_revision ?? deliveredRevision
     const alreadyHandled = response.events
@@ -233,19 +237,6 @@ async function* resumeWatch(
     )
   }
   return undefined
-}
-
-/**
- * Returns whether the cluster was restored from a backup. Every revision uses a Raft log entry, so
- * a revision above the Raft index must come from a backup, as after a restore with --bump-revision.
- */
-async function wasRestored(
-  ctx: CommandContext,
-  { connection, signal }: WatchParams,
-): Promise<boolean> {
-  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
-  const { header, raftIndex } = await connection.maintenance.status(call)
-  return BigInt(header?.revision ?? '0') > BigInt(raftIndex) + 1n
 }
 
 /**

@@ -21,7 +21,8 @@ import {
   fetchRevision,
   requestTimeoutMs,
 } from '../cluster/cluster-queries.js'
-import { compareSample, sampleSize } from '../cluster/key-sample.js'
+import { describeLowerRevision } from '../cluster/history-checks.js'
+import { compareSample, sampleSize } from '../cluster/key-comparison.js'
 import { storedKeyValue } from '../format/records.js'
 import { filesOf, type Moment, momentAt, openMomentRecords } from '../read/moment.js'
 import type { Store } from '../store/store.js'
@@ -73,8 +74,8 @@ export class HistoryVerifier {
     }
     const currentRevision = await fetchRevision(deps.connection, deps.signal)
     if (currentRevision < revision) {
-      const position = `the cluster is at revision ${currentRevision}`
-      return { kind: 'rejected', reason: `${position}, but the backup has reached ${revision}` }
+      const reason = describeLowerRevision({ revision: currentRevision, lastRevision: revision })
+      return { kind: 'rejected', reason }
     }
     const expected = await this.#fetchHash(deps, { revision, compactRevision, currentRevision })
     const comparison = [end.history, revision, expected.compactRevision, expected.hash].join()

@@ -3,32 +3,25 @@
 // history, and the data that the user needs is at the end of an earlier one.
 //
 // The revision does not distinguish that from a restore, because clients may have written to the
-// empty cluster, and a restore may go far back. The Raft index does. Each revision takes a log
-// entry, so a cluster that started empty has more entries than revisions. A restore keeps the
-// revision and starts a new log.
+// empty cluster, and a restore may go far back. The Raft index does: see `hasStartedEmpty`.
+
+import {
+  type ClusterPosition,
+  emptyRevision,
+  hasStartedEmpty,
+} from '../../../connection/cluster-position.js'
 import { type Chain, lastSegment } from './chain.js'
 import { type History, isAfterDamage, isRestorable } from './ranges.js'
-
-/** How far a cluster had advanced when a history began, or would begin. */
-interface HistoryStart {
-  readonly revision: number
-  /** The applied Raft index minus the revision. */
-  readonly appliedIndexOffset: number | undefined
-}
-
-/** A running cluster that does not continue the newest history, and has none of its own yet. */
-export interface Successor extends HistoryStart {
-  readonly clusterId: string
-}
 
 /**
  * Returns the restorable histories whose data the cluster lost by starting empty, newest first. If
  * there are any, only the user can say which state to restore. There are none after a restore,
- * because that was the user's choice.
+ * because that was the user's choice. `successor` is a running cluster that does not continue the
+ * newest history, and has none of its own yet.
  */
 export function findWipedHistories(
   { histories }: Pick<Chain, 'histories'>,
-  successor?: Successor,
+  successor?: ClusterPosition,
 ): History[] {
   if (successor !== undefined && !isEmptiedSuccessor(successor, histories.at(-1))) return []
   const wiped: History[] = []
@@ -53,7 +46,7 @@ export interface Wipe {
 
 export function findWipe(
   chain: Pick<Chain, 'histories'>,
-  { path, successor }: { path: string; successor?: Successor | undefined },
+  { path, successor }: { path: string; successor?: ClusterPosition | undefined },
 ): Wipe | undefined {
   const sources = findWipedHistories(chain, successor).map(
     ({ number, ranges }) => `${path}@h${number}:${ranges.findLast(isRestorable)?.to}`,
@@ -68,23 +61,8 @@ export function findWipe(
 
 export const wipeMessage = 'the cluster has lost its data and started empty'
 
-const emptyRevision = 1
-
 const hasData = ({ ranges }: History): boolean =>
   ranges.some((range) => isRestorable(range) && range.to > emptyRevision)
-
-/** Before its first write, a cluster applies a membership, an election and a member's URLs. */
-const startupEntriesMin = 3
-
-/** A busy member reports an index that is older than its revision, by at most this share. */
-const indexLagMax = 0.1
-
-function hasStartedEmpty({ revision, appliedIndexOffset }: HistoryStart): boolean {
-  if (revision <= emptyRevision) return true
-  if (appliedIndexOffset === undefined) return false
-  const writeCount = revision - emptyRevision
-  return revision + appliedIndexOffset >= startupEntriesMin + writeCount * (1 - indexLagMax)
-}
 
 function beginsEmpty({ runs }: History): boolean {
   const header = runs[0]?.segments[0]?.header
@@ -93,7 +71,7 @@ function beginsEmpty({ runs }: History): boolean {
 }
 
 /** Nearly every cluster once started empty, so one with another ID and with keys is unrelated. */
-function isEmptiedSuccessor(successor: Successor, newest: History | undefined): boolean {
+function isEmptiedSuccessor(successor: ClusterPosition, newest: History | undefined): boolean {
   const isSameCluster = successor.clusterId === (newest && lastSegment(newest)?.header.clusterId)
   return isSameCluster ? hasStartedEmpty(successor) : successor.revision <= emptyRevision
 }

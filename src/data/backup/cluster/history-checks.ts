@@ -1,7 +1,12 @@
-// This module holds the checks for a restored or replaced cluster that are cheap and do not need
-// the root role: the cluster ID, the revision and the applied Raft index. They can show that a
-// cluster has another history than the recorded one, but never that it has the same, because all
-// three can be equal after two restores. `last-revision-checksums.ts` has one more such check.
+// This module compares the position of a cluster with the one that a backup has recorded. That is
+// cheap and does not need the root role, but can only show that the cluster was restored or
+// replaced. `last-revision-checksums.ts` has one more such check.
+
+import {
+  appliedIndexOffsetOf,
+  type ClusterPosition,
+  findDiscontinuity,
+} from '../../../connection/cluster-position.js'
 import type { Connection } from '../../../connection/connection.js'
 import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
@@ -9,17 +14,7 @@ import { hexId } from '../../../protocol/etcd/ids.js'
 import type { Segment } from '../chain/runs.js'
 import { requestTimeoutMs } from './cluster-queries.js'
 
-/** Identifies a cluster and how far its revision and its Raft log have advanced. */
-export interface ClusterPosition {
-  /** The cluster ID, in hexadecimal. */
-  readonly clusterId: string
-  readonly revision: number
-  /**
-   * The applied Raft index minus the revision. It never decreases unless the cluster was restored
-   * from a snapshot.
-   */
-  readonly appliedIndexOffset: number
-}
+export type { ClusterPosition }
 
 /**
  * The position up to which a backup has recorded a cluster. `clusterId` and `appliedIndexOffset`
@@ -46,17 +41,25 @@ export function findHistoryMismatch(
   { clusterId, lastRevision, appliedIndexOffset }: RecordedPosition,
   current: ClusterPosition,
 ): string | undefined {
-  if (current.clusterId !== clusterId)
-    return `the cluster ID has changed from ${clusterId} to ${current.clusterId}`
-  if (current.revision < lastRevision)
-    return (
-      `the cluster is at revision ${current.revision}, ` +
-      `but the backup has reached ${lastRevision}`
-    )
-  return current.appliedIndexOffset < appliedIndexOffset
-    ? 'the cluster was restored from a snapshot'
-    : undefined
+  switch (findDiscontinuity({ clusterId, revision: lastRevision, appliedIndexOffset }, current)) {
+    case undefined:
+      return undefined
+    case 'clusterId':
+      return `the cluster ID has changed from ${clusterId} to ${current.clusterId}`
+    case 'revision':
+      return describeLowerRevision({ revision: current.revision, lastRevision })
+    default:
+      return 'the cluster was restored from a snapshot'
+  }
 }
+
+export const describeLowerRevision = ({
+  revision,
+  lastRevision,
+}: {
+  revision: number
+  lastRevision: number
+}): string => `the cluster is at revision ${revision}, but the backup has reached ${lastRevision}`
 
 interface PositionQuery {
   /** A revision that the cluster is known to have reached. */
@@ -84,17 +87,15 @@ export async function fetchClusterPosition(
 ): Promise<ClusterPosition> {
   const callOptions = { signal, deadlineMs: timeoutMs }
   for (let attempt = 1; ; attempt++) {
-    const { header, raftAppliedIndex } = await connection.maintenance.status(callOptions)
-    const memberRevision = Number(header?.revision)
-    const cluster = hexId(header?.cluster_id ?? '0')
-    const appliedIndexOffset = Number(raftAppliedIndex) - memberRevision
+    const status = await connection.maintenance.status(callOptions)
     const position = {
-      clusterId: cluster,
-      revision: Math.max(memberRevision, revision),
-      appliedIndexOffset,
+      clusterId: hexId(status.header?.cluster_id ?? '0'),
+      revision: Math.max(Number(status.header?.revision), revision),
+      appliedIndexOffset: appliedIndexOffsetOf(status),
     }
     const isSame = recorded === undefined || findHistoryMismatch(recorded, position) === undefined
-    if (isSame || cluster !== recorded.clusterId || attempt === maxAttempts) return position
+    if (isSame || position.clusterId !== recorded.clusterId || attempt === maxAttempts)
+      return position
     await pause({ clock }, retryIntervalMs, { signal })
   }
 }

@@ -1,9 +1,11 @@
 // This module summarizes the chain of a backup, and decides whether the backup is healthy.
+
+import type { ClusterPosition } from '../../../connection/cluster-position.js'
 import { type Chain, lastSegment } from '../chain/chain.js'
 import { findMixedBackups } from '../chain/mixed-backups.js'
 import { type BackupRange, formatRevisions, isRestorable, segmentsOf } from '../chain/ranges.js'
 import { endTimeOf } from '../chain/runs.js'
-import { findWipe, type Successor, type Wipe } from '../chain/wiped-histories.js'
+import { findWipe, type Wipe } from '../chain/wiped-histories.js'
 import type { RevisionSample, SnapshotInfo } from '../format/segment-header.js'
 import type { Verification } from '../format/verification-record.js'
 import { maxClockSkewMs } from '../read/timeline.js'
@@ -40,7 +42,7 @@ interface StatusFacts {
   readonly path: string
   readonly now: number
   readonly verification: Verification | undefined
-  readonly successor?: Successor | undefined
+  readonly successor?: ClusterPosition | undefined
 }
 
 /** Returns the status at the time `now`, or undefined if the backup has no readable segment. */

@@ -18,6 +18,7 @@ import {
 } from '../chain/chain.js'
 import { segmentsOf } from '../chain/ranges.js'
 import { type BackupConnection, fetchRevision } from '../cluster/cluster-queries.js'
+import { describeLowerRevision } from '../cluster/history-checks.js'
 import { openIndex } from '../format/key-index.js'
 import type { SnapshotInfo } from '../format/segment-header.js'
 import { findReplacement } from '../format/snapshot-checks.js'
@@ -192,9 +193,11 @@ export async function compareWithCluster(deps: CompareDeps): Promise<LiveCompari
   const backupRevision = lastBackupRevision(await readChain(store))
   const clusterRevision = await fetchRevision(connection, signal)
   if (clusterRevision < backupRevision) {
-    const problem =
-      `the cluster is at revision ${clusterRevision}, but the backup has reached ` +
-      `${backupRevision}, so the cluster was restored, started empty or is another one`
+    const evidence = describeLowerRevision({
+      revision: clusterRevision,
+      lastRevision: backupRevision,
+    })
+    const problem = `${evidence}, so the cluster was restored, started empty or is another one`
     return { kind: 'different', revision: clusterRevision, problem }
   }
   const { header, hash, compact_revision } = await connection.maintenance.hashKV({})

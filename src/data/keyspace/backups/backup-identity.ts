@@ -14,6 +14,8 @@
 //     backup does not have it.
 //   - The ID and the Raft index show no restore, and the backup has that key, but lacks one of its
 //     values that the cluster still has.
+
+import type { ClusterPosition } from '../../../connection/cluster-position.js'
 import type { Connection } from '../../../connection/connection.js'
 import { ContextError } from '../../../connection/errors.js'
 import { openEnd } from '../../../connection/key-range.js'
@@ -29,7 +31,6 @@ import {
 import type { History } from '../../backup/chain/ranges.js'
 import { requestTimeoutMs } from '../../backup/cluster/cluster-queries.js'
 import {
-  type ClusterPosition,
   fetchClusterPosition,
   findHistoryMismatch,
   type RecordedPosition,
