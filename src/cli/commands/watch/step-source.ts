@@ -1,0 +1,241 @@
+// This module produces the steps of a resumable watch: the existing keys if they are wanted, and
+// then the changes after the checkpoint. If those are lost, it fails or lists the keys again.
+
+import { hasStartedFromSnapshot } from '../../../connection/cluster-position.js'
+import type { Connection, WatchCreate } from '../../../connection/connect.js'
+import { isHistoryChanged } from '../../../connection/errors.js'
+import type { Checkpoint } from '../../../connection/watch/watch-checkpoint.js'
+import { revisionOf } from '../../../connection/watch/watch-position.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
+import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
+import { WatchCreateRequest_FilterType } from '../../../protocol/etcd/gen/rpc.js'
+import { keyAfter } from '../../../protocol/etcd/key-order.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import type { WatchStep } from './step.js'
+
+export interface StepOptions {
+  /** Whether to start with the existing keys, each as a put event. */
+  initial: boolean
+  /** The path of the file that stores the checkpoint. */
+  stateFile: string | undefined
+  /** The only type of event to report, or undefined for both. */
+  only: 'put' | 'delete' | undefined
+}
+
+interface WatchParams {
+  connection: Connection
+  createRequest: WatchCreate
+  /** The checkpoint saved by an earlier run, if any. */
+  checkpoint: Checkpoint | undefined
+  signal: AbortSignal
+}
+
+export async function* watchSteps(
+  ctx: CommandContext,
+  params: WatchParams,
+  { initial, only, stateFile }: StepOptions,
+): AsyncGenerator<WatchStep, void, undefined> {
+  const request: WatchCreate = {
+    ...params.createRequest,
+    // Progress notifications advance the checkpoint of an idle watch, which would otherwise fall
+    // behind the compaction revision.
+    progress_notify: params.createRequest.progress_notify === true || stateFile !== undefined,
+    ...(only !== undefined && { filters: [filters[only]] }),
+  }
+  const { connection, signal, checkpoint } = params
+  if (checkpoint === undefined && !initial) {
+    for await (const response of connection.watch(request, { signal })) {
+      yield { kind: 'response', response }
+      // The first checkpoint is the revision at which the watch was created. Every later change
+      // arrives as an event.
+      if (response.created)
+        yield { kind: 'checkpoint', revision: BigInt(response.header?.revision ?? '0') }
+    }
+    return
+  }
+  let position = checkpoint ?? {
+    revision: 0n,
+    extraEvents: 0,
+    list: { since: 0n, after: undefined },
+  }
+  while (true) {
+    if (position.list !== undefined) {
+      const revision =
+        only === 'delete'
+          ? await fetchCurrentRevision(ctx, params)
+          : yield* listExistingKeys(ctx, params, position)
+      yield { kind: 'checkpoint', revision }
+      position = { revision, extraEvents: 0 }
+    }
+    const resumeFailure = yield* resumeWatch(ctx, {
+      ...params,
+      createRequest: request,
+      checkpoint: position,
+    })
+    if (resumeFailure === undefined) return
+    if (!initial) {
+      const advice = 'use --initial to print the existing keys and watch from there'
+      const problem = `${resumeFailure.reason}; ${advice}`
+      throw new CommandError(problem)
+    }
+    position = restartListing(ctx, resumeFailure, position.revision)
+  }
+}
+
+/**
+ * Returns the checkpoint of a new listing, for a consumer that has handled all puts up to revision
+ * `since`. It warns, because a listing cannot show which of the consumer's keys no longer exist.
+ */
+function restartListing(
+  ctx: CommandContext,
+  { reason, isRestored }: ResumeFailure,
+  since: bigint,
+): Checkpoint {
+  ctx.warning(`${reason}; keys that were deleted in the meantime may not be reported`)
+  const list = { since: isRestored ? 0n : since, after: undefined }
+  return { revision: 0n, extraEvents: 0, list }
+}
+
+/** The reason why a watch cannot resume from its checkpoint. */
+interface ResumeFailure {
+  reason: string
+  /**
+   * Whether the cluster was restored from a backup. Keys may then have older values again, so
+   * listing only recently modified keys is not enough.
+   */
+  isRestored: boolean
+}
+
+/**
+ * Resumes the watch after the checkpoint. Returns the reason if that is impossible, or undefined
+ * when the watch ends.
+ */
+async function* resumeWatch(
+  ctx: CommandContext,
+  params: WatchParams & { checkpoint: Checkpoint },
+): AsyncGenerator<WatchStep, ResumeFailure | undefined, undefined> {
+  const { connection, createRequest, checkpoint, signal } = params
+  const { revision } = checkpoint
+  const startRevision = revision + 1n
+  const clusterRevision = await fetchCurrentRevision(ctx, params)
+  if (clusterRevision < revision) {
+    const evidence = `it is at revision ${clusterRevision}, but this watch had reached ${revision}`
+    const reason = `the cluster was restored: ${evidence}`
+    return { reason, isRestored: true }
+  }
+  let skipCount = checkpoint.extraEvents
+  let deliveredRevision = String(revision)
+  for await (const response of connection.watch(
+    { ...createRequest, start_revision: String(startRevision) },
+    { signal, baseline: { revision } },
+  )) {
+    if (isHistoryChanged(response)) return { reason: 'the cluster was restored', isRestored: true }
+    if (response.canceled && response.compact_revision !== '0') {
+      const reason = `changes after revision ${deliveredRevision} were compacted`
+      const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
+      const status = await connection.maintenance.status(call)
+      // A restore with --bump-revision also looks like a compaction.
+      return { reason, isRestored: hasStartedFromSnapshot(status) }
+    }
+    deliveredRevision = response.events.at(-1)?.kv?.mod_revision ?? deliveredRevision
+    const alreadyHandled = response.events
+      .slice(0, skipCount)
+      .filter((event) => revisionOf(event) === startRevision)
+    skipCount -= response.events.length > 0 ? skipCount : 0
+    const events = response.events.slice(alreadyHandled.length)
+    // If all events of this response were already handled, set the checkpoint to their revision. An
+    // empty response would move it to the header revision, which may be ahead of events that are
+    // still to come.
+    if (alreadyHandled.length > 0 && events.length === 0)
+      yield { kind: 'checkpoint', revision: startRevision }
+    else yield { kind: 'response', response: { ...response, events } }
+  }
+  return undefined
+}
+
+/**
+ * Yields the existing keys as put events, continuing from the checkpoint's position in the listing.
+ * Returns the revision of the listing.
+ */
+async function* listExistingKeys(
+  ctx: CommandContext,
+  params: WatchParams,
+  { revision: listingRevision, list }: Checkpoint,
+): AsyncGenerator<WatchStep, bigint, undefined> {
+  const { since = 0n, after } = list ?? {}
+  const { key, range_end: end = Buffer.alloc(0) } = params.createRequest
+  const sourceRevision = after === undefined ? undefined : Number(listingRevision)
+  const startKey = after === undefined ? key : keyAfter(after)
+  try {
+    const { source, revision } = await openSource(ctx, params, sourceRevision)
+    const step = { kind: 'listing', revision, since } as const
+    let pendingEvents: Event[] = []
+    // A watch on a single key has nothing left to list once that key has been handled.
+    const ranges =
+      after !== undefined && end.length === 0 ? [] : [{ key: startKey, range_end: end }]
+    for (const range of ranges) {
+      for await (const kvs of source.keyValues(range, { detail: 'values' })) {
+        const events = kvs.filter((kv) => BigInt(kv.modRevision) > since).map(toPutEvent)
+        if (events.length === 0) continue
+        if (pendingEvents.length > 0) yield { ...step, events: pendingEvents, isLast: false }
+        pendingEvents = events
+      }
+    }
+    if (pendingEvents.length > 0) yield { ...step, events: pendingEvents, isLast: true }
+    return revision
+  } catch (error) {
+    const { cause } = error as { cause?: unknown }
+    const code = cause instanceof EtcdError ? cause.code : undefined
+    // After a restore, the cluster may be behind the checkpoint's revision.
+    const isBehind = code === 'futureRevision'
+    if (after === undefined || !(isBehind || code === 'compacted')) throw error
+    const problem = isBehind ? 'no longer exists' : 'was compacted'
+    const failure = {
+      reason: `revision ${listingRevision} ${problem}, so the existing keys are listed again`,
+      isRestored: isBehind,
+    }
+    return yield* listExistingKeys(ctx, params, restartListing(ctx, failure, since))
+  }
+}
+
+const fetchCurrentRevision = async (ctx: CommandContext, params: WatchParams): Promise<bigint> =>
+  (await openSource(ctx, params, undefined)).revision
+
+/** Opens the cluster's keys at `revision`, or else at the current revision. */
+async function openSource(
+  ctx: CommandContext,
+  { connection, createRequest, signal }: WatchParams,
+  revision: number | undefined,
+): Promise<{ source: Source; revision: bigint }> {
+  const { createClusterSource } = await import('../../../data/keyspace/sources/cluster-source.js')
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
+  const source = createClusterSource(
+    { connection, clock: ctx.clock, call },
+    { name: 'the cluster', revision },
+  )
+  // Pin the source's revision with a request for keys that the user has permission to read.
+  const { key, range_end = Buffer.alloc(0) } = createRequest
+  await source.countKeys([{ key, range_end }])
+  return { source, revision: BigInt(await source.revision()) }
+}
+
+function toPutEvent({
+  key,
+  value,
+  createRevision,
+  modRevision,
+  version,
+  lease,
+}: KeyValueView): Event {
+  const revisions = { create_revision: String(createRevision), mod_revision: String(modRevision) }
+  const kv = { key, value, ...revisions, version: String(version), lease: String(lease) }
+  return { type: Event_EventType.PUT, kv, prev_kv: undefined }
+}
+
+/** The server-side filter for each value of --only. A filter names the events to exclude. */
+const filters = {
+  put: WatchCreateRequest_FilterType.NODELETE,
+  delete: WatchCreateRequest_FilterType.NOPUT,
+} as const
