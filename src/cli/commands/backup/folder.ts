@@ -1,7 +1,7 @@
 // This module validates and opens the backup directory, which is the only argument of the `backup`
 // subcommands.
 
-import { readChain } from '../../../data/backup/chain/chain.js'
+import { type Chain, readChain } from '../../../data/backup/chain/chain.js'
 import { hasBackupFiles, openStore } from '../../../data/backup/store/open-store.js'
 import type { Store } from '../../../data/backup/store/store.js'
 import {
@@ -30,17 +30,18 @@ interface OwnerCheckOptions {
 }
 
 /**
- * Returns `folder`, or else the backup that the context names, with a warning if that is not the
+ * Opens `folder`, or else the backup that the context names, with a warning if that is not the
  * backup of the context's cluster.
  */
-export async function folderOrDefault(
+export async function openFolder(
   ctx: CommandContext,
   folder: string | undefined,
   options: OwnerCheckOptions,
-): Promise<string> {
-  const { path, check } = await findFolder(ctx, folder)
+): Promise<{ path: string; store: Store }> {
+  if (folder !== undefined) return { path: folder, store: await openBackupStore(ctx, folder) }
+  const { path, store, check } = await readFolder(ctx, undefined)
   reportOwnerCheck(ctx, check, options)
-  return path
+  return { path, store }
 }
 
 export function reportOwnerCheck(
@@ -53,14 +54,22 @@ export function reportOwnerCheck(
   if (problem !== undefined) throw new CommandError(problem)
 }
 
-/** Like `folderOrDefault`, but returns the result of the check instead of reporting it. */
-export async function findFolder(
+interface ReadFolder {
+  readonly path: string
+  readonly store: Store
+  readonly chain: Chain
+  /** When the chain was read. The check may take seconds, which must not count as lag. */
+  readonly readAt: number
+  readonly check: OwnerCheck
+}
+
+/** Like `openFolder`, but also returns the chain, and the check instead of reporting it. */
+export async function readFolder(
   ctx: CommandContext,
   folder: string | undefined,
-): Promise<{ path: string; check: OwnerCheck }> {
-  if (folder !== undefined) return { path: folder, check: { warnings: [] } }
-  const { path, owner } = contextBackupSpec(ctx) ?? {}
-  if (path === undefined || owner === undefined) {
+): Promise<ReadFolder> {
+  const { path, owner } = folder === undefined ? (contextBackupSpec(ctx) ?? {}) : { path: folder }
+  if (path === undefined) {
     const advice =
       'specify the backup folder as an argument, or store it in a context: ' +
       'tsctl context set NAME --backup FOLDER'
@@ -68,7 +77,9 @@ export async function findFolder(
   }
   const store = await openBackupStore(ctx, path)
   const chain = await readChain(store)
-  return { path, check: await checkBackupOwner({ store, chain }, { path, owner }) }
+  const readAt = ctx.clock.wall()
+  const check = owner ? await checkBackupOwner({ store, chain }, { path, owner }) : { warnings: [] }
+  return { path, store, chain, readAt, check }
 }
 
 /** Opens an existing backup. Throws if `folder` was not written by `backup follow`. */

@@ -20,7 +20,7 @@ import {
 } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
-import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
+import { openFolder, optionalFolderArg } from './folder.js'
 
 export const pruneCommand = defineCommand({
   declareArgs: (command) =>
@@ -42,10 +42,9 @@ export const pruneCommand = defineCommand({
   outcome: ({ dryRun }) => (dryRun ? { columns: fileColumns } : undefined),
   async run(ctx, options) {
     const { keepForMs, isDryRun } = options
-    const folder = await folderOrDefault(ctx, options.folder, {
+    const { path: folder, store } = await openFolder(ctx, options.folder, {
       failsOn: isDryRun ? undefined : 'refusal',
     })
-    const store = await openBackupStore(ctx, folder)
     const plan = await planPrune(store, await readChain(store), {
       keepForMs,
       now: ctx.clock.wall(),

@@ -48,9 +48,9 @@ export const rangeColumns: readonly Column<RangeRow>[] = [
 ]
 
 /** Prints the ranges in the --write-out format. */
-export async function printRanges(ctx: CommandContext, chain: Chain): Promise<void> {
+export async function printRanges(ctx: CommandContext, chain: Chain, now: number): Promise<void> {
   if (ctx.outputFormat === 'simple')
-    return ctx.write(formatRangesTable(chain, ctx.clock.wall(), await loadTerminal(ctx.tableWidth)))
+    return ctx.write(formatRangesTable(chain, now, await loadTerminal(ctx.tableWidth)))
   await ctx.printRows(rangeColumns, [toRows(chain)], () => {})
 }
 

@@ -1,7 +1,7 @@
 // `backup status [folder]` prints how current and complete a backup is. With --max-lag, it exits
 // with 1 if the backup has fallen behind or cannot be restored, for use in monitoring.
 
-import { type Chain, readChain } from '../../../data/backup/chain/chain.js'
+import type { Chain } from '../../../data/backup/chain/chain.js'
 import { findMixedBackups } from '../../../data/backup/chain/mixed-backups.js'
 import { isAfterDamage } from '../../../data/backup/chain/ranges.js'
 import { readVerification } from '../../../data/backup/format/verification-record.js'
@@ -14,7 +14,7 @@ import { CommandError, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
 import { loadTerminal } from '../../output/terminal.js'
-import { findFolder, openBackupStore, optionalFolderArg, reportOwnerCheck } from './folder.js'
+import { optionalFolderArg, readFolder, reportOwnerCheck } from './folder.js'
 import { formatRangesTable, printRanges, rangeColumns } from './ranges.js'
 
 interface StatusRow extends BackupStatus {
@@ -38,10 +38,7 @@ export const backupStatusCommand = defineCommand({
   rows: ({ ranges }) => ({ columns: ranges ? rangeColumns : columns, isSimpleText: true }),
   async run(ctx, options) {
     const { maxLagMs, listsRanges } = options
-    const { path: folder, check } = await findFolder(ctx, options.folder)
-    const store = await openBackupStore(ctx, folder)
-    const chain = await readChain(store)
-    const now = ctx.clock.wall()
+    const { path: folder, store, chain, readAt: now, check } = await readFolder(ctx, options.folder)
     const verification = await readVerification(store)
     const { successor } = check
     const status = summarizeChain(chain, { path: folder, now, verification, successor })
@@ -59,7 +56,7 @@ export const backupStatusCommand = defineCommand({
     const failsOn = maxLagMs === undefined ? undefined : 'mismatch'
     reportOwnerCheck(ctx, { ...check, ...(mismatch && { mismatch }) }, { failsOn })
     const lagMs = status.reachedSample && now - status.reachedSample.time
-    if (listsRanges) await printRanges(ctx, chain)
+    if (listsRanges) await printRanges(ctx, chain, now)
     else {
       const lagSeconds = lagMs === undefined ? undefined : Math.round(Math.max(0, lagMs) / 100) / 10
       await ctx.printRows(columns, [[{ ...status, lagSeconds }]], (out, row) => {

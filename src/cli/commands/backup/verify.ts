@@ -16,7 +16,7 @@ import {
 } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/terminal/progress-line.js'
 import type { Column } from '../../output/column.js'
-import { folderOrDefault, openBackupStore, optionalFolderArg } from './folder.js'
+import { openFolder, optionalFolderArg } from './folder.js'
 import { formatRangesTable } from './ranges.js'
 
 export const verifyCommand = defineCommand({
@@ -37,8 +37,7 @@ export const verifyCommand = defineCommand({
     const { isLive, printsRow } = options
     const writeText = async (text: string): Promise<void> =>
       printsRow ? undefined : ctx.write(text)
-    const folder = await folderOrDefault(ctx, options.folder, { failsOn: undefined })
-    const store = await openBackupStore(ctx, folder)
+    const { path: folder, store } = await openFolder(ctx, options.folder, { failsOn: undefined })
     const { clock } = ctx
     let step = folder
     const progress = await startProgressLine(ctx, () => `Verifying ${step}`)
