@@ -109,9 +109,8 @@ async function measureLagsMs(store: Store): Promise<number[]> {
   const lags: number[] = [0]
   let pendingSamples: RevisionSample[] = []
   let lastRevision = 0
-  for (const { name, validSize } of (await readChain(store)).runs.flatMap((run) => run.segments)) {
-    const handle = await store.open(name)
-    for await (const chunk of readFrameChunks(handle, { file: name, end: validSize })) {
+  for (const segment of (await readChain(store)).runs.flatMap((run) => run.segments)) {
+    for await (const chunk of readFrameChunks(store, segment)) {
       for (const frame of chunk.frames) {
         if (frame.kind === frameKind.sample) {
           const sample = decodeSample(chunk.bytes, frame)
@@ -124,7 +123,6 @@ async function measureLagsMs(store: Store): Promise<number[]> {
         pendingSamples = pendingSamples.filter(({ revision }) => revision > lastRevision)
       }
     }
-    await handle.close()
   }
   return lags
 }

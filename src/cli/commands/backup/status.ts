@@ -3,7 +3,7 @@
 
 import type { Chain } from '../../../data/backup/chain/chain.js'
 import { findMixedBackups } from '../../../data/backup/chain/mixed-backups.js'
-import { isAfterDamage } from '../../../data/backup/chain/ranges.js'
+import { describeBreak } from '../../../data/backup/chain/ranges.js'
 import { readVerification } from '../../../data/backup/format/verification-record.js'
 import { type BackupStatus, summarizeChain } from '../../../data/backup/maintenance/status.js'
 import { maxClockSkewMs } from '../../../data/backup/read/timeline.js'
@@ -124,11 +124,7 @@ function describeHistoryStarts({ histories, inventory }: Chain): string {
   const advice = '--ranges lists each history'
   if (findMixedBackups(inventory).length > 0)
     return `${histories.length}: from different backups, which need a folder each; ${advice}`
-  const causes = histories
-    .slice(1)
-    .map((one) =>
-      isAfterDamage(one) ? 'the backup was damaged' : 'the cluster was restored or replaced',
-    )
+  const causes = histories.slice(1).map(describeBreak)
   const when = [...new Set(causes)].join(', and when ')
   return `${histories.length}: a new one began when ${when}; ${advice}`
 }

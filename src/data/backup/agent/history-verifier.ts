@@ -7,10 +7,8 @@
 import { openEnd } from '../../../connection/key-range.js'
 import { pause } from '../../../connection/retry.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
-import { CorruptionError } from '../../../storage/errors.js'
 import { encodeRevision } from '../../../storage/schema.js'
 import { hashRecords } from '../../snapshot/checks/hashkv.js'
-import { SnapshotError } from '../../snapshot/errors.js'
 import { appendRecords } from '../../snapshot/keys/records.js'
 import { type Chain, verifyFiles } from '../chain/chain.js'
 import {
@@ -25,7 +23,7 @@ import { describeLowerRevision } from '../cluster/history-checks.js'
 import { compareSample, sampleSize } from '../cluster/key-comparison.js'
 import { storedKeyValue } from '../format/records.js'
 import { filesOf, type Moment, momentAt, openMomentRecords } from '../read/moment.js'
-import type { Store } from '../store/store.js'
+import { isDamageError, type Store } from '../store/store.js'
 import { type ChangeFeedDeps, fetchChangesOf } from './change-feed.js'
 import type { BackupPosition } from './journal.js'
 
@@ -43,8 +41,14 @@ export type HistoryVerdict =
    * snapshot, because no state would be built from both parts.
    */
   | { readonly kind: 'disjoint'; readonly revision: number }
-  /** The keys differ, or the backup is too damaged for a comparison. */
-  | { readonly kind: 'rejected'; readonly reason: string; readonly isAfterDamage?: boolean }
+  | Rejection
+
+/** The cluster differs from the backup, or the backup is too damaged for a comparison. */
+export interface Rejection {
+  readonly kind: 'rejected'
+  readonly reason: string
+  readonly isAfterDamage?: boolean
+}
 
 /**
  * HashKV delays the writes of a member. After each request, the next one waits this many times as
@@ -135,7 +139,7 @@ async function compareAcrossGap(
   const { kvs } = await connection.kv.range(request, { signal, deadlineMs: requestTimeoutMs })
   const result = await compareSample(store, moment, kvs).catch((error: unknown) => {
     // Damaged files must not keep the agent from taking the snapshot that replaces them.
-    if (!(error instanceof CorruptionError || error instanceof SnapshotError)) throw error
+    if (!isDamageError(error)) throw error
   })
   return result === 'different' ? keysDiffer(revision) : { kind: 'disjoint', revision }
 }

@@ -16,7 +16,7 @@ import { findWipe, wipeMessage } from '../chain/wiped-histories.js'
 import { fetchCompactRevision, fetchRevision } from '../cluster/cluster-queries.js'
 import { fetchClusterPosition, findHistoryMismatch } from '../cluster/history-checks.js'
 import { type ChangeFeed, openChangeFeed } from './change-feed.js'
-import type { HistoryVerifier, VerifierDeps } from './history-verifier.js'
+import type { HistoryVerifier, Rejection, VerifierDeps } from './history-verifier.js'
 import type { BackupPosition, Journal } from './journal.js'
 
 export interface ResumeDeps extends VerifierDeps {
@@ -35,12 +35,6 @@ export interface Resumption {
   readonly chain: Chain | undefined
 }
 
-/** Why a history cannot be continued. */
-interface Rejection {
-  readonly reason: string
-  readonly isAfterDamage?: boolean
-}
-
 export async function resumeBackup(deps: ResumeDeps): Promise<Resumption> {
   const { position } = deps.journal
   const outcome = position && (await continueHistory(deps, position))
@@ -57,7 +51,7 @@ async function continueHistory(
   const revision = await fetchRevision(connection, signal)
   const cluster = await fetchClusterPosition(deps, { revision, recorded }, signal)
   const reason = findHistoryMismatch(recorded, cluster)
-  if (reason !== undefined) return { reason }
+  if (reason !== undefined) return { kind: 'rejected', reason }
   const compactRevision = await fetchCompactRevision(connection, -1, signal)
   const hasAllRevisions = compactRevision <= lastRevision
   // The feed is opened before the comparison, so that a restore after the comparison ends the feed.

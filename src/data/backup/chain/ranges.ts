@@ -88,6 +88,10 @@ export const segmentsOf = (runs: readonly Run[]): Segment[] => runs.flatMap((run
 export const isAfterDamage = ({ runs }: History): boolean =>
   runs[0]?.segments[0]?.header.isAfterDamage === true
 
+/** Returns a clause that states the event that began `history`. */
+export const describeBreak = (history: History): string =>
+  isAfterDamage(history) ? 'the backup was damaged' : 'the cluster was restored or replaced'
+
 const highest = (values: readonly number[]): number => values.reduce((a, b) => Math.max(a, b), 0)
 
 /**

@@ -12,6 +12,7 @@ import type { FileHandle } from '../../../platform/files.js'
 import { crc32c } from '../../../storage/crc32c.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { missingFileText } from '../store/bucket-layout.js'
+import type { Store } from '../store/store.js'
 
 /**
  * The values of a frame's `kind` byte. Each is an ASCII letter, which is how error messages show
@@ -88,14 +89,16 @@ interface FrameRange {
 }
 
 /**
- * Reads the frames of a file in chunks. Throws CorruptionError, which names `file`, when bytes
- * before `end` are missing or invalid.
+ * Reads the frames of a segment in chunks, from the offset `start` on. Throws CorruptionError when
+ * bytes before `validSize` are missing or invalid.
  */
 export async function* readFrameChunks(
-  handle: FileHandle,
-  { file, ...range }: FrameRange & { file: string },
+  store: Store,
+  { name, validSize: end }: { readonly name: string; readonly validSize: number },
+  start = 0,
 ): AsyncGenerator<FrameChunk, void, undefined> {
-  const { start = 0, end } = range
+  const file = `${store.name}/${name}`
+  await using handle = await store.open(name)
   const size = await handle.size()
   if (end > size) {
     throw new CorruptionError('backup', {
@@ -106,7 +109,7 @@ export async function* readFrameChunks(
     })
   }
   let offset = start
-  for await (const chunk of readFrameChunksUntilInvalid(handle, range)) {
+  for await (const chunk of readFrameChunksUntilInvalid(handle, { start, end })) {
     offset = chunk.position + (chunk.frames.at(-1)?.to ?? 0)
     yield chunk
   }

@@ -15,6 +15,8 @@
 // file, readers fall back to the file itself and get the same result.
 //
 // Indexes make a backup a tenth to a fifth larger.
+
+import { countWhile } from '../../../platform/count-while.js'
 import type { FileHandle } from '../../../platform/files.js'
 import { revisionKeySize } from '../../../storage/schema.js'
 import type { Interval } from '../../snapshot/keys/interval.js'
@@ -23,13 +25,12 @@ import type { RecordBlock } from '../../snapshot/keys/key-bucket.js'
 import { addBlockToWindow } from '../../snapshot/keys/key-reader.js'
 import { KeyWindow } from '../../snapshot/keys/key-window.js'
 import { BrokenListError, type KeyList } from '../../snapshot/keys/merge-key-lists.js'
-import { openRecords } from '../../snapshot/keys/records.js'
 import type { FinishedFile } from '../chain/chain.js'
 import { indexFileName } from '../store/file-names.js'
 import type { AppendOnlyFile, Store } from '../store/store.js'
 import { encodeFrame, frameHeaderSize, frameKind, readFrame } from './frames.js'
 import { readChangeBlocks } from './records.js'
-import { checkSnapshot } from './snapshot-checks.js'
+import { checkSnapshot, openSnapshotRecords } from './snapshot-checks.js'
 
 /**
  * The number of records per table. Most segments fit into one table, and sorting a full table takes
@@ -150,15 +151,8 @@ export class KeyIndex {
 }
 
 /** Returns the position in `frames` of the frame that would contain `key`. */
-function findFrame(frames: readonly KeyFrame[], key: Buffer): number {
-  let [low, high] = [0, frames.length - 1]
-  while (low < high) {
-    const middle = (low + high + 1) >>> 1
-    if (Buffer.compare((frames[middle] as KeyFrame).firstKey, key) > 0) high = middle - 1
-    else low = middle
-  }
-  return low
-}
+const findFrame = (frames: readonly KeyFrame[], key: Buffer): number =>
+  Math.max(0, countWhile(frames, ({ firstKey }) => Buffer.compare(firstKey, key) <= 0) - 1)
 
 /** Opens the index of a file, or returns undefined if there is no valid index for it. */
 export async function openIndex(
@@ -321,7 +315,6 @@ async function* readRecordBlocks(
   }
   // Readers trust the CRCs in the index, so they must not be computed from damaged records.
   await checkSnapshot(store, snapshot)
-  const files = { open: () => store.open(name) }
-  await using records = await openRecords(`${store.name}/${name}`, { files })
+  await using records = await openSnapshotRecords(store, name)
   yield* records.blocks()
 }

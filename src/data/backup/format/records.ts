@@ -149,13 +149,12 @@ interface SegmentRef {
  */
 export async function* readChangeBlocks(
   store: Store,
-  { name, validSize, scan }: SegmentRef,
+  segment: SegmentRef,
   { after, baseOffset }: { after: number; baseOffset: number },
 ): AsyncGenerator<ChangeBlock, void, undefined> {
-  const file = `${store.name}/${name}`
-  await using handle = await store.open(name)
-  const start = scan?.seekPoints.findLast(({ lastRevision }) => lastRevision <= after)?.position
-  for await (const chunk of readFrameChunks(handle, { file, end: validSize, start })) {
+  const file = `${store.name}/${segment.name}`
+  const start = segment.scan?.seekPoints.findLast(({ lastRevision }) => lastRevision <= after)
+  for await (const chunk of readFrameChunks(store, segment, start?.position)) {
     const block = new ChangeBlock(chunk, { after, baseOffset, file })
     if (block.count > 0) yield block
   }

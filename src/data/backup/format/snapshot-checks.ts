@@ -8,6 +8,10 @@ import { openRecords, type Records } from '../../snapshot/keys/records.js'
 import { isUnreadableError, type Store } from '../store/store.js'
 import type { SnapshotInfo } from './segment-header.js'
 
+/** Opens the records of a snapshot file without any of these checks. */
+export const openSnapshotRecords = (store: Store, name: string): Promise<Records> =>
+  openRecords(`${store.name}/${name}`, { files: { open: () => store.open(name) } })
+
 /** Throws SnapshotError if a snapshot is damaged or was replaced. */
 export async function checkSnapshot(store: Store, snapshot: SnapshotInfo): Promise<void> {
   const [damage] = await findSnapshotDamage(store, snapshot)
@@ -40,8 +44,7 @@ export async function findReplacement(store: Store, snapshot: SnapshotInfo): Pro
     return (await readStoredDigest(handle)) === digest ? [] : [replacedText(snapshot)]
   }
   // Early tsctl releases recorded no digest.
-  const files = { open: () => store.open(file) }
-  await using records = await openRecords(`${store.name}/${file}`, { files })
+  await using records = await openSnapshotRecords(store, file)
   return hasRecordedRevisions(records, snapshot) ? [] : [replacedText(snapshot)]
 }
 

@@ -2,6 +2,8 @@
 // record is one small file in the backup, which the next verification replaces:
 //
 //     verified-20261223T140501Z.json
+
+import { formatTimestamp } from '../store/file-names.js'
 import { removeIfAllowed, type Store } from '../store/store.js'
 
 export interface Verification {
@@ -61,8 +63,7 @@ function parseVerification(text: string): Verification | undefined {
 
 export async function writeVerification(store: Store, verification: Verification): Promise<void> {
   const existing = (await store.list()).map(({ name }) => name).filter(isVerificationFile)
-  const timestamp = new Date(verification.time).toISOString().replace(/[-:]|\.\d+/g, '')
-  const name = `verified-${timestamp}.json`
+  const name = `verified-${formatTimestamp(verification.time)}.json`
   if (existing.includes(name)) return
   const stored: StoredVerification = {
     time: verification.time,

@@ -3,10 +3,9 @@
 // in between, where the backup has them all. The rebuilt and the stored snapshot must have the same
 // hash, which shows that no change is missing. `compareWithCluster` compares the backup's hash with
 // that of the running cluster.
-import { CorruptionError } from '../../../storage/errors.js'
+
 import { hashRecords } from '../../snapshot/checks/hashkv.js'
 import { verifySnapshot } from '../../snapshot/checks/verify.js'
-import { SnapshotError } from '../../snapshot/errors.js'
 import {
   type Chain,
   type FinishedFile,
@@ -25,7 +24,7 @@ import { findReplacement } from '../format/snapshot-checks.js'
 import type { Verification } from '../format/verification-record.js'
 import { filesOf, type Moment, momentAt, momentFrom, openMomentRecords } from '../read/moment.js'
 import { indexFileName } from '../store/file-names.js'
-import type { Store } from '../store/store.js'
+import { isDamageError, type Store } from '../store/store.js'
 import { findAllProblems } from './status.js'
 
 export interface VerifyResult {
@@ -98,7 +97,7 @@ async function findIndexProblems(store: Store, finished: FinishedFile): Promise<
     const name = `${store.name}/${indexFileName(finished.name)}`
     return (await index.matches(store, finished)) ? [] : [`${name} does not match ${finished.name}`]
   } catch (error) {
-    if (!(error instanceof CorruptionError || error instanceof SnapshotError)) throw error
+    if (!isDamageError(error)) throw error
     return [error.message]
   } finally {
     await index.close()

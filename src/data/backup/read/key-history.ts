@@ -210,14 +210,13 @@ interface SegmentReadOptions extends Pick<KeyHistoryOptions, 'interval' | 'isWan
 
 async function* readSegmentChanges(
   store: Store,
-  { name, header, validSize }: Segment,
+  segment: Segment,
   options: SegmentReadOptions,
 ): AsyncGenerator<readonly Change[], void, undefined> {
-  const file = `${store.name}/${name}`
-  await using handle = await store.open(name)
+  const { name, header } = segment
   if (header.sample !== undefined) options.estimator.add(header.sample)
-  for await (const chunk of readFrameChunks(handle, { file, end: validSize })) {
-    yield changesInChunk(chunk, file, options)
+  for await (const chunk of readFrameChunks(store, segment)) {
+    yield changesInChunk(chunk, `${store.name}/${name}`, options)
   }
 }
 

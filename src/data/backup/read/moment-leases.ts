@@ -82,10 +82,7 @@ async function* readChunks(
   store: Store,
   { segments, laterSegments = [] }: LeaseQuery,
 ): AsyncGenerator<FrameChunk, void, undefined> {
-  for (const { name, validSize: end } of segments) {
-    await using handle = await store.open(name)
-    yield* readFrameChunks(handle, { file: `${store.name}/${name}`, end })
-  }
+  for (const segment of segments) yield* readFrameChunks(store, segment)
   // Without changes, all keys and the TTLs of their leases come from the snapshot.
   let bytesLeft = segments.length > 0 ? maxLaterBytes : 0
   try {

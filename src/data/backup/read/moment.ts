@@ -4,7 +4,7 @@
 import type { FileHandle } from '../../../platform/files.js'
 import { SnapshotError } from '../../snapshot/errors.js'
 import type { RecordBlock } from '../../snapshot/keys/key-bucket.js'
-import { openRecords, type Records } from '../../snapshot/keys/records.js'
+import type { Records } from '../../snapshot/keys/records.js'
 import type { Chain } from '../chain/chain.js'
 import { type Coverage, isRestorable } from '../chain/ranges.js'
 import type { Segment } from '../chain/runs.js'
@@ -13,7 +13,12 @@ import { type KeyIndex, openIndex } from '../format/key-index.js'
 import { readChangeBlocks } from '../format/records.js'
 import { decodeSample } from '../format/samples.js'
 import type { SnapshotInfo } from '../format/segment-header.js'
-import { checkSnapshot, hasRecordedRevisions, replacedText } from '../format/snapshot-checks.js'
+import {
+  checkSnapshot,
+  hasRecordedRevisions,
+  openSnapshotRecords,
+  replacedText,
+} from '../format/snapshot-checks.js'
 import type { Store } from '../store/store.js'
 import { readMomentTtls } from './moment-leases.js'
 import type { Position } from './timeline.js'
@@ -87,8 +92,7 @@ export async function openMomentRecords(
   { isVerified = false }: { isVerified?: boolean } = {},
 ): Promise<Records> {
   const { snapshot, segments, revision } = moment
-  const files = { open: () => store.open(snapshot.file) }
-  const records = await openRecords(`${store.name}/${snapshot.file}`, { files })
+  const records = await openSnapshotRecords(store, snapshot.file)
   // Indexes from early tsctl releases do not record the name of their file. If a snapshot and such
   // an index were both overwritten with another pair, indexed reads would not notice.
   if (!hasRecordedRevisions(records, snapshot)) {
@@ -208,7 +212,7 @@ const fileGap = 2 ** 30
 export async function compactRevisionAt(store: Store, moment: Moment): Promise<number> {
   const { snapshot, segments, revision } = moment
   let compacted = snapshot.compactRevision
-  for (const [index, { name, validSize }] of segments.entries()) {
+  for (const [index, segment] of segments.entries()) {
     // The last sample (observation of the cluster's revision) in a segment is repeated in the
     // header of the next one, which saves reading the segment.
     const lastSample = segments[index + 1]?.header.sample
@@ -216,11 +220,7 @@ export async function compactRevisionAt(store: Store, moment: Moment): Promise<n
       compacted = Math.max(compacted, lastSample.compactRevision)
       continue
     }
-    await using handle = await store.open(name)
-    for await (const chunk of readFrameChunks(handle, {
-      file: `${store.name}/${name}`,
-      end: validSize,
-    })) {
+    for await (const chunk of readFrameChunks(store, segment)) {
       for (const frame of chunk.frames) {
         if (frame.kind !== frameKind.sample) continue
         const sample = decodeSample(chunk.bytes, frame)

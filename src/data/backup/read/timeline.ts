@@ -169,15 +169,11 @@ async function revisionAfterSample(
  */
 async function* readArrivals(
   store: Store,
-  { name, validSize: end, shiftMs = 0 }: ShiftedSegment,
+  segment: ShiftedSegment,
   start: number,
 ): AsyncGenerator<Omit<TimedPosition, 'history'>, void, undefined> {
-  await using handle = await store.open(name)
-  for await (const chunk of readFrameChunks(handle, {
-    file: `${store.name}/${name}`,
-    start,
-    end,
-  })) {
+  const { shiftMs = 0 } = segment
+  for await (const chunk of readFrameChunks(store, segment, start)) {
     for (const frame of chunk.frames) {
       const revision = frame.kind === frameKind.changes ? lastRevisionIn(chunk, frame) : 0
       yield { time: frame.time + shiftMs, revision }

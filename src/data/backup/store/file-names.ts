@@ -23,10 +23,11 @@ const fileNamePattern = /^(\d{8})-\d{8}T\d{6}Z\.(db|changes|(?:db|changes)\.(key
 
 export type FileKind = 'db' | 'changes' | 'keys'
 
-export function formatFileName(sequenceNumber: number, timeMs: number, kind: FileKind): string {
-  const timestamp = new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '')
-  return `${String(sequenceNumber).padStart(8, '0')}-${timestamp}.${kind}`
-}
+export const formatTimestamp = (timeMs: number): string =>
+  new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '')
+
+export const formatFileName = (sequenceNumber: number, timeMs: number, kind: FileKind): string =>
+  `${String(sequenceNumber).padStart(8, '0')}-${formatTimestamp(timeMs)}.${kind}`
 
 /** Returns the sequence number of a backup file, or undefined for any other name. */
 export function sequenceNumberOf(name: string): number | undefined {

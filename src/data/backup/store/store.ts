@@ -8,7 +8,9 @@
 import path from 'node:path'
 import type { FileHandle, Files } from '../../../platform/files.js'
 import { hasErrorCode, OperatingError } from '../../../platform/operating-error.js'
+import { CorruptionError } from '../../../storage/errors.js'
 import { isRefusal } from '../../s3/errors.js'
+import { SnapshotError } from '../../snapshot/errors.js'
 import { type BucketFile, groupObjectsByFile } from './bucket-layout.js'
 import { lockFileName, type StoredFile } from './file-names.js'
 import { ObjectReader } from './object-reader.js'
@@ -71,6 +73,10 @@ export class SecondWriterError extends OperatingError {
 export class FolderError extends OperatingError {
   readonly code = 'invalidBackupFolder'
 }
+
+/** Returns whether a file that could be read has invalid content. */
+export const isDamageError = (error: unknown): error is CorruptionError | SnapshotError =>
+  error instanceof CorruptionError || error instanceof SnapshotError
 
 /** Returns whether the disk could not read a file, which counts as damage to that file. */
 export const isUnreadableError = (error: unknown): boolean => hasErrorCode(error, 'EIO')

@@ -20,7 +20,6 @@ import type { Connection } from '../../../connection/connection.js'
 import { ContextError } from '../../../connection/errors.js'
 import { openEnd } from '../../../connection/key-range.js'
 import type { Clock } from '../../../platform/clock.js'
-import { CorruptionError } from '../../../storage/errors.js'
 import { isBeingWritten } from '../../backup/chain/activity.js'
 import { type Chain, lastSegment, toChain } from '../../backup/chain/chain.js'
 import {
@@ -36,8 +35,7 @@ import {
   type RecordedPosition,
   recordedPositionOf,
 } from '../../backup/cluster/history-checks.js'
-import type { Store } from '../../backup/store/store.js'
-import { SnapshotError } from '../../snapshot/errors.js'
+import { isDamageError, type Store } from '../../backup/store/store.js'
 import { SourceError } from '../sources/source.js'
 import { formatLocalTime } from '../sources/time-spec.js'
 import {
@@ -163,7 +161,7 @@ export async function matchCluster(
     const difference = `the cluster and the backup differ at revision ${evidence.revision}`
     return { kind: 'different', reason: difference, isRestorePlausible: false, position }
   } catch (error) {
-    if (!(error instanceof CorruptionError || error instanceof SnapshotError)) throw error
+    if (!isDamageError(error)) throw error
     return { kind: 'unknown', reason: error.message }
   }
 }

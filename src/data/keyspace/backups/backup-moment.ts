@@ -5,9 +5,9 @@ import type { Clock } from '../../../platform/clock.js'
 import { type Chain, readChain, verifyFiles } from '../../backup/chain/chain.js'
 import {
   type BackupRange,
+  describeBreak,
   formatRevisions,
   type History,
-  isAfterDamage,
   isRestorable,
 } from '../../backup/chain/ranges.js'
 import { findWipedHistories, wipeMessage } from '../../backup/chain/wiped-histories.js'
@@ -266,10 +266,6 @@ function requireMoment(chain: Chain, ref: RevisionRef & { timeFor?: TimeForFile 
   const problem = `${ref.path} has revision ${revision} only from before ${describeBreak(history)}`
   throw new SourceError(`${problem}; to read it, use ${others.join(' or ')}`)
 }
-
-/** Returns a clause that states the event that began `history`. */
-const describeBreak = (history: History): string =>
-  isAfterDamage(history) ? 'the backup was damaged' : 'the cluster was restored or replaced'
 
 function explainMissingRevision(chain: Chain, { path, history, revision }: RevisionRef): string {
   const { id, ranges } = history

@@ -1,7 +1,7 @@
 // This module determines whether a moment of a backup may have had other users than the snapshot
 // from which it is read, although no header says so. A segment header is the only record of a
 // snapshot, so the loss of a segment can hide the snapshot that enabled authentication.
-import { CorruptionError } from '../../../storage/errors.js'
+
 import { readSnapshotMetadata } from '../../backup/agent/take-snapshot.js'
 import type { Inventory } from '../../backup/chain/inventory.js'
 import { segmentsOf } from '../../backup/chain/ranges.js'
@@ -9,8 +9,7 @@ import { findUnnamedSnapshots } from '../../backup/chain/unnamed-snapshots.js'
 import { isSameAuth } from '../../backup/format/auth-state.js'
 import type { AuthState } from '../../backup/format/segment-header.js'
 import { creationTimeOf, fileKindOf, sequenceNumberOf } from '../../backup/store/file-names.js'
-import { isUnreadableError, type Store } from '../../backup/store/store.js'
-import { SnapshotError } from '../../snapshot/errors.js'
+import { isDamageError, isUnreadableError, type Store } from '../../backup/store/store.js'
 import type { MomentSelection } from './backup-moment.js'
 
 const formatAuthStatus = ({ isEnabled }: AuthState): string => (isEnabled ? 'enabled' : 'disabled')
@@ -67,8 +66,7 @@ async function compareUnnamedSnapshots(
 
 const readIfIntact = (store: Store, file: string) =>
   readSnapshotMetadata(store, file).catch((error) => {
-    const isDamage = error instanceof CorruptionError || error instanceof SnapshotError
-    if (isDamage || isUnreadableError(error)) return undefined
+    if (isDamageError(error) || isUnreadableError(error)) return undefined
     throw error
   })
 
