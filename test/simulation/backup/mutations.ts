@@ -99,14 +99,14 @@ export const backupMutations: readonly SourceMutation[] = [
   {
     name: 'any error of a TTL request counts as an expired lease',
     file: 'backup/cluster/cluster-queries.ts',
-    original: " && error.code === 'leaseNotFound'",
-    replacement: '',
+    original: "isEtcdError(error, 'leaseNotFound')",
+    replacement: 'true',
   },
   {
     name: 'a rejected token ends the agent',
     file: 'backup/agent/agent-errors.ts',
-    original: 'if (isFatalStoreError(error)) throw error',
-    replacement: 'if (mayBeFatal(error)) throw error',
+    original: 'if (isFatalStoreError(error) ||',
+    replacement: 'if (mayBeFatal(error) ||',
   },
   {
     name: 'the files of two backups are read as one',
