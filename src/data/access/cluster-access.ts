@@ -3,6 +3,7 @@ import { isAuthEnabled } from '../../connection/auth-status.js'
 import type { CallOptions } from '../../connection/calls.js'
 import type { AuthClient } from '../../connection/codecs.js'
 import { isPasswordRejected, unnamedErrorCode } from '../../connection/unnamed-errors.js'
+import type { Secret } from '../../platform/secret.js'
 import type { AccessChange } from './access-plan.js'
 import { type AccessState, type Grant, permissionTypes, toGrants } from './access-state.js'
 
@@ -64,7 +65,7 @@ async function readEach<T>(
 interface ApplyAccessOptions {
   readonly call: CallOptions
   /** The password of each user in `usersNeedingPasswords`. */
-  readonly passwords: ReadonlyMap<string, string>
+  readonly passwords: ReadonlyMap<string, Secret>
 }
 
 /**
@@ -83,7 +84,7 @@ export async function applyAccessChange(
   const revoke = (role: string, { key, range_end }: Grant): Promise<unknown> =>
     auth.roleRevokePermission({ role, key, range_end }, call)
   const passwordOf = (user: string): string => {
-    const password = passwords.get(user)
+    const password = passwords.get(user)?.reveal()
     if (!password) throw new Error(`the password of user ${user} was not read`)
     return password
   }

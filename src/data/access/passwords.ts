@@ -1,6 +1,7 @@
 // This module reads the passwords that an access file refers to with `passwordFrom`.
 import { absolutePath } from '../../platform/absolute-path.js'
 import type { Files } from '../../platform/files.js'
+import { Secret } from '../../platform/secret.js'
 import { systemErrorText } from '../../platform/system-error.js'
 import { passwordBytesMax } from '../../storage/auth/bcrypt.js'
 import { decodeTextFile } from '../documents/file-text.js'
@@ -31,8 +32,8 @@ export async function readPasswords(
   file: AccessFile,
   users: Iterable<string>,
   deps: PasswordDeps,
-): Promise<Map<string, string>> {
-  const passwords = new Map<string, string>()
+): Promise<Map<string, Secret>> {
+  const passwords = new Map<string, Secret>()
   for (const user of users) {
     const source = file.users?.get(user)?.login
     if (typeof source !== 'object') continue
@@ -47,7 +48,7 @@ export async function readPasswords(
     if (/[\r\n]/.test(password)) throw sourceError('contains a line break')
     if (Buffer.byteLength(password) > passwordBytesMax)
       throw sourceError(`is longer than the ${passwordBytesMax} bytes that etcd can check`)
-    passwords.set(user, password)
+    passwords.set(user, new Secret(password))
   }
   return passwords
 }

@@ -24,6 +24,7 @@ import {
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import type { Files } from '../../platform/files.js'
 import { formatCount } from '../../platform/plural.js'
+import { Secret } from '../../platform/secret.js'
 import { requireLocalPaths } from '../../platform/url-scheme.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import { connect } from '../client/connect.js'
@@ -56,7 +57,7 @@ interface LoaderDeps extends Pick<PasswordDeps, 'env'> {
 
 interface LoadedAccess {
   readonly file: AccessFile
-  readonly passwords: ReadonlyMap<string, string>
+  readonly passwords: ReadonlyMap<string, Secret>
 }
 
 /** The time limit of each request. It is long, because tests often run on a busy machine. */
@@ -69,7 +70,7 @@ const call = { deadlineMs: 60_000 }
 export async function readFiles(options: LoaderOptions, deps: LoaderDeps): Promise<FileLoader> {
   const keys = await readKeys(options.keys ?? [], deps)
   const access = await readAccess(options, deps)
-  const rootPassword = options.rootPassword ?? access?.passwords.get(root)
+  const rootPassword = options.rootPassword ?? access?.passwords.get(root)?.reveal()
   const load = async (target: LoadTarget, accessToLoad?: LoadedAccess): Promise<void> => {
     const connection = await connectAsRoot(target, rootPassword)
     try {
@@ -164,7 +165,7 @@ async function readAccess(
     // The plan only needs to know that each user has a password, not where it comes from.
     const login = { kind: 'env', name: '', line: 0 } as const
     const withPasswords = new Map(users.map(([name, user]) => [name, { ...user, login }]))
-    const passwords = new Map(names.map((name) => [name, password]))
+    const passwords = new Map(names.map((name) => [name, new Secret(password)]))
     return { file: { ...file, users: withPasswords }, passwords }
   }
   const passwords = await readPasswords(file, names, { env, files, folder: path.dirname(access) })

@@ -15,6 +15,7 @@ import { readPasswords, usersNeedingPasswords } from '../../../data/access/passw
 import { createMistakeReporter } from '../../../data/documents/likely-mistakes.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { formatCount } from '../../../platform/plural.js'
+import type { Secret } from '../../../platform/secret.js'
 import { findCaller, readCertificateUser } from '../../framework/cluster/caller.js'
 import { clusterName } from '../../framework/cluster/cluster-context.js'
 import { type CommandContext, CommandError, CommandExit } from '../../framework/command.js'
@@ -117,13 +118,14 @@ async function findUsersWithoutPasswords(
 /** Returns the users who cannot log in with their passwords. */
 async function findRejectedPasswords(
   ctx: CommandContext,
-  passwords: Iterable<readonly [user: string, password: string]>,
+  passwords: Iterable<readonly [user: string, password: Secret]>,
 ): Promise<string[]> {
   const { auth } = await connectForLogins(ctx)
   const call = ctx.commandTimeout()
   const rejected: string[] = []
   for (const [name, password] of passwords) {
-    await auth.authenticate({ name, password }, call).catch((error: unknown) => {
+    const request = { name, password: password.reveal() }
+    await auth.authenticate(request, call).catch((error: unknown) => {
       if (!isPasswordRejected(error)) throw error
       rejected.push(name)
     })
@@ -137,7 +139,7 @@ async function findRejectedPasswords(
  */
 async function verifyPasswords(
   ctx: CommandContext,
-  passwords: readonly (readonly [user: string, password: string])[],
+  passwords: readonly (readonly [user: string, password: Secret])[],
 ): Promise<void> {
   if (passwords.length === 0) return
   const [user] = await findRejectedPasswords(ctx, passwords)
@@ -175,7 +177,7 @@ async function applyChanges(
   ctx: CommandContext,
   { auth }: Connection,
   changes: readonly AccessChange[],
-  passwords: ReadonlyMap<string, string>,
+  passwords: ReadonlyMap<string, Secret>,
 ): Promise<void> {
   const call = ctx.commandTimeout()
   for (const [index, change] of changes.entries()) {
