@@ -29,7 +29,8 @@ export async function loadMethodCodec(service: string, method: string): Promise<
   const codecs = await loaders[service]?.()
   if (codecs !== undefined) loadedServices.set(service, codecs)
   const codec = findMethodCodec(service, method)
-  if (codec === undefined) throw new Error(`etcd has no unary RPC ${service}.${method}`)
+  if (codec === undefined)
+    throw new Error(`internal error: etcd has no unary RPC ${service}.${method}`)
   return codec
 }
 

@@ -245,7 +245,7 @@ function createCallable(calls: Calls, seenRevision: SeenRevision | undefined): I
       return decoded
     },
     withConnection() {
-      throw new Error('streams are opened by watch(), keepAlive() and snapshot() of the connection')
+      throw new Error('internal error: only watch(), keepAlive() and snapshot() open streams')
     },
     markFailed() {},
     callOptionsFactory: undefined,

@@ -1,5 +1,7 @@
 // This module implements bulk reads: ranges and snapshots that the server streams in chunks, and
 // many small ranges in a single call.
+
+import { InvalidDataError } from '../platform/operating-error.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { readVarint, varintEnd } from '../protocol/etcd/varint.js'
 import { type FieldSpan, locateField } from '../protocol/etcd/wire.js'
@@ -90,7 +92,7 @@ function unwrapRangeResponse(message: Buffer): Buffer {
   if (message.length === 0) return message
   const offset = varintEnd(message, 1, message.length)
   if (message[0] !== 0x0a || offset < 0) {
-    throw new RangeError('a range chunk is not a valid RangeStreamResponse')
+    throw new InvalidDataError('a range chunk is not a valid RangeStreamResponse')
   }
   return message.subarray(offset, offset + readVarint(message, 1, offset))
 }
@@ -112,7 +114,7 @@ const fieldTags = { responses: 0x1a, range: 0x0a } as const
 
 /**
  * Reads several ranges in one read-only transaction and returns their encoded responses. Throws a
- * RangeError if the response is malformed.
+ * InvalidDataError if the response is malformed.
  */
 export async function manyRanges(
   calls: Calls,
@@ -132,5 +134,5 @@ export async function manyRanges(
     if (range.tag === fieldTags.range) ranges.push(response.subarray(range.from, range.to))
   }
   if (ranges.length === requests.length) return ranges
-  throw new RangeError(`got ${ranges.length} responses for ${requests.length} ranges`)
+  throw new InvalidDataError(`got ${ranges.length} responses for ${requests.length} ranges`)
 }

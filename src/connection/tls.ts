@@ -5,6 +5,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { errorMessage } from '../platform/error-message.js'
 import { ExitCode } from '../platform/exit-codes.js'
+import { GeneralError } from '../platform/operating-error.js'
 import { isPemText } from '../platform/pem-text.js'
 import { readSmallFile } from '../platform/small-file.js'
 import { formatSystemError } from '../platform/system-error.js'
@@ -214,8 +215,8 @@ const isFile = (file: string | undefined): boolean => file !== undefined && !isP
 function checkUsable(options: TlsOptions): TlsOptions {
   const { cert, key, ca } = options
   if (typeof ca === 'string' && parseCertificates(ca).length === 0)
-    throw new Error('the CA file has no certificate')
+    throw new GeneralError('the CA file has no certificate')
   if (cert === undefined || key === undefined) return options
   if (new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) return options
-  throw new Error('the key does not match the certificate')
+  throw new GeneralError('the key does not match the certificate')
 }

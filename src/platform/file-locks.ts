@@ -2,6 +2,7 @@
 // file. Node has no call for locks, but these systems can take one while they open a file. They
 // release it when the process exits, however that happens.
 import { constants } from 'node:fs'
+import { GeneralError } from './operating-error.js'
 
 export interface FileLocks {
   /** Makes `isHeld` true for `file` until the returned function is called or the process exits. */
@@ -50,7 +51,7 @@ export function createFileLocks(platform: string, open: OpenWithFlags): FileLock
   return {
     async hold(file) {
       const lock = await tryLock(file, 'shared')
-      if (lock === 'busy') throw new Error(`${file} is locked by another process`)
+      if (lock === 'busy') throw new GeneralError(`${file} is locked by another process`)
       return async () => (lock === 'unsupported' ? undefined : lock.close())
     },
     async isHeld(file) {

@@ -8,6 +8,7 @@ import { requireWorkingDirectory } from './absolute-path.js'
 import { systemClock } from './clock.js'
 import type { FileHandle, OpenMode } from './file-handle.js'
 import type { FileLocks } from './file-locks.js'
+import { GeneralError } from './operating-error.js'
 import { rethrowWithPath } from './system-error.js'
 
 export type { FileHandle, OpenMode } from './file-handle.js'
@@ -122,7 +123,7 @@ export const systemFiles: Files = {
     // that device for the whole system.
     const targetStats = await fs.lstat(to).catch(() => undefined)
     if (targetStats?.isCharacterDevice() || targetStats?.isBlockDevice())
-      throw new Error(`${to} is a device, and cannot be replaced`)
+      throw new GeneralError(`${to} is a device, and cannot be replaced`)
     await renameWithRetry(from, to)
   },
   link: (from, to) => fs.link(from, to),

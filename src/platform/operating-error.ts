@@ -1,5 +1,6 @@
 // This module defines the base class of operating errors: the failures that a correct program can
-// meet, such as bad input, a damaged file or an unreachable cluster. A bug is an assertion instead.
+// meet, such as bad input, a damaged file or an unreachable cluster. A bug is an assertion instead,
+// or an Error whose message begins with "internal error", because node:assert is slow to load.
 
 /** A cluster as the user named it. */
 export type ClusterName = { readonly context: string } | { readonly endpoints: readonly string[] }
@@ -33,6 +34,20 @@ export abstract class OperatingError extends Error {
     this.#cluster = cluster
   }
 }
+
+/** An operating error that callers report, but do not need to tell from others. */
+export class GeneralError extends OperatingError {
+  readonly code = 'general'
+}
+
+/** Bytes or text that do not have the expected format. */
+export class InvalidDataError extends OperatingError {
+  readonly code = 'invalidData'
+}
+
+/** Also accepts the RangeError of a `Buffer` that a decoder has read past its end. */
+export const isInvalidData = (error: unknown): error is Error =>
+  error instanceof InvalidDataError || error instanceof RangeError
 
 /** Returns `error`, its cause, the cause of that, and so on. */
 export function causeChain(error: unknown): Error[] {

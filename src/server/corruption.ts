@@ -10,6 +10,7 @@
 
 import type { Clock } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
+import { GeneralError } from '../platform/operating-error.js'
 import { hexId } from '../protocol/etcd/ids.js'
 import { quorumSize } from '../protocol/etcd/quorum-size.js'
 import { isEtcdError } from '../protocol/etcd/rpc-errors.js'
@@ -73,7 +74,7 @@ async function queryPeerHash(
   { id, peerUrls }: MemberRecord,
   revision: number,
 ): Promise<PeerHashResult> {
-  let lastError = new Error('the member has no peer URL')
+  let lastError: Error = new GeneralError('the member has no peer URL')
   for (const url of peerUrls) {
     try {
       return { id, hash: await fetchPeerHash(url, revision) }
@@ -118,7 +119,8 @@ export async function runInitialCorruptionCheck(deps: CorruptionCheckDeps): Prom
       log.warn('found different compact revision values from remote peer', fields)
     }
   }
-  if (mismatches > 0) throw new Error(`${hexId(memberId)} found data inconsistency with peers`)
+  if (mismatches > 0)
+    throw new GeneralError(`${hexId(memberId)} found data inconsistency with peers`)
   log.info('initial corruption checking passed; no corruption', localIdField)
 }
 

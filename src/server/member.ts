@@ -3,6 +3,8 @@
 // recovered at startup (`RecoveredMember`). A member becomes ready once it knows the leader (which
 // may be itself), has applied an entry of that leader's term, and has published its name and client
 // URLs.
+
+import { GeneralError } from '../platform/operating-error.js'
 import { type ConfChange, ConfChangeType } from '../protocol/etcd/gen/raft.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { LeaseCheckpoint } from '../storage/lease/lessor.js'
@@ -272,7 +274,7 @@ export class Member {
    */
   #onRemoved(): void {
     this.#platform.clock.after(removedGraceMs, () => {
-      this.#fail(new Error('the member has been permanently removed from the cluster'))
+      this.#fail(new GeneralError('the member has been permanently removed from the cluster'))
     })
   }
 

@@ -5,6 +5,7 @@
 
 import type { Clock } from '../platform/clock.js'
 import type { Files } from '../platform/files.js'
+import { GeneralError } from '../platform/operating-error.js'
 import * as raft from '../protocol/etcd/gen/raft.js'
 import { etcdVersion } from '../protocol/etcd/version.js'
 import { planDatabase } from '../storage/bbolt/writer.js'
@@ -146,7 +147,7 @@ export function createPeerHandlers(deps: PeerHandlerDeps): PeerHandlers {
     onRemoved: () => deps.onRemoved(),
     async receiveSnapshot(message, body) {
       if (receive === undefined)
-        throw new Error('cannot receive a snapshot: this member has no data directory')
+        throw new GeneralError('cannot receive a snapshot: this member has no data directory')
       await stats.timed(stats.databasesReceived, () => receive(message, body))
     },
     members: () => membersWithUnappliedAttributes(membership, entriesAfter(node.appliedIndex, log)),

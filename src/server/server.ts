@@ -2,6 +2,7 @@
 // opens the storage first and the listeners last, and they are closed in reverse order. If a step
 // fails, everything that is already open is closed.
 
+import { GeneralError } from '../platform/operating-error.js'
 import { hexId } from '../protocol/etcd/ids.js'
 import { clusterVersion, etcdVersion } from '../protocol/etcd/version.js'
 import { compareVersions } from '../protocol/etcd/version-numbers.js'
@@ -147,7 +148,7 @@ export async function startServer(
 async function waitUntilReady({ ready, failed }: Member, signal?: AbortSignal): Promise<void> {
   const aborted = new Promise<Error>((resolve) => {
     const onAbort = () =>
-      resolve(new Error('server startup was aborted', { cause: signal?.reason }))
+      resolve(new GeneralError('server startup was aborted', { cause: signal?.reason }))
     if (signal?.aborted) onAbort()
     else signal?.addEventListener('abort', onAbort, { once: true })
   })

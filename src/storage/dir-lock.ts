@@ -5,6 +5,7 @@
 // on it.
 import path from 'node:path'
 import type { Files } from '../platform/files.js'
+import { GeneralError } from '../platform/operating-error.js'
 import {
   processExists,
   readProcessIdentity,
@@ -84,7 +85,7 @@ async function linkSpareFile(spareFile: string, lock: Lock): Promise<Release> {
   await files.rename(spareFile, asidePath)
   let release: Release = async () => {}
   try {
-    if (files.link === undefined) throw new Error('hard links are not supported')
+    if (files.link === undefined) throw new GeneralError('hard links are not supported')
     await using handle = await files.open(asidePath, 'write')
     release = (await owner.hold?.(asidePath)) ?? release
     const content = lockContent(owner)

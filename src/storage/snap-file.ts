@@ -18,6 +18,7 @@
 import { errorMessage } from '../platform/error-message.js'
 import type { Files } from '../platform/files.js'
 import type { Log } from '../platform/log.js'
+import { GeneralError } from '../platform/operating-error.js'
 import { replaceFileWith } from '../platform/replace-file.js'
 import { type ConfState, Snapshot } from '../protocol/etcd/gen/raft.js'
 import { SnapFile as SnapFileMessage } from '../protocol/etcd/gen/wal.js'
@@ -210,7 +211,7 @@ export function decodeSnapFile(file: string, content: Buffer): SnapFile {
 export function fromRaftSnapshot({ data: text, metadata }: Snapshot): SnapFile {
   const confState = metadata?.conf_state
   if (metadata === undefined || confState === undefined) {
-    throw new Error('no index, term and configuration')
+    throw new GeneralError('no index, term and configuration')
   }
   const tree = parseTree(text ?? Buffer.alloc(0))
   return { index: metadata.index, term: metadata.term, confState, tree }
@@ -347,7 +348,7 @@ const childOf = (node: unknown, name: string): unknown => getField(getField(node
 
 function nodeValue(node: unknown): string {
   const value = getField(node, 'Value')
-  if (typeof value !== 'string') throw new Error('a node without a value')
+  if (typeof value !== 'string') throw new GeneralError('a node without a value')
   return value
 }
 
@@ -356,7 +357,7 @@ const toStringList = (value: unknown): string[] =>
 
 function parseId(name: string): bigint {
   const id = parseMemberHex(name)
-  if (id === undefined) throw new Error(`member id ${JSON.stringify(name)}`)
+  if (id === undefined) throw new GeneralError(`member id ${JSON.stringify(name)}`)
   return id
 }
 

@@ -11,6 +11,8 @@
 // etcd 3.4 crashes on the v3 form of these requests, and early releases of 3.7 crash on the v2
 // form. This server therefore writes a v3 request that also embeds the v2 request, in field 2.
 // Versions up to 3.6 apply only that field. etcd 3.7 and this server skip it.
+
+import { GeneralError } from '../platform/operating-error.js'
 import { encodeBytesField } from '../protocol/etcd/field-writer.js'
 import { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
 import { Request } from '../protocol/etcd/gen/v2.js'
@@ -69,7 +71,7 @@ export const isMemberRequest = ({ Method, Path }: Pick<Request, 'Method' | 'Path
 function toV3Fields(path: string, value: string): Partial<InternalRaftRequest> {
   if (path === clusterVersionPath) return { cluster_version_set: { ver: value } }
   const id = parseAttributesPath(path)
-  if (id === undefined) throw new Error(`a v2 request for ${path} has no v3 equivalent`)
+  if (id === undefined) throw new GeneralError(`a v2 request for ${path} has no v3 equivalent`)
   // The caller has just encoded this JSON, so it needs no validation.
   const { name, clientURLs } = JSON.parse(value) as { name: string; clientURLs: string[] }
   const member_attributes = { name, client_urls: clientURLs }

@@ -118,6 +118,18 @@ const bans: readonly Ban[] = [
   { pattern: /^\s*(export\s+)?namespace\s+[\w$.]+\s*\{/, advice: 'use a module' },
 ]
 
+/** A bare Error is a bug, or imitates a system error by its `code`. */
+const bareErrorPattern = /(?<!Object\.assign\()\bnew (Range)?Error\((?!\s*['`]internal error: |\))/g
+
+/** The client library rejects an invalid argument with a RangeError, as JavaScript does. */
+const mayThrowRangeError = (name: string): boolean => name === 'src/platform/url-scheme.ts'
+
+function bareErrors({ name, text }: SourceFile): string[] {
+  return [...text.matchAll(bareErrorPattern)]
+    .filter(([, range]) => range === undefined || !mayThrowRangeError(name))
+    .map(({ index }) => `${name}:${text.slice(0, index).split('\n').length}: use an OperatingError`)
+}
+
 function bannedConstructs(file: SourceFile): string[] {
   const lines = withoutCommentsAndLiterals(file.text).split('\n')
   return bans
@@ -184,6 +196,9 @@ describe('the project', () => {
   test('uses no banned construct', () => {
     expect(handwrittenTypeScript.flatMap(bannedConstructs)).toEqual([])
   })
+  test('reports operating failures as OperatingError', () => {
+    expect(handwrittenTypeScript.filter(isSource).flatMap(bareErrors)).toEqual([])
+  })
   test('has no line of more than 100 columns', () => {
     expect(handwrittenFiles.flatMap(longLines)).toEqual([])
   })
@@ -238,6 +253,16 @@ describe('the checks', () => {
 
   test('accept a timer in src/platform', () => {
     expect(bannedConstructs({ name: 'src/platform/a.ts', text: 'setTimeout(f, 1)' })).toEqual([])
+  })
+
+  test.each([
+    ["throw new Error('no member responded')", 1],
+    ['reject(new RangeError(problem))', 1],
+    ["throw new Error(\n  'internal error: no watch was started')", 0],
+    ['Object.assign(new Error(code), { code })', 0],
+    ["throw new GeneralError('no member responded')", 0],
+  ])('count the bare errors in %s', (text, count) => {
+    expect(bareErrors({ name, text })).toHaveLength(count)
   })
 
   test('find a long line', () => {

@@ -2,6 +2,7 @@
 // loading the full CLI. It is loaded lazily, together with the TLS code.
 
 import type { Clock } from '../../platform/clock.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { isRegularFile, readSmallFile } from '../../platform/small-file.js'
 import type { Address } from '../../protocol/grpc/address.js'
 import type { SecureSocket } from '../../protocol/grpc/client/client-socket.js'
@@ -27,6 +28,6 @@ export async function dialTls(
 /** Rejects a file that can be read only once, such as a pipe, because the full CLI may need it. */
 async function readPemFile(name: string | undefined): Promise<Buffer | undefined> {
   if (name === undefined) return undefined
-  if (!isRegularFile(name)) throw new Error(`${name} is not a file`)
+  if (!isRegularFile(name)) throw new GeneralError(`${name} is not a file`)
   return readSmallFile(name)
 }

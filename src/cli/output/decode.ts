@@ -14,6 +14,7 @@ import { isStoredByApiServer } from '../../data/kubernetes/recognize.js'
 import { tryParseObject } from '../../data/kubernetes/stored-object.js'
 import { JsonText } from '../../data/values/json-text.js'
 import { classifyValue, textOf } from '../../data/values/value-kind.js'
+import { isInvalidData } from '../../platform/operating-error.js'
 import { bufferView } from '../../protocol/etcd/quote.js'
 import type { Decode } from './value.js'
 import { formatYaml } from './yaml.js'
@@ -64,7 +65,7 @@ export function createValueDecoder({
     try {
       return decryptValue(bufferView(value), bufferView(key), keys)
     } catch (error) {
-      if (error instanceof RangeError) return error.message
+      if (isInvalidData(error)) return error.message
       throw error
     }
   }
@@ -113,7 +114,7 @@ export function decodeValue(bytes: Uint8Array): Decoded | undefined {
   try {
     return decodeKubernetesObject(bytes).object
   } catch (error) {
-    if (error instanceof RangeError) return `a damaged object of Kubernetes: ${error.message}`
+    if (isInvalidData(error)) return `a damaged object of Kubernetes: ${error.message}`
     throw error
   }
 }

@@ -31,7 +31,7 @@ export function humanSize(bytes: number | string): string {
   const exponent = Math.floor(Math.log(size) / Math.log(1000))
   const value = Math.floor((size / 1000 ** exponent) * 10 + 0.5) / 10
   const unit = units[exponent]
-  if (unit === undefined) throw new RangeError(`size ${bytes} is out of range`)
+  if (unit === undefined) throw new Error(`internal error: size ${bytes} is out of range`)
   return `${value < 10 ? value.toFixed(1) : roundHalfToEven(value)} ${unit}`
 }
 

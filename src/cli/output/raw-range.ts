@@ -41,8 +41,8 @@ interface RawRangeOptions {
 }
 
 /**
- * Yields the output in chunks, each valid only until the next is requested. Throws a RangeError if
- * the message is malformed.
+ * Yields the output in chunks, each valid only until the next is requested. Throws an
+ * InvalidDataError if the message is malformed.
  */
 export function formatRangeChunks(message: Buffer, options: RawRangeOptions): Iterable<Buffer> {
   const { form, valuesOnly } = options

@@ -174,7 +174,7 @@ export interface Format {
  * Each output chunk is valid only until the next is requested, because its memory is reused.
  */
 export interface RangePrinter {
-  /** Formats the next encoded response. Throws a RangeError if it is malformed. */
+  /** Formats the next encoded response. Throws an InvalidDataError if it is malformed. */
   add(message: Buffer): Iterable<Buffer>
   /** Returns the output that follows the last key-value. */
   end(): Iterable<Buffer>

@@ -5,7 +5,7 @@
 
 import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
-import { OperatingError } from '../../platform/operating-error.js'
+import { GeneralError, OperatingError } from '../../platform/operating-error.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, etcdErrorCode, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -355,7 +355,7 @@ async function queryMember(
     const { result, members: listedMembers = [] } = (await pendingView) ?? {}
     if (hasNoId(member) && result !== undefined) return { result }
     if (result?.status.header?.member_id === member.ID) return { result, listedMembers }
-    throw new Error("the endpoint did not report this member's ID")
+    throw new GeneralError("the endpoint did not report this member's ID")
   }
   const advertised = Promise.any(advertisedViews.map(accept))
   // An endpoint cannot mix the responses of several members if there is only one.

@@ -5,7 +5,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import { isIP } from 'node:net'
 import { checkServerIdentity, type DetailedPeerCertificate } from 'node:tls'
 import type { Clock, Timer } from '../../platform/clock.js'
-import { OperatingError } from '../../platform/operating-error.js'
+import { GeneralError, OperatingError } from '../../platform/operating-error.js'
 import type { TlsOptions } from '../../protocol/grpc/client/channel.js'
 import { DialError, toDialError } from '../../protocol/grpc/client/dial-error.js'
 import { findWeakness } from '../../protocol/grpc/tls/weak-chain.js'
@@ -53,7 +53,7 @@ export async function httpGet(
   const { tls, env, clock, idleTimeoutMs, bytesMax = Number.POSITIVE_INFINITY, signal } = options
   const { addresses, secure, problems } = parseEndpoints([endpoint], tls)
   const [address] = addresses
-  if (address === undefined) throw new Error(problems.join('; '))
+  if (address === undefined) throw new GeneralError(problems.join('; '))
   const route = routeThrough(options.proxy)
   const tlsOptions = secure ? await withAuthorities(await readTlsOptions(tls), env) : undefined
   const explainFailure = async (error: NodeJS.ErrnoException): Promise<Error> => {
@@ -96,7 +96,7 @@ export async function httpGet(
         chunks.push(chunk)
         sizeBytes += chunk.length
         if (sizeBytes <= bytesMax) return
-        reject(new Error(`${endpoint}${path} sends more than ${bytesMax} bytes`))
+        reject(new GeneralError(`${endpoint}${path} sends more than ${bytesMax} bytes`))
         request.destroy()
       })
       response.on('end', () => {

@@ -1,6 +1,7 @@
 // This module reads hashes of the members' keys that can be compared. A hash covers the revisions
 // between the member's last compaction and the requested revision, so both must be the same.
 import { errorMessage } from '../../platform/error-message.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type MemberTarget, reachMember } from '../reach-member.js'
 import { pause } from '../retry.js'
@@ -92,7 +93,8 @@ async function readHash(
       { revision: revision ?? '0' },
       { deadlineMs: Math.max(timeoutMs, hashTimeoutMsMin) },
     )
-    if (header?.member_id !== target.member.ID) throw new Error('another member has responded')
+    if (header?.member_id !== target.member.ID)
+      throw new GeneralError('another member has responded')
     // A member that was never compacted reports -1 or 0.
     const compactRevision = Number(compact_revision) > 0 ? compact_revision : '0'
     return { hash, revision: revision ?? header.revision, compactRevision }

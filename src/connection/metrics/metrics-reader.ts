@@ -3,6 +3,7 @@
 // order of the endpoints is.
 import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import type { TlsSettings } from '../connection.js'
@@ -250,7 +251,7 @@ function findSample(
   const matches = scrapes.map(async (pending) => {
     const result = await pending
     if ('metrics' in result && result.metrics.id === id) return result
-    throw new Error("the endpoint did not report this member's ID")
+    throw new GeneralError("the endpoint did not report this member's ID")
   })
   return Promise.any(matches).catch(() => undefined)
 }

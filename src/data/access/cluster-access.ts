@@ -3,6 +3,7 @@ import { isAuthEnabled } from '../../connection/auth-status.js'
 import type { CallOptions } from '../../connection/calls.js'
 import type { AuthClient } from '../../connection/codecs.js'
 import { isPasswordRejected, unnamedErrorCode } from '../../connection/unnamed-errors.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import type { Secret } from '../../platform/secret.js'
 import type { AccessChange } from './access-plan.js'
 import { type AccessState, type Grant, permissionTypes, toGrants } from './access-state.js'
@@ -21,7 +22,7 @@ export async function readClusterAccess(auth: AuthClient, call: CallOptions): Pr
   )
   const isEnabled = await isAuthEnabled(auth, call)
   if (isEnabled === undefined)
-    throw new Error('the cluster did not report whether authentication is enabled')
+    throw new GeneralError('the cluster did not report whether authentication is enabled')
   return { isEnabled, roles, users }
 }
 
@@ -85,7 +86,7 @@ export async function applyAccessChange(
     auth.roleRevokePermission({ role, key, range_end }, call)
   const passwordOf = (user: string): string => {
     const password = passwords.get(user)?.reveal()
-    if (!password) throw new Error(`the password of user ${user} was not read`)
+    if (!password) throw new Error(`internal error: the password of user ${user} was not read`)
     return password
   }
   const userAddRequest = ({ user, hasPassword }: { user: string; hasPassword: boolean }) => ({

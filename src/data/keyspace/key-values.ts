@@ -22,7 +22,7 @@ const batchBytesMax = 1024 * 1024
 
 /**
  * Yields, in batches, the key-values of an encoded RangeResponse that pass `isWanted`. Throws
- * RangeError if the message is malformed.
+ * InvalidDataError if the message is malformed.
  */
 export function* decodeKeyValues(
   message: Buffer,
@@ -86,8 +86,8 @@ const innerField: FieldSpan = { tag: 0, from: 0, to: 0 }
 
 /**
  * Returns the keys and the `more` flag of an encoded RangeResponse. Such responses are small and
- * numerous, so neither they nor their key-values are decoded into objects. Throws RangeError if the
- * message is malformed.
+ * numerous, so neither they nor their key-values are decoded into objects. Throws InvalidDataError
+ * if the message is malformed.
  */
 export function decodeFirstKeys(message: Buffer): FirstKeys {
   const keys: Buffer[] = []

@@ -1,6 +1,8 @@
 // This module decodes the subset of CBOR (RFC 8949) in which Kubernetes stores custom resources. In
 // that subset, maps have string keys, strings are encoded as byte strings, binary data has a tag
 // that marks it for base64 in JSON, and indefinite lengths are not used.
+
+import { InvalidDataError } from '../../platform/operating-error.js'
 import type { Json } from './json.js'
 
 /** The self-described CBOR tag, which Kubernetes writes first to distinguish CBOR from JSON. */
@@ -12,11 +14,12 @@ export const isCbor = (value: Uint8Array): boolean =>
 /** Deeper nesting is rejected, so that a crafted value cannot overflow the stack. */
 const depthMax = 100
 
-/** Decodes a CBOR value. Throws RangeError if it is malformed. */
+/** Decodes a CBOR value. Throws InvalidDataError if it is malformed. */
 export function decodeCbor(value: Uint8Array): Json {
   const reader = new CborReader(value)
   const decoded = reader.readItem(0)
-  if (reader.offset !== value.length) throw new RangeError('there are extra bytes after the object')
+  if (reader.offset !== value.length)
+    throw new InvalidDataError('there are extra bytes after the object')
   return decoded
 }
 
@@ -50,7 +53,7 @@ class CborReader {
    */
   readItem(depth: number): Json {
     if (depth > depthMax)
-      throw new RangeError(`the object is nested deeper than ${depthMax} levels`)
+      throw new InvalidDataError(`the object is nested deeper than ${depthMax} levels`)
     const initialByte = this.#view.getUint8(this.#offset++)
     const [majorType, additionalInfo] = [initialByte >> 5, initialByte & 0x1f]
     if (majorType === 7) return this.#readSimple(additionalInfo)
@@ -61,11 +64,12 @@ class CborReader {
     if (majorType === 6) return this.#readTagged(argument, depth)
     const count = Number(argument)
     // Each item takes at least one byte, so a larger count is invalid.
-    if (count > this.#bytes.length) throw new RangeError('the object is truncated inside a list')
+    if (count > this.#bytes.length)
+      throw new InvalidDataError('the object is truncated inside a list')
     if (majorType === 4) return Array.from({ length: count }, () => this.readItem(depth + 1))
     const entries = Array.from({ length: count }, () => {
       const name = this.readItem(depth + 1)
-      if (typeof name !== 'string') throw new RangeError('a map key is not a string')
+      if (typeof name !== 'string') throw new InvalidDataError('a map key is not a string')
       return [name, this.readItem(depth + 1)] as const
     })
     return Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)))
@@ -86,7 +90,7 @@ class CborReader {
     if (additionalInfo === 25) return requireFinite(decodeFloat16(this.#view.getUint16(offset)))
     if (additionalInfo === 26) return requireFinite(this.#view.getFloat32(offset))
     if (additionalInfo === 27) return requireFinite(this.#view.getFloat64(offset))
-    throw new RangeError(`unknown CBOR simple value ${additionalInfo}`)
+    throw new InvalidDataError(`unknown CBOR simple value ${additionalInfo}`)
   }
 
   #readArgument(additionalInfo: number): bigint {
@@ -97,13 +101,13 @@ class CborReader {
     if (additionalInfo === 25) return BigInt(this.#view.getUint16(offset))
     if (additionalInfo === 26) return BigInt(this.#view.getUint32(offset))
     if (additionalInfo === 27) return this.#view.getBigUint64(offset)
-    throw new RangeError('items of indefinite length are not supported')
+    throw new InvalidDataError('items of indefinite length are not supported')
   }
 
   #readBytes(size: bigint): Uint8Array {
     const from = this.#offset
     this.#offset += Number(size)
-    if (this.#offset > this.#bytes.length) throw new RangeError('the object is truncated')
+    if (this.#offset > this.#bytes.length) throw new InvalidDataError('the object is truncated')
     return this.#bytes.subarray(from, this.#offset)
   }
 }
@@ -116,7 +120,7 @@ function toNumberIfSafe(value: bigint): Json {
 /** Kubernetes rejects infinities and NaN, because JSON cannot represent them. */
 function requireFinite(number: number): number {
   if (Number.isFinite(number)) return number
-  throw new RangeError(`${number} is not a JSON number`)
+  throw new InvalidDataError(`${number} is not a JSON number`)
 }
 
 /** Decodes a half-precision float: a sign bit, five exponent bits and ten fraction bits. */

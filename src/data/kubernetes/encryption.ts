@@ -7,6 +7,7 @@
 // The providers aescbc, aesgcm and secretbox are supported. kms is not, because it needs an
 // external service.
 import { createDecipheriv } from 'node:crypto'
+import { InvalidDataError } from '../../platform/operating-error.js'
 import { describeEncryptionHeader, encryptedPrefix } from './envelope.js'
 import { openSecretbox } from './secretbox.js'
 
@@ -23,13 +24,13 @@ const keySizes = { aescbc: [16, 24, 32], aesgcm: [16, 24, 32], secretbox: [32] }
 type Provider = keyof typeof keySizes
 
 /**
- * Extracts the keys from a parsed EncryptionConfiguration. Throws RangeError, with the reason, if
- * it is invalid.
+ * Extracts the keys from a parsed EncryptionConfiguration. Throws InvalidDataError, with the
+ * reason, if it is invalid.
  */
 export function parseEncryptionKeys(config: unknown): EncryptionKeys {
   const resources = getList(config, 'resources')
   if (resources.length === 0) {
-    throw new RangeError('it is not an EncryptionConfiguration: it has no resources')
+    throw new InvalidDataError('it is not an EncryptionConfiguration: it has no resources')
   }
   const providers = resources.flatMap((entry) => getList(entry, 'providers'))
   return providers.flatMap((entry) =>
@@ -42,7 +43,7 @@ export function parseEncryptionKeys(config: unknown): EncryptionKeys {
           return { provider: provider as Provider, name, secret }
         }
         const sizesText = validSizes.join(', ')
-        throw new RangeError(`the secret of ${name} must be ${sizesText} bytes in base64`)
+        throw new InvalidDataError(`the secret of ${name} must be ${sizesText} bytes in base64`)
       })
     }),
   )
@@ -60,7 +61,7 @@ function getList(object: unknown, name: string): readonly unknown[] {
 
 /**
  * Decrypts `value`. `etcdKey` is the key under which it is stored, which aesgcm uses as
- * authenticated data. Throws RangeError with the reason if it cannot be decrypted.
+ * authenticated data. Throws InvalidDataError with the reason if it cannot be decrypted.
  */
 export function decryptValue(
   value: Buffer,
@@ -81,17 +82,19 @@ export function decryptValue(
   if (provider === 'kms') {
     const service = `the key service ${keyName} (kms ${version})`
     const advice = 'only the API server, which calls that service, can decrypt it'
-    throw new RangeError(`it is encrypted by ${service}: ${advice}`)
+    throw new InvalidDataError(`it is encrypted by ${service}: ${advice}`)
   }
   const problem = `it is encrypted by ${provider} with the key "${keyName}"`
   if (encryptionKeys.length === 0) {
-    throw new RangeError(
+    throw new InvalidDataError(
       `${problem}; ` +
         '--encryption-provider-config must name an EncryptionConfiguration file that has this key',
     )
   }
-  if (!isNameKnown) throw new RangeError(`${problem}, which is not in the configuration`)
-  throw new RangeError(`${problem}, and the configuration has a different secret for that name`)
+  if (!isNameKnown) throw new InvalidDataError(`${problem}, which is not in the configuration`)
+  throw new InvalidDataError(
+    `${problem}, and the configuration has a different secret for that name`,
+  )
 }
 
 type Decrypt = (ciphertext: Buffer, secret: Buffer, etcdKey: Buffer) => Buffer | undefined

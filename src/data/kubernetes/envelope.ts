@@ -37,7 +37,9 @@ export type RawFields = ReadonlyMap<number, readonly RawField[]>
 
 export const noBytes = new Uint8Array()
 
-/** Splits a protobuf message into its fields. Throws RangeError if the bytes are malformed. */
+/**
+ * Splits a protobuf message into its fields. Throws InvalidDataError if the bytes are malformed.
+ */
 export function splitFields(bytes: Uint8Array): RawFields {
   const fields = new Map<number, RawField[]>()
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
@@ -61,11 +63,11 @@ export const decodeString = (rawFields: readonly RawField[] | undefined): string
 const envelopeField = (value: Uint8Array, fieldNumber: number): Uint8Array =>
   splitFields(value.subarray(protobufMagic.length)).get(fieldNumber)?.at(-1)?.bytes ?? noBytes
 
-/** Returns the type of the object in the envelope. Throws RangeError if it is malformed. */
+/** Returns the type of the object in the envelope. Throws InvalidDataError if it is malformed. */
 export function decodeEnvelopeType(value: Uint8Array): { apiVersion: string; kind: string } {
   const type = splitFields(envelopeField(value, 1))
   return { apiVersion: decodeString(type.get(1)), kind: decodeString(type.get(2)) }
 }
 
-/** Returns the encoded object in the envelope. Throws RangeError if it is malformed. */
+/** Returns the encoded object in the envelope. Throws InvalidDataError if it is malformed. */
 export const envelopeContents = (value: Uint8Array): Uint8Array => envelopeField(value, 2)

@@ -9,6 +9,7 @@
 // stored as JSON or CBOR instead; this module decodes only the CBOR ones.
 
 import { isUtf8 } from 'node:buffer'
+import { InvalidDataError } from '../../platform/operating-error.js'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { readVarint64 } from '../../protocol/etcd/varint.js'
 import { decodeCbor, isCbor } from './cbor.js'
@@ -44,7 +45,7 @@ export const isKubernetesObject = (value: Uint8Array): boolean => isProtobuf(val
 
 /**
  * Returns the apiVersion and kind, without decoding the rest of a protobuf object. Throws
- * RangeError if the bytes are malformed.
+ * InvalidDataError if the bytes are malformed.
  */
 export function decodeKubernetesType(value: Uint8Array): { apiVersion: string; kind: string } {
   return isCbor(value) ? describeCustomResource(decodeCbor(value)) : decodeEnvelopeType(value)
@@ -52,7 +53,7 @@ export function decodeKubernetesType(value: Uint8Array): { apiVersion: string; k
 
 /**
  * Decodes a stored object. With `omitsUnknownFields`, fields that the schema lacks are left out
- * instead of being listed by number. Throws RangeError if the bytes are malformed.
+ * instead of being listed by number. Throws InvalidDataError if the bytes are malformed.
  */
 export function decodeKubernetesObject(
   value: Uint8Array,
@@ -137,7 +138,7 @@ type JsonObject = Record<string, Json>
 
 function decodeMessage(message: string, bytes: Uint8Array, state: DecodeState): JsonObject {
   if (state.depth > depthMax) {
-    throw new RangeError(`the object is nested deeper than ${depthMax} levels`)
+    throw new InvalidDataError(`the object is nested deeper than ${depthMax} levels`)
   }
   state.depth++
   const rawFields = splitFields(bytes)

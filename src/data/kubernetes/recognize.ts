@@ -1,5 +1,7 @@
 // This module recognizes the keys and values that belong to Kubernetes, and the Secrets among them.
 // It does not load the schema, because every plan and every list of a UI calls it for each key.
+
+import { isInvalidData } from '../../platform/operating-error.js'
 import { bufferView } from '../../protocol/etcd/quote.js'
 import { isCbor } from './cbor.js'
 import { decodeEnvelopeType, isEncrypted, isProtobuf } from './envelope.js'
@@ -54,7 +56,7 @@ export function isSecret(key: Buffer, value: Uint8Array | undefined): boolean {
     const type = isProtobuf(value) ? decodeEnvelopeType(value) : parseJsonObject(value, '"Secret"')
     return type?.apiVersion === 'v1' && type.kind === 'Secret'
   } catch (error) {
-    if (error instanceof RangeError) return hasSecretKey
+    if (isInvalidData(error)) return hasSecretKey
     throw error
   }
 }

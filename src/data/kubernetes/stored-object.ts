@@ -1,5 +1,7 @@
 // This module reads a stored value as a Kubernetes object, in any encoding and with or without
 // encryption.
+
+import { InvalidDataError, isInvalidData } from '../../platform/operating-error.js'
 import { bufferView } from '../../protocol/etcd/quote.js'
 import { decryptValue, type EncryptionKeys } from './encryption.js'
 import { isEncrypted } from './envelope.js'
@@ -12,7 +14,7 @@ export interface StoredObject {
   readonly isIncomplete: boolean
 }
 
-/** Throws a RangeError that explains why if the value cannot be read. */
+/** Throws an InvalidDataError that explains why if the value cannot be read. */
 export function parseStoredObject(
   { key, value: storedValue }: { key: Buffer; value: Uint8Array },
   keys: EncryptionKeys,
@@ -25,11 +27,11 @@ export function parseStoredObject(
     : undefined
   const object = decoded?.object ?? parseExactJson(bufferView(value).toString())
   if (!isJsonObject(object) || !object.apiVersion || !object.kind) {
-    throw new RangeError('it is not a Kubernetes object')
+    throw new InvalidDataError('it is not a Kubernetes object')
   }
   if (decoded?.isUnknownKind) {
     const kind = `${object.apiVersion} ${object.kind}`
-    throw new RangeError(`its kind is not known to this version of tsctl: ${kind}`)
+    throw new InvalidDataError(`its kind is not known to this version of tsctl: ${kind}`)
   }
   return { object, isIncomplete: decoded?.hasUnknownFields ?? false }
 }
@@ -42,7 +44,7 @@ export function tryParseObject(
   try {
     return kv && parseStoredObject(kv, keys).object
   } catch (error) {
-    if (error instanceof RangeError) return undefined
+    if (isInvalidData(error)) return undefined
     throw error
   }
 }

@@ -44,7 +44,7 @@ export interface Mirror extends PositionDeps {
   readonly destinationName: string
   readonly clock: Clock
   /** Reports what is skipped or cannot be checked. The same message may be reported repeatedly. */
-  warn(message: string): void
+  warn(message: string, topic?: 'leases'): void
 }
 
 /** A put, or a deletion if `value` is undefined. */
@@ -125,12 +125,12 @@ export function isMirroredKey({ source, destination, warn }: Mirror, key: Buffer
   return false
 }
 
-export const skippedLeasesWarning =
+const skippedLeasesWarning =
   'source keys that have a lease are skipped, because the mirror uses --leases skip'
 
 /** Returns whether keys with a lease are left out, and warns if they are. */
 export function skipsLeasedKey({ settings, warn }: Mirror): boolean {
-  if (settings.leases === 'skip') warn(skippedLeasesWarning)
+  if (settings.leases === 'skip') warn(skippedLeasesWarning, 'leases')
   return settings.leases === 'skip'
 }
 

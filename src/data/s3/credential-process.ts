@@ -3,6 +3,7 @@
 import path from 'node:path'
 import { captureOutput } from '../../platform/child-process.js'
 import type { Clock } from '../../platform/clock.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { type Credentials, createCredentials } from './credentials.js'
 import type { Env } from './profile.js'
 
@@ -14,18 +15,18 @@ export async function runCredentialProcess(
   const args = usesShell ? [command] : split(command)
   // The errors below name the program, which here would be the value of a variable.
   if (!usesShell && /^\w+=/.test(args[0] ?? ''))
-    throw new Error('the command sets a variable, which needs a shell')
+    throw new GeneralError('the command sets a variable, which needs a shell')
   const { hasSucceeded, stdout, stderr } = await captureOutput(args, env, { shell: usesShell })
   // The command line of a shell may contain a secret.
   const failure = usesShell ? 'it exited with an error' : `${args[0]} failed without a message`
-  if (!hasSucceeded) throw new Error(stderr.trim() || failure)
+  if (!hasSucceeded) throw new GeneralError(stderr.trim() || failure)
   const { Version, AccessKeyId, SecretAccessKey, SessionToken, Expiration } = parseOutput(stdout)
-  if (Version !== 1) throw new Error('its output does not have "Version": 1')
+  if (Version !== 1) throw new GeneralError('its output does not have "Version": 1')
   if (typeof AccessKeyId !== 'string' || typeof SecretAccessKey !== 'string')
-    throw new Error('its output lacks AccessKeyId or SecretAccessKey')
+    throw new GeneralError('its output lacks AccessKeyId or SecretAccessKey')
   const expiration = Expiration ? new Date(`${Expiration}`) : undefined
   if (expiration !== undefined && expiration.getTime() < clock.wall())
-    throw new Error('its credentials have expired')
+    throw new GeneralError('its credentials have expired')
   return createCredentials({
     accessKeyId: AccessKeyId,
     secretAccessKey: SecretAccessKey,
@@ -39,13 +40,13 @@ function parseOutput(stdout: string): Record<string, unknown> {
     return Object(JSON.parse(stdout.trim()))
   } catch {
     // The parser's message would quote the output, which may contain a secret.
-    throw new Error('its output is not JSON')
+    throw new GeneralError('its output is not JSON')
   }
 }
 
 function matchArguments(command: string, pattern: RegExp): string[] {
   if (command.replaceAll(pattern, '').trim() === '') return command.match(pattern) ?? []
-  throw new Error('the command has an unclosed quote or ends with a backslash')
+  throw new GeneralError('the command has an unclosed quote or ends with a backslash')
 }
 
 /** Follows Python's `shlex.split`. */

@@ -9,7 +9,7 @@ import type { AssumeRoleResponse } from '@aws-sdk/nested-clients/sts'
 import { fromInstanceMetadataSource } from '@smithy/credential-provider-imds'
 import { pause } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
-import { OperatingError } from '../../platform/operating-error.js'
+import { GeneralError, OperatingError } from '../../platform/operating-error.js'
 import { Secret } from '../../platform/secret.js'
 import { withoutUserInfo } from '../../platform/user-info.js'
 import { type CredentialPlan, isMetadataDisabled } from './credential-plan.js'
@@ -134,7 +134,8 @@ function createStsClient(sts: Sts, { region, requestHandler }: ServiceDeps, sour
 }
 
 async function assumeRole(fields: Env, source: Credentials, deps: ServiceDeps) {
-  if (fields.mfa_serial) throw new Error('mfa_serial is not supported: use credential_process')
+  if (fields.mfa_serial)
+    throw new GeneralError('mfa_serial is not supported: use credential_process')
   const sts = await loadSts()
   const command = new sts.AssumeRoleCommand({
     RoleArn: fields.role_arn,
@@ -158,7 +159,8 @@ async function assumeRoleWithWebIdentity(fields: Env, deps: ServiceDeps) {
 
 function credentialsOf(response: Pick<AssumeRoleResponse, 'Credentials'>): Credentials {
   const { AccessKeyId, SecretAccessKey, SessionToken, Expiration } = response.Credentials ?? {}
-  if (!AccessKeyId || !SecretAccessKey) throw new Error('the STS response has no credentials')
+  if (!AccessKeyId || !SecretAccessKey)
+    throw new GeneralError('the STS response has no credentials')
   return createCredentials({
     accessKeyId: AccessKeyId,
     secretAccessKey: SecretAccessKey,
@@ -201,12 +203,12 @@ function isContainerOutage(error: unknown): boolean {
 }
 
 async function fetchInstanceRole(profile: Profile, { env }: ServiceDeps): Promise<Credentials> {
-  if (isMetadataDisabled(env)) throw new Error('AWS_EC2_METADATA_DISABLED is set')
+  if (isMetadataDisabled(env)) throw new GeneralError('AWS_EC2_METADATA_DISABLED is set')
   const setting = (field: string): number => {
     const variable = `AWS_${field.toUpperCase()}`
     const text = env[variable] || profile.fields?.[field] || '1'
     if (/^[1-9]\d*$/.test(text)) return Number(text)
-    throw new Error(
+    throw new GeneralError(
       `${variable} or ${field} must be a positive integer, not ${formatFieldValue(text)}`,
     )
   }

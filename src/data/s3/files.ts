@@ -127,7 +127,7 @@ export class BucketFiles implements Files {
     file: string,
   ): Promise<{ bucket: Bucket; name: string; hasTrailingSlash: boolean }> {
     const location = parseS3Location(file)
-    if (location === undefined) throw new Error(`${file} is not in a bucket`)
+    if (location === undefined) throw new Error(`internal error: ${file} is not in a bucket`)
     return {
       bucket: await this.#deps.bucket(location.bucket, location.endpoint),
       name: location.objectName,

@@ -3,6 +3,7 @@
 // `s3://BUCKET/NAME?endpoint=http://10.0.0.7:9000`, followed by `&virtual-hosted` if it
 // expects the bucket in the host name.
 import type { Files } from '../../platform/files.js'
+import { InvalidDataError } from '../../platform/operating-error.js'
 import { urlSchemeOf } from '../../platform/url-scheme.js'
 import { withoutUserInfo } from '../../platform/user-info.js'
 
@@ -60,17 +61,19 @@ function adviceForScheme(scheme: string): string {
 
 /**
  * Parses an S3 URL, or returns undefined for a local path.
- * @throws RangeError with a message for the user if the URL is invalid or has another scheme
+ * @throws InvalidDataError with a message for the user if the URL is invalid or has another scheme
  */
 export function parseS3Location(text: string): S3Location | undefined {
   if (isAwsWebUrl(text)) {
     // The query of a presigned URL has a signature and a session token.
     const shown = withoutUserInfo(text).replace(/\?.*/s, '')
-    throw new RangeError(`web addresses are not supported: use s3://BUCKET/NAME, not ${shown}`)
+    throw new InvalidDataError(
+      `web addresses are not supported: use s3://BUCKET/NAME, not ${shown}`,
+    )
   }
   const scheme = urlSchemeOf(text)
   if (scheme !== undefined && scheme !== 's3') {
-    throw new RangeError(`${scheme}:// URLs are not supported: ${adviceForScheme(scheme)}`)
+    throw new InvalidDataError(`${scheme}:// URLs are not supported: ${adviceForScheme(scheme)}`)
   }
   // Accept a single slash too, because `path.join()` collapses the two.
   const [, bucket, rest = ''] = /^s3:\/\/?([^/?]*)(.*)$/is.exec(text) ?? []
@@ -79,7 +82,7 @@ export function parseS3Location(text: string): S3Location | undefined {
   if (/^[^@]*:/.test(bucket)) {
     const advice =
       'use s3://BUCKET/NAME with --s3-endpoint, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'
-    throw new RangeError(`invalid S3 URL: it cannot have a port or credentials; ${advice}`)
+    throw new InvalidDataError(`invalid S3 URL: it cannot have a port or credentials; ${advice}`)
   }
   // The endpoint ends at an `@`, because a suffix such as `@14:05`, which selects a point in time
   // of a backup, may follow it. The suffix stays part of the object name.
@@ -90,7 +93,7 @@ export function parseS3Location(text: string): S3Location | undefined {
   // object.
   if (/^\w[\w.-]+$/.test(bucket) && !/(^|\/)\.\.?(\/|$)/.test(name))
     return { bucket, objectName: name, hasTrailingSlash: urlPath.endsWith('/'), endpoint }
-  throw new RangeError(`invalid S3 URL: use s3://BUCKET/NAME, not ${text}`)
+  throw new InvalidDataError(`invalid S3 URL: use s3://BUCKET/NAME, not ${text}`)
 }
 
 /**

@@ -3,6 +3,7 @@
 import querystring from 'node:querystring'
 import { externalDataInterceptor, parseKnownFiles } from '@smithy/core/config'
 import type { Files } from '../../platform/files.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { BucketError } from './errors.js'
 import { expandPath } from './expand-path.js'
@@ -133,7 +134,7 @@ const profilesOf = (sections: readonly Section[]): Record<string, Env> =>
 /** Reads the file that a field names. If it does not exist, the field may end with a comment. */
 export async function readFileOfField(value: string, files: ProfileDeps['files']): Promise<Buffer> {
   // The error of the file system would quote the further lines.
-  if (value.includes('\n')) throw new Error('the file name has more than one line')
+  if (value.includes('\n')) throw new GeneralError('the file name has more than one line')
   return files.readFile(value).catch((error: unknown) => {
     const file = stripComment(value)
     if (file === value) throw error

@@ -2,6 +2,8 @@
 // reader, which allocates four objects before it reads the first byte and converts every 64-bit
 // integer through a bigint. That cost matters because every request is decoded, some more than
 // once.
+
+import { InvalidDataError } from '../../platform/operating-error.js'
 import { readVarint, readVarint64, varintEnd } from './varint.js'
 
 const startGroupWireType = 3
@@ -72,7 +74,7 @@ export class BinaryReader {
   safeInteger(): number {
     const value = this.tryReadSafeInteger()
     if (value === undefined)
-      throw new Error('a numeric field of the message is negative or above 2^53')
+      throw new InvalidDataError('a numeric field of the message is negative or above 2^53')
     return value
   }
 
@@ -101,7 +103,7 @@ export class BinaryReader {
     else if (wireType === 2) this.skipDelimited()
     else if (wireType === 5) this.pos += 4
     else if (wireType === startGroupWireType) this.skipGroup()
-    else throw new Error(`cannot skip wire type ${wireType}`)
+    else throw new InvalidDataError(`cannot skip wire type ${wireType}`)
     this.assertBounds()
   }
 
@@ -149,11 +151,11 @@ export class BinaryReader {
 
   private findVarintEnd(): number {
     const end = varintEnd(this.buf, this.pos, this.len)
-    if (end < 0) throw new Error('invalid varint')
+    if (end < 0) throw new InvalidDataError('invalid varint')
     return end
   }
 
   private assertBounds(): void {
-    if (this.pos > this.len) throw new RangeError('premature EOF')
+    if (this.pos > this.len) throw new InvalidDataError('premature EOF')
   }
 }

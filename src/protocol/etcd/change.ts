@@ -8,7 +8,7 @@ const deleteEventType = 1
 
 /**
  * Parses the encoded `Event` that lies between the offsets `from` and `to` of `message`.
- * @throws RangeError if the bytes are not a valid `Event`.
+ * @throws InvalidDataError if the bytes are not a valid `Event`.
  */
 export function parseChange(message: Buffer, from: number, to: number): Change {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }

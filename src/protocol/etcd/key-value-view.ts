@@ -33,7 +33,7 @@ export class KeyValueView {
   /**
    * Reads the `KeyValue` that lies between the offsets `from` and `to` of `bytes`. Pass `valueSize`
    * if the value was left out of the encoded bytes.
-   * @throws RangeError if the bytes are not a valid `KeyValue`.
+   * @throws InvalidDataError if the bytes are not a valid `KeyValue`.
    */
   constructor(bytes: Buffer, from: number, to: number, valueSize?: number) {
     this.bytes = bytes

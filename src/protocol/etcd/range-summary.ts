@@ -16,7 +16,7 @@ export interface RangeSummary {
 
 /**
  * Decodes every field of a `RangeResponse` except `kvs`, which it only counts.
- * @throws RangeError if the message is malformed.
+ * @throws InvalidDataError if the message is malformed.
  */
 export function summarizeRange(message: Buffer): RangeSummary {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }

@@ -17,7 +17,7 @@ export interface ParsedWatchResponse {
 
 /**
  * Parses a `WatchResponse` and returns its events as `Change` objects.
- * @throws RangeError if the message is malformed.
+ * @throws InvalidDataError if the message is malformed.
  */
 export function parseWatchResponse(message: Buffer): ParsedWatchResponse {
   const { rest, events } = splitEvents(message, parseChange)

@@ -3,8 +3,10 @@
 //
 // It only computes offsets. It decodes and allocates nothing, and it writes results into an object
 // that the caller owns. As protobuf specifies, fields may appear in any order, the last occurrence
-// of a field wins, and unknown fields are skipped. Malformed input causes a RangeError and never an
-// infinite loop, because reading a field always advances the offset.
+// of a field wins, and unknown fields are skipped. Malformed input causes an InvalidDataError and
+// never an infinite loop, because reading a field always advances the offset.
+
+import { InvalidDataError } from '../../platform/operating-error.js'
 import { readVarint, varintEnd } from './varint.js'
 
 // These are local aliases, because in a bundle every use of an imported name is a property lookup,
@@ -88,10 +90,12 @@ export function locateField(
       field.to = next + 4
       break
     default:
-      throw new RangeError(`message damaged at byte ${offset}: no field starts with tag ${tag}`)
+      throw new InvalidDataError(
+        `message damaged at byte ${offset}: no field starts with tag ${tag}`,
+      )
   }
   if (field.to > end || tag < 8) {
-    throw new RangeError(
+    throw new InvalidDataError(
       `message damaged at byte ${offset}: ` +
         `a field ends at byte ${field.to}, and the message at byte ${end}`,
     )
@@ -123,11 +127,11 @@ export function locateKeyValue(
 }
 
 /**
- * Returns the offset just past the varint that starts at `offset`. Throws RangeError if the varint
- * is unterminated.
+ * Returns the offset just past the varint that starts at `offset`. Throws InvalidDataError if the
+ * varint is unterminated.
  */
 function requireVarintEnd(bytes: Uint8Array, offset: number, end: number): number {
   const next = localVarintEnd(bytes, offset, end)
   if (next > 0) return next
-  throw new RangeError(`message damaged at byte ${offset}: unterminated varint`)
+  throw new InvalidDataError(`message damaged at byte ${offset}: unterminated varint`)
 }

@@ -5,6 +5,7 @@ import type { CallOptions } from '../../connection/calls.js'
 import { ContextError } from '../../connection/errors.js'
 import { waitAtMost } from '../../connection/retry.js'
 import { systemClock } from '../../platform/clock.js'
+import { GeneralError } from '../../platform/operating-error.js'
 
 /** The time limit of a call, which the queue may extend. */
 export interface CallDeadline extends CallOptions {
@@ -89,7 +90,7 @@ async function waitForTurn(turn: Promise<true>, queue: Queue, call: CallDeadline
     call.extendFrom(queue.succeededAtMs)
     if (hasTurn) return
     if (call.deadlineMs === 0)
-      throw new ContextError('deadlineExceeded', { cause: new Error(blockedMessage) })
+      throw new ContextError('deadlineExceeded', { cause: new GeneralError(blockedMessage) })
   }
 }
 

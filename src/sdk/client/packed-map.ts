@@ -176,7 +176,8 @@ export class PackedMap<T> {
 
   #page(index: number): Page<T> {
     const page = this.#pages[index]
-    if (page === undefined) throw new RangeError(`no page ${index} of ${this.#pages.length}`)
+    if (page === undefined)
+      throw new Error(`internal error: no page ${index} of ${this.#pages.length}`)
     return page
   }
 }

@@ -131,14 +131,15 @@ async function runUnary(context: CallContext): Promise<void> {
   const { path, schema, handler } = method
   // A variable here would keep the parsed JSON on the heap for as long as the call waits.
   const request = await values.next().then(({ value }) => encodeRequest(context, value))
-  if (handler.kind !== 'unary') throw new Error(`${path} is not unary`)
+  if (handler.kind !== 'unary') throw new Error(`internal error: ${path} is not unary`)
   await respond(decodeToJson(schema.response, await handler.handle(request, call)))
 }
 
 async function runStream(context: CallContext): Promise<void> {
   const { call, method, respond } = context
   const { path, schema, handler } = method
-  if (handler.kind !== 'stream') throw new Error(`${path} is not a streaming method`)
+  if (handler.kind !== 'stream')
+    throw new Error(`internal error: ${path} is not a streaming method`)
   const stream: ServerStream = {
     path: call.path,
     metadata: call.metadata,

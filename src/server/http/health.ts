@@ -3,6 +3,7 @@
 // (can it serve requests?) each run a list of named checks.
 
 import { errorMessage } from '../../platform/error-message.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
 import { isMemoryFull } from '../quota.js'
 import type { ServiceDeps } from '../rpc/service-deps.js'
@@ -45,10 +46,10 @@ const checks = {
   serializable_read: ({ store }) => void store.get(Buffer.from([0])),
   linearizable_read: ({ node }) => node.linearizable(),
   data_corruption: ({ alarms }) => {
-    if (alarms.isActive(AlarmType.CORRUPT)) throw new Error('alarm activated: CORRUPT')
+    if (alarms.isActive(AlarmType.CORRUPT)) throw new GeneralError('alarm activated: CORRUPT')
   },
   non_learner: ({ isLearner }) => {
-    if (isLearner()) throw new Error('not supported for learner')
+    if (isLearner()) throw new GeneralError('not supported for learner')
   },
 } satisfies Record<string, Check>
 

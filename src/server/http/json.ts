@@ -18,7 +18,7 @@ const modules: Readonly<Record<string, unknown>> = { ...auth, ...kv, ...rpc, ...
 /** Returns the codec for a fully qualified message name such as etcdserverpb.RangeRequest. */
 function findCodec(type: string): Codec {
   const codec = modules[type.slice(type.lastIndexOf('.') + 1)]
-  if (!isCodec(codec)) throw new Error(`${type} is not a message type`)
+  if (!isCodec(codec)) throw new Error(`internal error: ${type} is not a message type`)
   return codec
 }
 

@@ -4,6 +4,7 @@
 // forever, because that member may still be running and must not rejoin by accident.
 
 import type { LogFields } from '../../platform/log.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { type ConfChange, ConfChangeType, ConfState } from '../../protocol/etcd/gen/raft.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -177,7 +178,7 @@ function decodeChangedMember(
   if (change.context === undefined || change.context.length === 0) return undefined
   const member = decodeMember(change.context.toString('utf8'))
   if (member === undefined || member.id !== change.node_id) {
-    throw new Error(
+    throw new GeneralError(
       `membership change for ${change.node_id} contains the record of ${member?.id ?? 'no member'}`,
     )
   }

@@ -173,7 +173,7 @@ export class Reconfigurer {
   ): Promise<MemberRecord[]> {
     const outcome = await this.#deps.proposer.proposeConfChange(change, { caller })
     if (outcome.kind !== 'members')
-      throw new Error(`${outcome.kind} is not the outcome of a membership change`)
+      throw new Error(`internal error: ${outcome.kind} is not the outcome of a membership change`)
     return outcome.members
   }
 

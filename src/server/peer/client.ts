@@ -4,6 +4,7 @@
 
 import { type Clock, systemClock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { type Json, parseJson } from '../../protocol/etcd/exact-json.js'
 import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -58,13 +59,13 @@ export async function getMembers(
         await requestPeer(url, { method: 'GET', path: '/members' }, options),
       )
       const clusterId = parseId(String(headers['x-etcd-cluster-id']))
-      if (clusterId === undefined) throw new Error('the response has no cluster ID')
+      if (clusterId === undefined) throw new GeneralError('the response has no cluster ID')
       return { clusterId, members: parseMemberList(body) }
     } catch (error) {
       errors.push(`${url}: ${errorMessage(error)}`)
     }
   }
-  throw new Error(`no member responded: ${errors.join('; ')}`)
+  throw new GeneralError(`no member responded: ${errors.join('; ')}`)
 }
 
 export async function getVersion(url: string, options: PeerRequestOptions): Promise<VersionJson> {
@@ -77,7 +78,7 @@ export async function getVersion(url: string, options: PeerRequestOptions): Prom
   const etcdserver = stringField('etcdserver')
   const etcdcluster = stringField('etcdcluster')
   if (etcdserver === undefined || etcdcluster === undefined) {
-    throw new Error(`the response contains no version: ${body.toString()}`)
+    throw new GeneralError(`the response contains no version: ${body.toString()}`)
   }
   // `storage` is optional, because etcd reports it only since 3.6.
   return { etcdserver, etcdcluster, storage: stringField('storage') ?? '' }
@@ -136,7 +137,7 @@ export async function fetchLeaseTimeToLive(
   const response = await postLeaseRequest(url, '/leases/internal', body, options)
   if (response === undefined) return undefined
   const { LeaseTimeToLiveResponse: lease } = LeaseInternalResponse.decode(response.body)
-  if (lease === undefined) throw new Error('the response contains no lease')
+  if (lease === undefined) throw new GeneralError('the response contains no lease')
   if (lease.TTL === untrackedLeaseTtl) throw new EtcdError('notLeader')
   return {
     ttlSeconds: Number(lease.grantedTTL),
@@ -245,25 +246,26 @@ async function requestPeer(
   const target = { url, path, method, tls, agents: undefined } as const
   const response = await sendRequest({ ...target, headers, body, ...limits })
   if (clusterId !== undefined && isFromOtherCluster(clusterId, response.headers))
-    throw new Error(clusterIdMismatch)
+    throw new GeneralError(clusterIdMismatch)
   return response
 }
 
 /** Returns `response` if its status is 200, and throws otherwise. */
 function requireOk(response: PeerResponse): PeerResponse {
   if (response.status === 200) return response
-  throw new Error(`${response.status} ${bodyText(response)}`)
+  throw new GeneralError(`${response.status} ${bodyText(response)}`)
 }
 
 const bodyText = ({ body }: PeerResponse): string => body.toString().replace(/\n$/, '')
 
 function parseMemberList(body: Buffer): MemberRecord[] {
   const list = parseJson(body.toString())
-  if (!Array.isArray(list)) throw new Error(`the response is not a member list: ${body.toString()}`)
+  if (!Array.isArray(list))
+    throw new GeneralError(`the response is not a member list: ${body.toString()}`)
   return list.map((fields) => {
     const member = memberFromJson(fields)
     if (member === undefined)
-      throw new Error(`the response is not a member list: ${body.toString()}`)
+      throw new GeneralError(`the response is not a member list: ${body.toString()}`)
     const { promote: _, ...record } = member
     return record
   })
@@ -272,7 +274,7 @@ function parseMemberList(body: Buffer): MemberRecord[] {
 function parseObject(body: Buffer): Map<string, Json> {
   const value = parseJson(body.toString())
   if (value instanceof Map) return value
-  throw new Error(`the response is not a JSON object: ${body.toString()}`)
+  throw new GeneralError(`the response is not a JSON object: ${body.toString()}`)
 }
 
 /** Reads an integer field. Go omits zero values from JSON, so a missing field is 0. */

@@ -10,6 +10,8 @@
 //
 // A link heartbeat (a heartbeat from ID 0 to ID 0) only keeps the connection alive and is never
 // passed to Raft. The other format, the "msgappv2" stream, is described further down.
+
+import { GeneralError } from '../../platform/operating-error.js'
 import { Entry, Message, MessageType, Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { encodeUint64 } from '../../storage/schema.js'
 import { entryHeaderBytesMax, writeEntryHeader } from '../../storage/wal/record.js'
@@ -151,7 +153,7 @@ const noBytes = Buffer.alloc(0)
 /** Reads a big-endian 64-bit integer. Throws if it exceeds `max`. */
 function readUint64(bytes: Buffer, offset: number, max: number): number {
   const value = bytes.readUInt32BE(offset) * 2 ** 32 + bytes.readUInt32BE(offset + 4)
-  if (value > max) throw new Error(`${value} exceeds the limit of ${max}`)
+  if (value > max) throw new GeneralError(`${value} exceeds the limit of ${max}`)
   return value
 }
 
@@ -278,7 +280,7 @@ export function* parseAppends(ends: StreamEnds, onMessage: (message: Message) =>
       index = message.entries.at(-1)?.Index ?? message.index
       onMessage(message)
     } else {
-      throw new Error(`failed to parse type ${type} in msgappv2 stream`)
+      throw new GeneralError(`failed to parse type ${type} in msgappv2 stream`)
     }
   }
 }

@@ -3,6 +3,7 @@
 import { X509Certificate } from 'node:crypto'
 import type { RequestOptions } from 'node:https'
 import { checkServerIdentity, type DetailedPeerCertificate } from 'node:tls'
+import { GeneralError } from '../../platform/operating-error.js'
 import { type MemberUrl, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import type { TlsOptions } from '../../protocol/grpc/address.js'
 import { findWeakness } from '../../protocol/grpc/tls/weak-chain.js'
@@ -79,7 +80,7 @@ function tlsOptions(tls: PeerTls): RequestOptions {
           checkServerIdentity(host, certificate) ??
           // Both runtimes pass the certificate with its issuers.
           findWeakness?.(certificate as DetailedPeerCertificate) ??
-          (rejectionReason ? new Error(rejectionReason) : undefined)
+          (rejectionReason ? new GeneralError(rejectionReason) : undefined)
         )
       },
     }),

@@ -3,6 +3,7 @@
 // also keeps the connections for messages from idling out.
 import type { Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import type { PeerContext } from './pipeline.js'
 import { operationTimeoutMs, type PeerAgents, sendRequest } from './request.js'
@@ -65,7 +66,7 @@ export class Prober {
   /** Checks the body of a probe response. Throws if the peer does not report that it is healthy. */
   #onResponse(text: string): void {
     const { OK: isOk, Now: now } = JSON.parse(text) as { OK?: boolean; Now?: string }
-    if (isOk !== true) throw new Error('the peer reports that it is unhealthy')
+    if (isOk !== true) throw new GeneralError('the peer reports that it is unhealthy')
     this.#recordHealth(undefined)
     const driftMs = Date.parse(now ?? '') - this.#context.clock.wall()
     const isInSync = !(Math.abs(driftMs) > clockDriftMaxMs)

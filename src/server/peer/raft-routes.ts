@@ -4,6 +4,7 @@
 // learns from it that it was removed.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock } from '../../platform/clock.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import {
@@ -215,10 +216,10 @@ async function readSnapshotMessage(chunks: AsyncGenerator<Buffer>) {
   )
   while (!feed.isDone) {
     const { value, done } = await chunks.next()
-    if (done) throw new Error('unexpected EOF')
+    if (done) throw new GeneralError('unexpected EOF')
     feed.push(value)
   }
-  if (message === undefined) throw new Error('unexpected EOF')
+  if (message === undefined) throw new GeneralError('unexpected EOF')
   return { message, rest: feed.rest() }
 }
 

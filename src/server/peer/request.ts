@@ -5,6 +5,7 @@ import http from 'node:http'
 import https from 'node:https'
 import { TLSSocket } from 'node:tls'
 import type { Clock, Timer } from '../../platform/clock.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { alertText, parseTlsAlert } from '../../protocol/grpc/tls/tls-alert.js'
 import { buildRequestTarget, type PeerTlsSource } from './peer-url.js'
 
@@ -66,7 +67,7 @@ export async function sendRequest(params: PeerHttpRequest): Promise<PeerResponse
   const cancel = () => request.destroy(signal?.reason)
   signal?.addEventListener('abort', cancel)
   const idleTimeout = new IdleTimeout(clock, idleMs, () =>
-    request.destroy(new Error('request timed out')),
+    request.destroy(new GeneralError('request timed out')),
   )
   const touch = () => {
     idleTimeout.touch()
@@ -114,7 +115,7 @@ function startDialTimer(
   request: http.ClientRequest,
   { clock, dialMs }: { clock: Clock; dialMs: number },
 ): Timer {
-  const timer = clock.after(dialMs, () => request.destroy(new Error('dial timed out')))
+  const timer = clock.after(dialMs, () => request.destroy(new GeneralError('dial timed out')))
   request.on('socket', (socket) => {
     const event = 'encrypted' in socket ? 'secureConnect' : 'connect'
     socket.once(event, () => timer.cancel())
@@ -161,14 +162,14 @@ function waitForDrain(request: http.ClientRequest): Promise<void> {
 function readResponse(request: http.ClientRequest, touch: () => void): Promise<PeerResponse> {
   return new Promise((resolve, reject) => {
     request.on('error', (error) => reject(translateRequestError(request, error)))
-    request.on('close', () => reject(new Error('connection closed')))
+    request.on('close', () => reject(new GeneralError('connection closed')))
     request.on('response', (response) => {
       const chunks: Buffer[] = []
       let bytes = 0
       response.on('data', (chunk: Buffer) => {
         touch()
         bytes += chunk.length
-        if (bytes > responseBytesMax) request.destroy(new Error('the response is too large'))
+        if (bytes > responseBytesMax) request.destroy(new GeneralError('the response is too large'))
         else chunks.push(chunk)
       })
       response.on('error', reject)
@@ -226,7 +227,7 @@ export class IdleTimeout {
 export function translateRequestError(request: ClientRequest, error: NodeJS.ErrnoException): Error {
   const alert =
     parseTlsAlert(error) ?? (isClosedAfterHandshake(request, error) ? 'BAD_CERTIFICATE' : undefined)
-  return alert === undefined ? error : new Error(alertText(alert), { cause: error })
+  return alert === undefined ? error : new GeneralError(alertText(alert), { cause: error })
 }
 
 /**

@@ -9,6 +9,7 @@
 // aborted, and Raft starts a new one.
 
 import { errorMessage } from '../../platform/error-message.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { buildIdentityHeaders } from './identity.js'
@@ -88,7 +89,7 @@ export class SnapshotSender {
     if (!this.#mayBeStalled) return
     this.#context.clock.after(resumeGraceMs, () => {
       if (this.#mayBeStalled)
-        abort?.abort(new Error('the transfer did not resume after a network interruption'))
+        abort?.abort(new GeneralError('the transfer did not resume after a network interruption'))
     })
   }
 
@@ -109,7 +110,7 @@ export class SnapshotSender {
       const body = snapshotBody(message, database)
       const response = await sendRequest({ ...target, ...limits, headers, body })
       if (response.status === 204) return
-      throw new Error(`${response.status} ${response.body.toString().trimEnd()}`)
+      throw new GeneralError(`${response.status} ${response.body.toString().trimEnd()}`)
     } catch (error) {
       urls.reportFailure(url)
       throw error
@@ -129,6 +130,6 @@ async function* snapshotBody(message: Message, database: SnapshotBody): AsyncIte
     yield chunk
   }
   if (bytes !== database.sizeBytes) {
-    throw new Error(`the database has ${bytes} bytes, not ${database.sizeBytes}`)
+    throw new GeneralError(`the database has ${bytes} bytes, not ${database.sizeBytes}`)
   }
 }

@@ -5,6 +5,7 @@ import http from 'node:http'
 import https from 'node:https'
 import type { Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { buildIdentityHeaders, clusterIdMismatch, headerName } from './identity.js'
 import { ByteFeed, type ByteParser } from './message-stream.js'
@@ -88,7 +89,9 @@ export class StreamReader {
       return
     }
     this.#request = request
-    const timeout = clock.after(dialTimeoutMs, () => request.destroy(new Error('dial timed out')))
+    const timeout = clock.after(dialTimeoutMs, () =>
+      request.destroy(new GeneralError('dial timed out')),
+    )
     request.on('error', (error) => setFailureReason(translateRequestError(request, error).message))
     request.on('response', (response) => {
       timeout.cancel()

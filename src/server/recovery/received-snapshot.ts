@@ -9,6 +9,7 @@
 // then finds INDEX.snap.db and renames it to db.
 
 import type { Files } from '../../platform/files.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import type { Message, Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { fromRaftSnapshot, writeRaftSnapshot } from '../../storage/snap-file.js'
 import { reconcileMembers } from '../membership/reconcile-members.js'
@@ -36,7 +37,7 @@ export function createDatabaseReceiver(snapDir: string, files: Files): ReceiveDa
   return async ({ snapshot }, body) => {
     const file = `${snapDir}/${receivedDbName(snapshotIndexOf(snapshot))}`
     if (filesInProgress.has(file))
-      throw new Error('another copy of this snapshot is already being received')
+      throw new GeneralError('another copy of this snapshot is already being received')
     filesInProgress.add(file)
     try {
       await writeReceivedFile(file, body, files)
@@ -92,7 +93,7 @@ export async function installSnapshot(
   { files, log }: Platform,
 ): Promise<LogPosition> {
   if (snapDir === undefined)
-    throw new Error('cannot install a snapshot on a member without a data directory')
+    throw new GeneralError('cannot install a snapshot on a member without a data directory')
   const index = snapshotIndexOf(snapshot)
   // Take the term from the snapshot rather than from the database, because etcd 3.4 does not store
   // the term in its database.

@@ -2,6 +2,7 @@
 // prefix, and the candidate with the oldest key is the leader. The value of that key is what the
 // leader proclaims. The key layout is the same as in etcd's client libraries.
 
+import { GeneralError } from '../../platform/operating-error.js'
 import { ifCreateRevision } from '../../protocol/etcd/comparisons.js'
 import * as election from '../../protocol/etcd/gen/election.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
@@ -77,7 +78,7 @@ async function getLeader(client: LocalClient, data: Buffer): Promise<Uint8Array>
   const { name } = election.LeaderRequest.decode(data)
   const { kvs, header } = await client.range({ ...queueRange(name), ...oldestFirst })
   const kv = kvs[0]
-  if (kv === undefined) throw new Error('election: no leader')
+  if (kv === undefined) throw new GeneralError('election: no leader')
   return election.LeaderResponse.encode({ header, kv }).finish()
 }
 
@@ -88,14 +89,14 @@ async function resign(client: LocalClient, data: Buffer): Promise<Uint8Array> {
 }
 
 function requireLeaderKey(leaderKey: election.LeaderKey | undefined): election.LeaderKey {
-  if (leaderKey === undefined) throw new Error('"leader" field must be provided')
+  if (leaderKey === undefined) throw new GeneralError('"leader" field must be provided')
   return leaderKey
 }
 
 async function setValue(client: LocalClient, leaderKey: election.LeaderKey, value: Buffer) {
   const { key, lease } = leaderKey
   const response = await txnIfOwner(client, leaderKey, { request_put: { key, value, lease } })
-  if (!response.succeeded) throw new Error('election: not leader')
+  if (!response.succeeded) throw new GeneralError('election: not leader')
   return response
 }
 
@@ -161,7 +162,7 @@ async function waitForCandidate(
   for await (const event of watchEvents(hub, { ...range, end: range.range_end })) {
     if (event.type === 'put') return toKeyValue(event)
   }
-  throw new Error('election: no leader')
+  throw new GeneralError('election: no leader')
 }
 
 function toKeyValue({ kv }: WatchEvent): KeyValue {

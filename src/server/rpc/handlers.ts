@@ -119,6 +119,7 @@ export type OutcomeOf<K extends Outcome['kind']> = Extract<Outcome, { kind: K }>
  * mismatch is a bug.
  */
 export function expectOutcome<K extends Outcome['kind']>(outcome: Outcome, kind: K): OutcomeOf<K> {
-  if (outcome.kind !== kind) throw new Error(`${outcome.kind} is not an outcome of kind ${kind}`)
+  if (outcome.kind !== kind)
+    throw new Error(`internal error: ${outcome.kind} is not an outcome of kind ${kind}`)
   return outcome as OutcomeOf<K>
 }

@@ -154,7 +154,8 @@ function propose(
 }
 
 function encodeWriteOutcome({ headers }: KvDeps, outcome: Outcome): Buffer {
-  if (outcome.kind !== 'operation') throw new Error(`${outcome.kind} is not the outcome of a write`)
+  if (outcome.kind !== 'operation')
+    throw new Error(`internal error: ${outcome.kind} is not the outcome of a write`)
   return encodeOpResult(headers.encoded(outcome.revision), outcome.result)
 }
 
@@ -169,7 +170,8 @@ async function txn(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Buffer
     caller: call,
     request: { txn: entry.request },
   })
-  if (outcome.kind !== 'txn') throw new Error(`${outcome.kind} is not the outcome of a txn`)
+  if (outcome.kind !== 'txn')
+    throw new Error(`internal error: ${outcome.kind} is not the outcome of a txn`)
   const result = entry.isWrapped ? unwrapTxnResult(outcome.result) : outcome.result
   const capacityWait = call.reserveResponse?.(estimateTxnBytes(result))
   if (capacityWait !== undefined) await capacityWait

@@ -3,6 +3,7 @@
 // kinds of lock exclude each other. The module also exports the queue of keys and the in-process
 // client that the Election service uses.
 
+import { GeneralError } from '../../platform/operating-error.js'
 import { ifAbsent } from '../../protocol/etcd/comparisons.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import {
@@ -50,7 +51,7 @@ async function lock(hub: ServiceDeps['hub'], methods: HandlerMap, { data, call }
     throw error
   }
   const { kvs, header } = await client.range({ key })
-  if (kvs.length === 0) throw new Error('mutex: session is expired')
+  if (kvs.length === 0) throw new GeneralError('mutex: session is expired')
   return LockResponse.encode({ header, key }).finish()
 }
 
@@ -174,7 +175,7 @@ export async function* watchEvents(
     signal.throwIfAborted()
     stream.create({ key, end, startRevision })
     for await (const { events, notice } of stream) {
-      if (notice?.canceled) throw new Error('lost watcher waiting for delete')
+      if (notice?.canceled) throw new GeneralError('lost watcher waiting for delete')
       yield* events
     }
     signal.throwIfAborted()
@@ -205,7 +206,8 @@ export function createLocalClient(methods: HandlerMap, call: ServerCall) {
     async (fields: rpc.DeepPartial<Request>): Promise<Response> => {
       const path = `/etcdserverpb.${name}`
       const handler = methods.get(path)
-      if (handler?.kind !== 'unary') throw new Error(`${path} is not a unary method`)
+      if (handler?.kind !== 'unary')
+        throw new Error(`internal error: ${path} is not a unary method`)
       const bytes = Buffer.from(request.encode(request.fromPartial(fields)).finish())
       const responseBytes = await handler.handle(bytes, { ...copyCallFields(call), path })
       return response.decode(Buffer.from(responseBytes))

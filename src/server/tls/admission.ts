@@ -6,6 +6,7 @@ import { lookup, reverse } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { errorMessage } from '../../platform/error-message.js'
 import type { Files } from '../../platform/files.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import type { TlsClient } from '../../protocol/grpc/server/server.js'
 import { type DerValue, splitDer } from '../../protocol/grpc/tls/der.js'
 import { normalizePem } from '../../protocol/grpc/tls/pem.js'
@@ -193,7 +194,7 @@ function parseRevokedSerials(file: Buffer): ReadonlySet<string> {
   const timeIndex = fields.findIndex(
     ({ tag }) => tag === tags.utcTime || tag === tags.generalizedTime,
   )
-  if (timeIndex < 0) throw new Error('not a certificate revocation list')
+  if (timeIndex < 0) throw new GeneralError('not a certificate revocation list')
   const revoked = fields.slice(timeIndex).find(({ tag }) => tag === tags.sequence)
   const entries = revoked === undefined ? [] : parseDerValues(revoked.contents)
   return new Set(entries.map((entry) => formatSerial(parseDerValues(sequenceContents(entry))[0])))
@@ -203,12 +204,13 @@ function toDer(file: Buffer): Buffer {
   const text = normalizePem(file)
   if (text === '') return file
   const [, body] = /^-----BEGIN X509 CRL-----\n([^-]*)/m.exec(text) ?? []
-  if (body === undefined) throw new Error('not a certificate revocation list')
+  if (body === undefined) throw new GeneralError('not a certificate revocation list')
   return Buffer.from(body, 'base64')
 }
 
 function formatSerial(value: DerValue | undefined): string {
-  if (value?.tag !== tags.integer) throw new Error('a revoked certificate has no serial number')
+  if (value?.tag !== tags.integer)
+    throw new GeneralError('a revoked certificate has no serial number')
   return value.contents
     .toString('hex')
     .toUpperCase()
@@ -216,7 +218,7 @@ function formatSerial(value: DerValue | undefined): string {
 }
 
 function sequenceContents(value: DerValue | undefined): Buffer {
-  if (value?.tag !== tags.sequence) throw new Error('not a certificate revocation list')
+  if (value?.tag !== tags.sequence) throw new GeneralError('not a certificate revocation list')
   return value.contents
 }
 

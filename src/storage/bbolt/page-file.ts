@@ -228,6 +228,6 @@ export class FetchedPages {
       else if (offset >= extent.from + extent.data.length) low = middle + 1
       else return extent
     }
-    throw new RangeError(`offset ${offset} was not fetched`)
+    throw new Error(`internal error: offset ${offset} was not fetched`)
   }
 }

@@ -18,6 +18,7 @@
 import assert from 'node:assert/strict'
 import { errorMessage } from '../../platform/error-message.js'
 import type { FileHandle } from '../../platform/files.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { isDiskFullError } from '../../platform/system-error.js'
 import type { ConfState, Entry, HardState } from '../../protocol/etcd/gen/raft.js'
 import { NoSpaceError, WalBrokenError } from '../errors.js'
@@ -224,7 +225,7 @@ export class LogWriter implements Wal {
 
   #assertUsable(): void {
     if (this.#brokenError !== undefined) throw this.#brokenError
-    if (this.#closing !== undefined) throw new Error(`wal ${this.#dir} is closed`)
+    if (this.#closing !== undefined) throw new GeneralError(`wal ${this.#dir} is closed`)
   }
 
   #enqueue(save: Omit<PendingSave, 'resolve' | 'reject'>): Promise<void> {

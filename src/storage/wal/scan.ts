@@ -11,6 +11,7 @@
 // 3.4 also rejects a length of 10 MiB or more, which later versions treat as a torn write.
 
 import type { FileHandle } from '../../platform/files.js'
+import { GeneralError } from '../../platform/operating-error.js'
 import { crc32c } from '../crc32c.js'
 import { CorruptionError } from '../errors.js'
 import {
@@ -195,7 +196,7 @@ class ReadBuffer {
     this.#buffer.copy(newBuffer, 0, this.position)
     const bytesRead = await this.#handle.read(newBuffer.subarray(bufferedBytes), this.#end)
     if (bytesRead < newSize - bufferedBytes)
-      throw new Error(`the file shrank while it was being read, at offset ${this.#end}`)
+      throw new GeneralError(`the file shrank while it was being read, at offset ${this.#end}`)
     this.#end += bytesRead
     this.#buffer = newBuffer
     this.position = 0

@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { loadFormat } from '../../../src/cli/output/format.js'
 import type { FormatName } from '../../../src/cli/output/result.js'
+import { InvalidDataError } from '../../../src/platform/operating-error.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { repetitions } from '../../support/repetitions.js'
 
@@ -182,7 +183,7 @@ test('rejects a truncated message unless it ends on a field boundary', async () 
       await printRaw(whole.subarray(0, at), { name: 'simple' })
       boundaries.add(at)
     } catch (error) {
-      expect(error).toBeInstanceOf(RangeError)
+      expect(error).toBeInstanceOf(InvalidDataError)
     }
   }
   const kvSize = 2 + (whole[11] ?? 0)

@@ -7,6 +7,7 @@ import { expect, test } from 'vitest'
 import { isJsonObject, parseExactJson } from '../../../src/data/kubernetes/json.js'
 import { toManifest } from '../../../src/data/kubernetes/manifest/manifest.js'
 import { decodeKubernetesObject, isKubernetesObject } from '../../../src/data/kubernetes/object.js'
+import { InvalidDataError } from '../../../src/platform/operating-error.js'
 import { repetitions } from '../../support/repetitions.js'
 
 interface Recorded {
@@ -109,12 +110,12 @@ test('decodes a custom resource in CBOR', () => {
   expect(decodeKubernetesObject(Buffer.from(hex, 'hex'))).toMatchObject({ kind: 'Gizmo', object })
   for (let end = 3; end < hex.length / 2; end++) {
     expect(() => decodeKubernetesObject(Buffer.from(hex, 'hex').subarray(0, end))).toThrow(
-      RangeError,
+      InvalidDataError,
     )
   }
 })
 
-test('corrupt bytes produce an object or a RangeError, and never hang', () => {
+test('corrupt bytes produce an object or an InvalidDataError, and never hang', () => {
   const whole = lines.map((line) => Buffer.from((JSON.parse(line) as Recorded).value, 'base64'))
   const damaged = fc.record({
     value: fc.constantFrom(...whole),
@@ -129,7 +130,7 @@ test('corrupt bytes produce an object or a RangeError, and never hang', () => {
       try {
         decodeKubernetesObject(bytes)
       } catch (error) {
-        expect(error).toBeInstanceOf(RangeError)
+        expect(error).toBeInstanceOf(InvalidDataError)
       }
     }),
     { numRuns: repetitions({ always: 150, all: 500 }), seed: 1 },

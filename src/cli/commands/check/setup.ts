@@ -44,7 +44,7 @@ export async function setUpCheck(
   const count = Math.min(clients, connectionsMax)
   const connections = await Promise.all(Array.from({ length: count }, () => ctx.connect({})))
   const [first] = connections
-  if (first === undefined) throw new Error('a check needs at least one client')
+  if (first === undefined) throw new Error('internal error: a check needs at least one client')
   // A check counts failed requests and continues, so fail early if the context forbids all writes.
   const guardError = first.guard?.refusal()
   if (guardError !== undefined) throw guardError

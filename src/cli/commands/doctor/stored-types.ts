@@ -5,6 +5,7 @@
 
 import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
+import { isInvalidData } from '../../../platform/operating-error.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
@@ -97,7 +98,7 @@ export async function checkStoredTypes(
         const type = kubernetesTypeOf(value)
         if (type !== undefined) counts.set(type, (counts.get(type) ?? 0) + 1)
       } catch (error) {
-        if (!(error instanceof RangeError)) throw error
+        if (!isInvalidData(error)) throw error
         if (++malformed.count <= namedKeysMax) malformed.firstKeys.push(displayText(key))
       }
     }

@@ -4,7 +4,7 @@ import { ConnectionError } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { fetchHeader } from '../../../data/mirror/comparison.js'
-import { type Mirror, MirrorError, skippedLeasesWarning } from '../../../data/mirror/mirror.js'
+import { type Mirror, MirrorError } from '../../../data/mirror/mirror.js'
 import {
   type ForcedPromotion,
   forcePromotion,
@@ -83,7 +83,7 @@ async function promoteAfterComparison(
 ): Promise<void> {
   const mirror = await reachSource(ctx, target)
   // The count below replaces the general warning about leased keys.
-  const warn = (message: string) => message !== skippedLeasesWarning && mirror.warn(message)
+  const warn: Mirror['warn'] = (message, topic) => topic !== 'leases' && mirror.warn(message)
   const { keyCount, leasedCount, revision } = await promoteMirror({ ...mirror, warn }, options)
   if (leasedCount > 0) {
     const keys = formatCount(leasedCount, 'key has a lease', 'keys have a lease')

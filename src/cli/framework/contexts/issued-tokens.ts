@@ -9,6 +9,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 import type { Secret } from '../../../platform/secret.js'
 import { loginNameOf } from '../cluster/connect-options.js'
 import type { Environment } from '../command.js'
@@ -46,7 +47,7 @@ export async function recordToken(
   { env, wallMs }: { env: Environment; wallMs: number },
 ): Promise<void> {
   const file = recordPath(issued, env)
-  if (file === undefined) throw new Error('neither HOME nor XDG_STATE_HOME is set')
+  if (file === undefined) throw new GeneralError('neither HOME nor XDG_STATE_HOME is set')
   const folder = path.dirname(file)
   await mkdir(folder, { recursive: true, mode: 0o700 })
   for (const name of await readdir(folder)) {

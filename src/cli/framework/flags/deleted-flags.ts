@@ -11,6 +11,7 @@ import type { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { notAMomentMessage, parseMoment } from '../../../data/keyspace/sources/source-spec.js'
 import { formatChangeTime, formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
+import { isInvalidData } from '../../../platform/operating-error.js'
 import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/display-text.js'
 import { bytesToArg } from '../arguments/argument.js'
@@ -34,7 +35,7 @@ export function parsePeriodBound(text: string): Since {
     const moment = parseMoment(text.replace(/^@/, ''))
     if (moment !== undefined && moment.history === undefined) return moment
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error
+    if (!isInvalidData(error)) throw error
   }
   throw new ValueError(notAMomentMessage(text))
 }

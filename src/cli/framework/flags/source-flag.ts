@@ -1,6 +1,7 @@
 // This module declares the value of --from. It is apart from `sources.ts`, which opens sources, so
 // that `get` loads that code only if the flag is set.
 import { parseSourceSpec, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
+import { isInvalidData } from '../../../platform/operating-error.js'
 import { ValueError } from '../arguments/flag-values.js'
 
 /** The declaration of --from. */
@@ -18,7 +19,7 @@ export function parseSourceFlag(text: string): SourceSpec {
   try {
     return parseSourceSpec(text)
   } catch (error) {
-    if (error instanceof RangeError) throw new ValueError(error.message)
+    if (isInvalidData(error)) throw new ValueError(error.message)
     throw error
   }
 }

@@ -1,6 +1,7 @@
 // This module finds the backup that a context names, and reads its health.
 import type { BackupHealth } from '../../../data/keyspace/backups/backup-health.js'
 import type { MomentSpec } from '../../../data/keyspace/backups/backup-moment.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 import type { CommandContext } from '../command.js'
 
 /**
@@ -19,7 +20,7 @@ export function contextBackupSpec(
   async function connect() {
     // A script that reads only the backup does not expect a prompt in its output.
     if (!user.isEmpty && !hasPassword && !ctx.isInteractive) {
-      throw new Error(`there is no terminal to ask for the password of ${user}`)
+      throw new GeneralError(`there is no terminal to ask for the password of ${user}`)
     }
     return ctx.connect()
   }

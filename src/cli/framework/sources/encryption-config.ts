@@ -6,6 +6,7 @@ import { decodeTextFile } from '../../../data/documents/file-text.js'
 import { type EncryptionKeys, parseEncryptionKeys } from '../../../data/kubernetes/encryption.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { Files } from '../../../platform/files.js'
+import { isInvalidData } from '../../../platform/operating-error.js'
 import { UsageError } from '../command.js'
 
 /**
@@ -17,7 +18,7 @@ export async function readEncryptionKeys(files: Files, file: string): Promise<En
   try {
     return parseEncryptionKeys(parse(decodeTextFile(await files.readFile(file), file)))
   } catch (error) {
-    if (!(error instanceof RangeError) && (error as Error).name !== 'YAMLParseError') throw error
+    if (!isInvalidData(error) && (error as Error).name !== 'YAMLParseError') throw error
     throw new UsageError(`${file}: ${errorMessage(error).split('\n')[0]}`, 'failure')
   }
 }

@@ -64,7 +64,8 @@ export const AppContext = createContext<AppState | undefined>(undefined)
 
 export function useApp(): AppState {
   const app = useContext(AppContext)
-  if (app === undefined) throw new Error('useApp() was called outside of AppContext')
+  if (app === undefined)
+    throw new Error('internal error: useApp() was called outside of AppContext')
   return app
 }
 

@@ -6,6 +6,7 @@ import {
   isAwaitingPassword,
   isPermissionDenied,
 } from '../../../connection/login.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 import { BucketError } from '../../s3/errors.js'
 import type { BackupConnection } from '../cluster/cluster-queries.js'
 import { NewerFormatError } from '../format/segment-header.js'
@@ -43,6 +44,6 @@ export async function throwIfFatal(
     if (!isAccessRefused(cause) || isAwaitingPassword(cause)) return
     if (!isPermissionDenied(cause)) throw cause
     const problem = 'a backup reads the whole cluster, so it needs a user with the root role'
-    throw new Error(problem, { cause })
+    throw new GeneralError(problem, { cause })
   }
 }

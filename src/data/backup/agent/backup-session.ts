@@ -7,7 +7,7 @@ import { CompactedError } from '../../../connection/errors.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { pause } from '../../../connection/retry.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { OperatingError } from '../../../platform/operating-error.js'
+import { GeneralError, OperatingError } from '../../../platform/operating-error.js'
 import { isDiskFullError } from '../../../platform/system-error.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { BucketError } from '../../s3/errors.js'
@@ -147,7 +147,7 @@ export class BackupSession {
     } catch (error) {
       // The next session determines how many revisions were lost.
       if (error instanceof CompactedError)
-        throw new Error('the cluster compacted some revisions before they were backed up')
+        throw new GeneralError('the cluster compacted some revisions before they were backed up')
       throw error
     }
   }
@@ -187,12 +187,14 @@ export class BackupSession {
       const { lastRevision } = this.#position
       const revision = await fetchRevision(connection, this.#signal)
       if (revision < lastRevision)
-        throw new Error(`the cluster's revision went back from ${lastRevision} to ${revision}`)
+        throw new GeneralError(
+          `the cluster's revision went back from ${lastRevision} to ${revision}`,
+        )
       await this.#journal.writeSample({ sentAt, revision, compactRevision })
       const isStalled = revision > lastRevision && stall.last === lastRevision
       stall = { last: lastRevision, polls: isStalled ? stall.polls + 1 : 0 }
       if (stall.polls > maxStalledPolls)
-        throw new Error(`${feed.describeSender()} has stopped sending changes`)
+        throw new GeneralError(`${feed.describeSender()} has stopped sending changes`)
       if (isFragmented && revision === lastRevision) throw new RestartSession()
       if (pollCount % pollsPerCompactionCheck === 0) {
         compactRevision = await fetchCompactRevision(connection, compactRevision, this.#signal)
@@ -307,7 +309,7 @@ export class BackupSession {
       const snapshot = await takeSnapshot(file, snapshotDeps)
       if (snapshot.revision < minRevision) {
         await removeIfAllowed(store, snapshot.file)
-        throw new Error('snapshot discarded: the member that sent it is lagging')
+        throw new GeneralError('snapshot discarded: the member that sent it is lagging')
       }
       const isFirstWithAuth = snapshot.auth.isEnabled && !this.#position.snapshot?.auth.isEnabled
       const authDisabledAt = isFirstWithAuth ? this.#authDisabledAt : undefined

@@ -250,7 +250,8 @@ export class ChainWriter {
   }
 
   get #openSegment(): AppendOnlyFile {
-    if (this.#file === undefined) throw new Error('startSegment() must be called first')
+    if (this.#file === undefined)
+      throw new Error('internal error: startSegment() must be called first')
     return this.#file
   }
 

@@ -6,6 +6,7 @@ import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { waitAtMost } from '../../../connection/retry.js'
 import type { ChangeStream } from '../../../connection/watch/change-stream.js'
 import type { Clock } from '../../../platform/clock.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import type { BackupConnection } from '../cluster/cluster-queries.js'
 import { type ChangeBatch, WatchLanes } from './watch-lanes.js'
@@ -46,7 +47,7 @@ export async function openChangeFeed(deps: ChangeFeedDeps, from: number): Promis
     const stream = await connection.changeStream(options)
     const responses = readResponses(stream, from)
     const first = await waitAtMost(responses.next(), { clock, ms: acceptTimeoutMs, signal })
-    if (first?.value === undefined) throw new Error('the member did not accept the watch')
+    if (first?.value === undefined) throw new GeneralError('the member did not accept the watch')
     const firstBatches = first.value
     return {
       async *batches() {
@@ -93,7 +94,8 @@ export async function fetchChangesOf(deps: ChangeFeedDeps, revision: number): Pr
   }
   try {
     const changes = await waitAtMost(collect(), { ...deps, ms: revisionTimeoutMs })
-    if (changes === undefined) throw new Error(`the member did not send revision ${revision}`)
+    if (changes === undefined)
+      throw new GeneralError(`the member did not send revision ${revision}`)
     return changes
   } finally {
     feed.close()

@@ -6,6 +6,7 @@
 // the newest snapshot and the changes since then.
 import { openEnd } from '../../../connection/key-range.js'
 import { pause } from '../../../connection/retry.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { encodeRevision } from '../../../storage/schema.js'
 import { hashRecords } from '../../snapshot/checks/hashkv.js'
@@ -111,7 +112,7 @@ export class HistoryVerifier {
     const pauseMs = Math.min(hashPauseFactor * (clock.now() - startedAt), maxHashPauseMs)
     this.#nextHashAt = clock.now() + pauseMs
     if (hash.revision !== hashedRevision) {
-      throw new Error('the cluster changed during the comparison with the backup')
+      throw new GeneralError('the cluster changed during the comparison with the backup')
     }
     return { ...hash, laterChanges }
   }

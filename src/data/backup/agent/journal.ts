@@ -8,6 +8,7 @@
 import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
 import type { Log } from '../../../platform/log.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 import type { Random } from '../../../platform/random.js'
 import { isDiskFullError } from '../../../platform/system-error.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
@@ -306,7 +307,7 @@ export class Journal {
   get #requiredPosition(): BackupPosition {
     const position = this.#position
     if (position !== undefined && position.segment !== 'closed') return position
-    throw new Error('resume() must be called first')
+    throw new Error('internal error: resume() must be called first')
   }
 
   /** Starts a new segment if one is needed and possible, and returns the position afterwards. */
@@ -421,7 +422,8 @@ export class Journal {
 function checkConsecutive(previousRevision: number, changes: readonly Change[]): void {
   let last = previousRevision
   for (const { revision } of changes) {
-    if (revision > last + 1) throw new Error(`expected revision ${last + 1}, received ${revision}`)
+    if (revision > last + 1)
+      throw new GeneralError(`expected revision ${last + 1}, received ${revision}`)
     last = revision
   }
 }

@@ -11,6 +11,7 @@
 // histories after a restore. The watch is opened before the hashes are compared, so that a later
 // restore ends it.
 import type { Log } from '../../../platform/log.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 import { type Chain, readChain } from '../chain/chain.js'
 import { findWipe, wipeMessage } from '../chain/wiped-histories.js'
 import { fetchCompactRevision, fetchRevision } from '../cluster/cluster-queries.js'
@@ -67,7 +68,7 @@ async function continueHistory(
   // If the compaction came after `feedAfter` was chosen, the feed's changes would directly follow a
   // state that was not compared with the cluster.
   if (verdict.kind === 'disjoint' && feedAfter <= verdict.revision) {
-    throw new Error('the cluster compacted some revisions before they were backed up')
+    throw new GeneralError('the cluster compacted some revisions before they were backed up')
   }
   if (hasAllRevisions) log.info('backup resumed', { 'after-revision': lastRevision })
   else {

@@ -5,6 +5,7 @@
 import type { Connection } from '../../../connection/connection.js'
 import { cancellationError } from '../../../connection/errors.js'
 import { openEnd } from '../../../connection/key-range.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { AuthState } from '../format/segment-header.js'
@@ -67,7 +68,7 @@ export async function fetchCompactRevision(
       return Number(response.compact_revision)
     if (response.canceled) throw cancellationError(response)
   }
-  throw new Error('the cluster did not report the revision of its last compaction')
+  throw new GeneralError('the cluster did not report the revision of its last compaction')
 }
 
 /** The hash of all keys and their history up to `revision`. */

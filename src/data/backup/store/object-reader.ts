@@ -104,7 +104,7 @@ export class ObjectReader implements FileHandle {
   }
 
   async write(): Promise<never> {
-    throw new Error('open for reading only')
+    throw new Error('internal error: open for reading only')
   }
 
   truncate = this.write

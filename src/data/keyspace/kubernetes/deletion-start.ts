@@ -2,6 +2,7 @@
 // CustomResourceDefinition began. Kubernetes first sets the object's `deletionTimestamp`, and a
 // controller then deletes its contents, so any later moment lacks some of them.
 
+import { isInvalidData } from '../../../platform/operating-error.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import type { EncryptionKeys } from '../../kubernetes/encryption.js'
 import { stringAt } from '../../kubernetes/json.js'
@@ -76,7 +77,7 @@ function findReadProblem(kv: KeyValueView, keys: EncryptionKeys): string | undef
     parseStoredObject(kv, keys)
     return undefined
   } catch (error) {
-    if (error instanceof RangeError) return error.message
+    if (isInvalidData(error)) return error.message
     throw error
   }
 }

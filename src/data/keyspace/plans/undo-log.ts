@@ -16,6 +16,7 @@ import { isUtf8 } from 'node:buffer'
 import path from 'node:path'
 import type { KeyRange } from '../../../connection/key-range.js'
 import type { Files } from '../../../platform/files.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 import { withoutUserInfo } from '../../../platform/user-info.js'
 import { unsignedHexId } from '../../../protocol/etcd/ids.js'
 import { type Row, readJsonRows, rowBytes, rowLease } from '../export/export-file.js'
@@ -119,7 +120,7 @@ export class UndoWriter {
     const lines = keys.map((key, index) => formatEntry(key, { revision, hash: hashes[index] ?? 0 }))
     const text = Buffer.from(lines.join(''))
     this.#writing = this.#writing.then(async () => {
-      if (this.#size + text.length > bytesMax) throw new Error('they are larger than 100 MB')
+      if (this.#size + text.length > bytesMax) throw new GeneralError('they are larger than 100 MB')
       await this.#handle?.write([text], this.#size)
       this.#size += text.length
     })

@@ -12,6 +12,7 @@
 // A context name, and a time without its `@`, are parsed as paths here. The caller, which knows the
 // contexts and the files, converts them to a cluster (`resolveLocation`).
 
+import { InvalidDataError } from '../../../platform/operating-error.js'
 import { listWithoutUserInfo } from '../../../platform/user-info.js'
 import { isAwsWebUrl, parseS3Location } from '../../s3/location.js'
 import type { BackupOwner } from '../backups/backup-identity.js'
@@ -37,10 +38,11 @@ export type SourceSpec =
     } & MomentSuffix)
 
 /**
- * Parses a source argument. Throws RangeError, with a reason to show to the user, if it is invalid.
+ * Parses a source argument. Throws InvalidDataError, with a reason to show to the user, if it is
+ * invalid.
  */
 export function parseSourceSpec(text: string): SourceSpec {
-  if (text === '') throw new RangeError('it is empty')
+  if (text === '') throw new InvalidDataError('it is empty')
   if (/^[+-]?\d+$/.test(text)) return { kind: 'cluster', revision: parseRevision(text) }
   if (isTimeSpec(text)) return { kind: 'path', path: text }
   const { location, ...moment } = splitMoment(text)
@@ -59,7 +61,7 @@ export function formatMoment({ history, revision, time }: MomentSuffix): string 
 
 /**
  * Parses a moment: a revision, a time, or a history of a backup. Returns undefined if `text` is
- * none of these. Throws RangeError for an impossible revision.
+ * none of these. Throws InvalidDataError for an impossible revision.
  */
 export function parseMoment(text: string): MomentSuffix | undefined {
   if (/^\d+$/.test(text)) return { revision: parseRevision(text) }
@@ -89,5 +91,5 @@ const isAddress = (text: string): boolean => /^[^/\\]+:\d+$/.test(text)
 function parseRevision(digits: string): number {
   const revision = Number(digits)
   if (revision >= 1 && Number.isSafeInteger(revision)) return revision
-  throw new RangeError(`a revision must be a positive integer, and ${digits} is not`)
+  throw new InvalidDataError(`a revision must be a positive integer, and ${digits} is not`)
 }

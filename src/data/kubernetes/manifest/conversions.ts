@@ -4,6 +4,8 @@
 //
 // The conversions follow the source of Kubernetes 1.17 to 1.37. For a new release, look for new
 // functions in its `pkg/apis/*/v1{alpha,beta}*/conversion.go`.
+
+import { InvalidDataError } from '../../../platform/operating-error.js'
 import { ownValue } from '../../../platform/own-value.js'
 import {
   isJsonObject,
@@ -21,7 +23,7 @@ import { findMessageNumber, messageFields } from '../schema.js'
 
 export const isPrerelease = (apiVersion: string): boolean => /\d(alpha|beta)\d+$/.test(apiVersion)
 
-/** Throws RangeError with the reason if `apiVersion` cannot express the object. */
+/** Throws InvalidDataError with the reason if `apiVersion` cannot express the object. */
 export function convertManifest(manifest: JsonObject, apiVersion: string): JsonObject {
   if (manifest.apiVersion === apiVersion) return manifest
   const relabeled = { ...manifest, apiVersion }
@@ -29,7 +31,7 @@ export function convertManifest(manifest: JsonObject, apiVersion: string): JsonO
   const converted = convert && !isPrerelease(apiVersion) ? convert(relabeled) : relabeled
   const message = findMessageNumber(apiVersion, String(manifest.kind))
   const field = message && findUnknownField(omit(converted, ['apiVersion', 'kind']), message)
-  if (field) throw new RangeError(`${apiVersion} has no field ${field}`)
+  if (field) throw new InvalidDataError(`${apiVersion} has no field ${field}`)
   return converted
 }
 
@@ -65,7 +67,7 @@ const sharedFields = ['validation', 'subresources', 'additionalPrinterColumns', 
 function convertDefinitionSpec(spec: JsonObject): JsonObject {
   if (spec.preserveUnknownFields === true) {
     const successor = 'x-kubernetes-preserve-unknown-fields in the schema'
-    throw new RangeError(`v1 requires ${successor} instead of spec.preserveUnknownFields`)
+    throw new InvalidDataError(`v1 requires ${successor} instead of spec.preserveUnknownFields`)
   }
   const shared = rename(pick(spec, sharedFields), { validation: 'schema' })
   const versions = objectsAt(spec, 'versions').map((version) =>
@@ -74,7 +76,7 @@ function convertDefinitionSpec(spec: JsonObject): JsonObject {
     ),
   )
   if (versions.some((version) => objectAt(version, 'schema', 'openAPIV3Schema') === undefined)) {
-    throw new RangeError('v1 requires a schema for each version')
+    throw new InvalidDataError('v1 requires a schema for each version')
   }
   const rest = omit(spec, [...sharedFields, 'version', 'preserveUnknownFields'])
   return updateAt({ ...rest, versions }, ['conversion'], ({ strategy = 'None', ...webhook }) =>

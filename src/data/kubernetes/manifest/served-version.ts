@@ -1,6 +1,8 @@
 // This module chooses the API version of a manifest. The API server may store an object in a
 // version that it does not serve: it keeps writing the beta version for some releases after a kind
 // has become stable, and an object stays in its old version until it is written again.
+
+import { isInvalidData } from '../../../platform/operating-error.js'
 import { type JsonObject, objectsAt, stringAt } from '../json.js'
 import { groupKindOf, splitApiVersion } from '../kinds.js'
 import { builtInVersionsOf } from './built-in-kinds.js'
@@ -33,7 +35,7 @@ export function toServedManifest(object: JsonObject, served: ServedVersions): Ve
     try {
       return { manifest: convertManifest(manifest, apiVersion) }
     } catch (error) {
-      if (!(error instanceof RangeError)) throw error
+      if (!isInvalidData(error)) throw error
       reason ??= error.message
     }
   }

@@ -1,11 +1,12 @@
 // `Scratch` holds the records that a replay writes. A salvage uses a temporary file, and a check
 // that must write nothing uses `MemoryScratch`.
 import type { FileHandle } from '../../../platform/files.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 
 export type Scratch = Pick<FileHandle, 'read' | 'write'>
 
 /** `MemoryScratch` throws this to end a replay that needs more than its capacity. */
-export const scratchIsFull = new Error('the replayed records do not fit in memory')
+export const scratchIsFull = new GeneralError('the replayed records do not fit in memory')
 
 /** Most replays fit in this size. Allocating the whole capacity forces a garbage collection. */
 const initialBytes = 256 * 1024

@@ -7,6 +7,7 @@ import { createGunzip, createInflateRaw } from 'node:zlib'
 import crc32 from 'crc-32'
 import yauzl from 'yauzl'
 import type { FileHandle, Files } from '../../../platform/files.js'
+import { InvalidDataError } from '../../../platform/operating-error.js'
 import { systemRandom } from '../../../platform/random.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { SnapshotError } from '../errors.js'
@@ -63,7 +64,8 @@ async function* decompress(archive: Archive): AsyncGenerator<Buffer> {
     // The errors of zlib have a code that starts with Z_, and those of yauzl have none. Any other
     // code belongs to a failed read, which says nothing about the archive.
     const { code = 'Z_', message } = cause as NodeJS.ErrnoException
-    if (cause instanceof SnapshotError || !code.startsWith('Z_')) throw cause
+    const isDamage = code.startsWith('Z_') || cause instanceof InvalidDataError
+    if (cause instanceof SnapshotError || !isDamage) throw cause
     const problem = `${file} is a truncated or damaged ${format} file`
     throw new SnapshotError(`${problem} (${message}): use another copy`, { cause })
   }
@@ -101,7 +103,7 @@ async function* readOnlyZipEntry({ file, handle }: Archive): AsyncGenerator<Buff
     checksum = crc32.buf(chunk, checksum)
     yield chunk
   }
-  if (checksum >>> 0 !== entry.crc32) throw new Error('incorrect checksum')
+  if (checksum >>> 0 !== entry.crc32) throw new InvalidDataError('incorrect checksum')
 }
 
 /** Lets yauzl read the directory of an archive through a `FileHandle`, which may be in a bucket. */

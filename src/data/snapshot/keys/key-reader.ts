@@ -7,6 +7,7 @@
 // A backup also stores presorted key lists, which cover most keys. The window then holds only the
 // keys that are newer than those lists, and `mergeKeyLists` merges the window with the lists.
 
+import { isInvalidData } from '../../../platform/operating-error.js'
 import { keyAfter } from '../../../protocol/etcd/key-order.js'
 import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { crc32c } from '../../../storage/crc32c.js'
@@ -272,7 +273,7 @@ export function addBlockToWindow(
     try {
       window.add({ bytes, start, end, offset, isDeletion: revision.tombstone, crc }, key)
     } catch (error) {
-      if (error instanceof RangeError) throw undecodableRecordError(records, block, at)
+      if (isInvalidData(error)) throw undecodableRecordError(records, block, at)
       throw error
     }
   }

@@ -16,6 +16,8 @@
 // keys that were created consecutively have adjacent slots. A deletion has no create revision, so
 // it gets an entry of its own, as does the put that recreates the key. After sorting, all entries
 // of one key are adjacent, and the last one supersedes the others.
+
+import { InvalidDataError } from '../../../platform/operating-error.js'
 import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { readVarint, varintSize, writeVarint } from '../../../protocol/etcd/varint.js'
 import { type FieldSpan, keyValueTag, locateField } from '../../../protocol/etcd/wire.js'
@@ -120,7 +122,8 @@ export class KeyWindow implements Interval {
     const size = key.end - key.start + parsedRecord.restSize
     const previousEnd = this.#end
     while (this.#count === this.#sizes.length || this.#usedBytes + size > this.#slab.length) {
-      if (this.#count < 2) throw new RangeError(`a key of ${key.end - key.start} bytes is too long`)
+      if (this.#count < 2)
+        throw new InvalidDataError(`a key of ${key.end - key.start} bytes is too long`)
       this.#shrink()
     }
     if (this.#end !== previousEnd && !isInInterval(bytes, key, this)) return

@@ -2,6 +2,7 @@
 // snapshot has millions of records, and creating a Buffer view of each key would cost more than all
 // the other work.
 
+import { isInvalidData } from '../../../platform/operating-error.js'
 import { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import { locateField } from '../../../protocol/etcd/wire.js'
 
@@ -50,7 +51,7 @@ export function isWholeMessage(bytes: Buffer): boolean {
     while (field.to < bytes.length) locateField(bytes, field.to, bytes.length, field)
     return true
   } catch (error) {
-    if (error instanceof RangeError) return false
+    if (isInvalidData(error)) return false
     throw error
   }
 }

@@ -8,6 +8,7 @@
 // there is one. In `draining`, entered for example after a GOAWAY, calls in progress may finish but
 // new calls use another connection.
 import type { Clock } from '../../../platform/clock.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 import { type Address, formatAddress } from '../address.js'
 import { ClientConnection } from '../h2/client-connection.js'
 import type { HeaderField } from '../h2/literals.js'
@@ -117,7 +118,8 @@ export class ClientSession {
       // ping can reveal that the connection is dead.
       isInUse: () =>
         this.#http2 !== undefined && (this.#http2.streamCount > 0 || this.#http2.isSendBufferFull),
-      onDead: () => this.close(new Error('keepalive ping failed to receive ACK within timeout')),
+      onDead: () =>
+        this.close(new GeneralError('keepalive ping failed to receive ACK within timeout')),
     })
     if (options.hasOtherAddresses) {
       this.#stallDetector = new StallDetector({
@@ -183,7 +185,8 @@ export class ClientSession {
 
   #openStream(requestHeaders: RequestHeaders): Stream {
     const fields = [...this.#pseudoHeaders, ...callFields(requestHeaders, this.#options.userAgent)]
-    if (this.#http2 === undefined) throw new Error(`no connection to ${this.name} yet`)
+    if (this.#http2 === undefined)
+      throw new Error(`internal error: no connection to ${this.name} yet`)
     return this.#http2.open(fields)
   }
 
@@ -252,7 +255,9 @@ export class ClientSession {
         onDraining: () => this.#onDraining(),
         onGoaway: (code, debugData) => {
           const debugText = debugData.length === 0 ? '' : `, ${debugData.toString('latin1')}`
-          this.#closeReason ??= new Error(`the server sent GOAWAY with code ${code}${debugText}`)
+          this.#closeReason ??= new GeneralError(
+            `the server sent GOAWAY with code ${code}${debugText}`,
+          )
         },
         onConnectionError: (error) => {
           this.#closeReason ??= error

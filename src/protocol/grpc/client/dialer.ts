@@ -6,6 +6,7 @@
 // are closed. If all attempts fail, the round is repeated with exponential backoff, but only while
 // a call is waiting.
 import type { Timer } from '../../../platform/clock.js'
+import { GeneralError } from '../../../platform/operating-error.js'
 import type { Random } from '../../../platform/random.js'
 import type { Address } from '../address.js'
 import { closingError, RpcError, Status } from '../status.js'
@@ -143,7 +144,7 @@ export class Dialer {
     const current = this.#currentConnection
     if (current?.isAtStreamLimit) {
       const limit = `its limit of ${current.streamLimit} streams (--max-concurrent-streams)`
-      return new Error(
+      return new GeneralError(
         `${current.name}: the request was not sent, because the connection has reached ${limit}`,
       )
     }

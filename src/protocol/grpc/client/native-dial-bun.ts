@@ -1,6 +1,8 @@
 // This module replaces native-dial.ts in the single executable. Loading and using `node:net` in Bun
 // takes half as long as a whole short command such as `get`, whereas native sockets need no
 // loading.
+
+import { GeneralError } from '../../../platform/operating-error.js'
 import type { Address } from '../address.js'
 import type { ClientSocket } from './client-socket.js'
 
@@ -89,7 +91,7 @@ export class BunSocket implements ClientSocket {
         if (verifyError?.code === 'EPROTO') return this.#close(verifyError)
         const fallbackError = isVerified
           ? undefined
-          : new Error('the certificate cannot be verified')
+          : new GeneralError('the certificate cannot be verified')
         this.handshake = {
           native,
           verifyError: verifyError ?? fallbackError,

@@ -2,6 +2,7 @@
 // in Bun takes as long as a whole gRPC call. Like Go, Bun can end a certificate chain at any
 // trusted certificate, so this needs none of the workarounds in secure-dial.ts.
 import type { DetailedPeerCertificate } from 'node:tls'
+import { GeneralError } from '../../../platform/operating-error.js'
 import type { Address, TlsOptions } from '../address.js'
 import type { SecureSocket } from '../client/client-socket.js'
 import { BunSocket } from '../client/native-dial-bun.js'
@@ -46,7 +47,7 @@ function verifyServer(
   { ca, insecureSkipVerify }: TlsOptions,
 ): Error | undefined {
   if (insecureSkipVerify) return undefined
-  if (handshake === undefined) return new Error('the TLS handshake has not finished')
+  if (handshake === undefined) return new GeneralError('the TLS handshake has not finished')
   // An empty CA list must trust nothing, but Bun falls back to its built-in CAs.
   if (ca === '')
     return Object.assign(new Error('the list of trusted CA certificates is empty'), {
@@ -58,7 +59,7 @@ function verifyServer(
     return verifyError
   const native = handshake.native as NativeSocket
   if (!/^TLSv1\.[23]$/.test(native.getTLSVersion()))
-    return new Error('the server uses a TLS version below 1.2')
+    return new GeneralError('the server uses a TLS version below 1.2')
   const certificate = native.getPeerCertificate(false)
   const { subjectaltname, raw } = certificate
   const { dns, ip } = parseAltNames(subjectaltname)

@@ -17,6 +17,7 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import tls, { type PeerCertificate, type SecureContext, type TLSSocket } from 'node:tls'
+import { GeneralError } from '../../../platform/operating-error.js'
 import type { Address, TlsOptions } from '../address.js'
 import type { SecureSocket } from '../client/client-socket.js'
 import { isDefaultRoute, type Route, socketOptions } from '../client/dial.js'
@@ -48,7 +49,7 @@ export class SecureDialer {
       return this.#nodeDialer.connect(address, hostname, now)
     } catch (cause) {
       const reason = explainKeyUsageError(cause)
-      throw reason ? new Error(`the client certificate cannot be used: ${reason}`) : cause
+      throw reason ? new GeneralError(`the client certificate cannot be used: ${reason}`) : cause
     }
   }
 }

@@ -4,6 +4,7 @@ import {
   parseSourceSpec,
   type SourceSpec,
 } from '../../../../src/data/keyspace/sources/source-spec.js'
+import { InvalidDataError } from '../../../../src/platform/operating-error.js'
 
 const validSpecs: readonly [string, SourceSpec][] = [
   ['1800', { kind: 'cluster', revision: 1800 }],
@@ -48,5 +49,5 @@ const invalidSpecs = [
 ]
 
 test.each(invalidSpecs)('rejects %j', (spec) => {
-  expect(() => parseSourceSpec(spec)).toThrow(RangeError)
+  expect(() => parseSourceSpec(spec)).toThrow(InvalidDataError)
 })

@@ -12,6 +12,7 @@ import {
 import type { BackupTimes } from '../../../../data/keyspace/backups/backup-times.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { errorMessage } from '../../../../platform/error-message.js'
+import { GeneralError } from '../../../../platform/operating-error.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../framework/command.js'
@@ -146,7 +147,7 @@ export class TimelineLoader {
         // A snapshot file or a data directory is not a backup and does not need one, so this is not
         // an error.
         if (!isCluster) return noBackup
-        throw new Error('no backup was found there')
+        throw new GeneralError('no backup was found there')
       }
       const times = await readBackupTimes(folder, this.#ctx)
       for (const { revision, time } of times.samples) addObservation(observations, revision, time)

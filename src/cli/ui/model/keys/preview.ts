@@ -5,6 +5,7 @@ import { isEncrypted } from '../../../../data/kubernetes/envelope.js'
 import { decodeKubernetesObject, isKubernetesObject } from '../../../../data/kubernetes/object.js'
 import { isSecret } from '../../../../data/kubernetes/recognize.js'
 import { textOf } from '../../../../data/values/value-kind.js'
+import { isInvalidData } from '../../../../platform/operating-error.js'
 import { characterStart } from '../../../output/value-text.js'
 import type { Preview } from '../protocol.js'
 
@@ -62,7 +63,7 @@ function kubernetesKind(value: Buffer): string {
     const { apiVersion, kind } = decodeKubernetesObject(value)
     return `${apiVersion} ${kind}`
   } catch (error) {
-    if (error instanceof RangeError) return 'damaged Kubernetes object'
+    if (isInvalidData(error)) return 'damaged Kubernetes object'
     throw error
   }
 }

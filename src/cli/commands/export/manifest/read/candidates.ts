@@ -14,6 +14,7 @@ import {
   summarizeObject,
 } from '../../../../../data/kubernetes/manifest/selection.js'
 import { parseStoredObject } from '../../../../../data/kubernetes/stored-object.js'
+import { isInvalidData } from '../../../../../platform/operating-error.js'
 import { displayText } from '../../../../output/display-text.js'
 import { formatJson } from '../../../../output/value.js'
 
@@ -64,7 +65,7 @@ export async function readCandidates(
           : problem,
       })
     } catch (error) {
-      if (!(error instanceof RangeError)) throw error
+      if (!isInvalidData(error)) throw error
       unreadable.push(`${displayText(kv.key)}: ${error.message}`)
     }
   }
