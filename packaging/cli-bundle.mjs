@@ -46,6 +46,12 @@ export function cliGroups(moreModules = []) {
       chunkGroup(`${service}-codecs`, [`src/connection/codecs/${service}.ts`]),
     ),
     chunkGroup('cells', ['src/cli/output/result-tables.ts', 'src/cli/output/table-cells.ts']),
+    chunkGroup('watch-checks', [
+      'src/connection/watch/merge-guard.ts',
+      'src/connection/watch/watch-checkpoint.ts',
+      'src/connection/watch/watch-history.ts',
+      'src/connection/watch/watch-position.ts',
+    ]),
     chunkGroup('location', ['src/cli/framework/sources/location.ts']),
   ]
 }

@@ -7,21 +7,13 @@
 //   from a key     "a"    "\0"
 //   all keys       "\0"   "\0"         keys cannot be empty, so NUL is the first key
 
-export const openEnd: Buffer = Buffer.of(0)
+import { openEnd, prefixEnd } from '../protocol/etcd/key-order.js'
+
+export { openEnd, prefixEnd }
 
 export interface KeyRange {
   key: Buffer
   range_end: Buffer
-}
-
-/** Returns the first key after all keys that start with `prefix`, or `openEnd` if there is none. */
-export function prefixEnd(prefix: Buffer): Buffer {
-  let length = prefix.length
-  while (length > 0 && prefix[length - 1] === 0xff) length--
-  if (length === 0) return openEnd
-  const end = Buffer.from(prefix.subarray(0, length))
-  end[length - 1] = (end[length - 1] ?? 0) + 1
-  return end
 }
 
 export function prefixRange(prefix: Buffer): KeyRange {

@@ -27,6 +27,7 @@ import {
   defineCommand,
   UsageError,
 } from '../framework/command.js'
+import { separatorFlag } from '../framework/flags/source-flag.js'
 import {
   declarePlanFlags,
   executePlan,
@@ -78,7 +79,7 @@ export const copyCommand = defineCommand({
         .option('--move', 'rename the keys: delete each one as its copy is written', false)
         .option('--if-absent', 'skip keys that already exist', false)
         .option('--prune', 'delete keys under the new prefix that are not in the source', false)
-        .option('--separator <string>', 'separator between key path segments', '/'),
+        .option(...separatorFlag),
     ),
   options(flags, args): CopyOptions {
     const { from, to, ifAbsent: onlyNew, prune, move, separator: separatorText, ...plan } = flags

@@ -21,6 +21,7 @@ import {
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
 import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
+import { separatorFlag } from '../framework/flags/source-flag.js'
 import { type NamedKeys, type Side, withSide } from '../framework/sources/diff-sides.js'
 import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
 import { changeColumns, createChangeWriter, noChanges } from '../output/changes/change-rows.js'
@@ -73,7 +74,7 @@ export const diffCommand = defineCommand({
       .option(...forceFlag)
       .option('--keys-only', 'print only the keys that differ', false)
       .option('--exit-code', 'exit with code 7 if there are differences', false)
-      .option('--separator <string>', 'separator between key path segments', '/')
+      .option(...separatorFlag)
       .option('--decode', 'decode values, and compare Kubernetes objects and JSON by field', false)
       .option(...encryptionConfigFlag)
       .option(...managedFieldsFlag),

@@ -5,6 +5,7 @@
 import { type EntryUsage, measureDirectory } from '../../data/keyspace/listing/directory-usage.js'
 import { parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import { separatorFlag } from '../framework/flags/source-flag.js'
 import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
 import type { Column } from '../output/column.js'
@@ -16,7 +17,7 @@ export const duCommand = defineCommand({
       .argument('[prefix]')
       .option('--depth <int>', 'number of levels to print', parseWholeNumber, 1)
       .option(...fromFlag)
-      .option('--separator <string>', 'separator between key path segments', '/'),
+      .option(...separatorFlag),
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('du takes one prefix')

@@ -10,7 +10,7 @@ import {
   type CommandContext,
   CommandError,
   defineCommand,
-  UsageError,
+  requireOneArg,
 } from '../framework/command.js'
 import { shellQuote } from '../framework/hints/shell-quote.js'
 import { executePlan } from '../framework/plans/execute-plan.js'
@@ -31,9 +31,7 @@ export const editCommand = defineCommand({
         false,
       ),
   options({ decode }, args) {
-    const [key, ...rest] = args
-    if (key === undefined || rest.length > 0) throw new UsageError('edit needs one key')
-    return { key, isDecoded: decode }
+    return { key: requireOneArg(args, 'edit needs one key'), isDecoded: decode }
   },
   formats: 'any',
   async run(ctx, options) {

@@ -5,6 +5,7 @@ import { type EnvVariable, readEnvVariables } from '../../data/keyspace/export/e
 import { coveredDirectory } from '../../data/keyspace/key-directory.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
+import { separatorFlag } from '../framework/flags/source-flag.js'
 import { throwIfFailed } from '../framework/process/child-process.js'
 import { supervise } from '../framework/process/supervisor.js'
 import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
@@ -16,7 +17,7 @@ export const envCommand = defineCommand({
       .argument('[-- command…]')
       .option(...fromFlag)
       .option('--only <names>', 'set only these variables, separated by commas', appendNames)
-      .option('--separator <string>', 'separator between key path segments', '/'),
+      .option(...separatorFlag),
   options(flags, args) {
     const [prefix, ...command] = args
     if (prefix === undefined || command.length === 0) {

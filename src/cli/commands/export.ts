@@ -17,6 +17,7 @@ import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import { parseChoice, parseLocalPath } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/flags/deleted-flags.js'
+import { separatorFlag } from '../framework/flags/source-flag.js'
 import type { SupportedFormats } from '../framework/flags/supported-formats.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
@@ -79,7 +80,7 @@ export const exportCommand = defineCommand({
         '--encryption-provider-config <file>',
         "with --manifest: the API server's encryption configuration file",
       )
-      .option('--separator <string>', 'separator between key path segments', '/'),
+      .option(...separatorFlag),
   options(flags, args, line) {
     if (line.explicitFlags.has('columns')) {
       const advice = 'use `get --prefix` to choose columns'

@@ -24,6 +24,7 @@ import {
 } from '../framework/flags/decode-flags.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
 import { parseSizeBytes } from '../framework/flags/size-flag.js'
+import { separatorFlag } from '../framework/flags/source-flag.js'
 import { RemainingTtls } from '../framework/sources/remaining-ttls.js'
 import {
   currentClusterOf,
@@ -78,7 +79,7 @@ export const findCommand = defineCommand({
       .option(...encryptionConfigFlag)
       .option(...managedFieldsFlag)
       .option(...fromFlag)
-      .option('--separator <string>', 'separator between key path segments', '/'),
+      .option(...separatorFlag),
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('find takes one prefix')

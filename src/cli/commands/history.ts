@@ -17,6 +17,7 @@ import {
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
 import { parsePeriodBound } from '../framework/flags/deleted-flags.js'
+import { separatorFlag } from '../framework/flags/source-flag.js'
 import { describeKeysBelow } from '../framework/hints/keys-below.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import {
@@ -65,7 +66,7 @@ export const historyCommand = defineCommand({
         '--who',
         'print who made each change (user names need --from with the data directory of a member)',
       )
-      .option('--separator <string>', 'separator between key path segments', '/'),
+      .option(...separatorFlag),
   /** `/app` selects that key, and `/app/` selects all keys under it. */
   options(flags, args) {
     const [keyArg, ...rest] = args

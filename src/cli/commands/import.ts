@@ -14,7 +14,13 @@ import {
   relocateInput,
 } from '../../data/keyspace/import/plan-import.js'
 import { checkPrunePlan, requirePrunableInput } from '../../data/keyspace/import/prune-guards.js'
-import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import {
+  argToBytes,
+  type CommandContext,
+  defineCommand,
+  requireOneArg,
+  UsageError,
+} from '../framework/command.js'
 import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
 import {
   declarePlanFlags,
@@ -65,9 +71,7 @@ export const importCommand = defineCommand({
         .option('--separator <string>', 'separator that joins nested field names', '/'),
     ),
   options(flags, args): ImportOptions {
-    const [file, ...rest] = args
-    if (file === undefined || rest.length > 0)
-      throw new UsageError('import needs one file name, or - for standard input')
+    const file = requireOneArg(args, 'import needs one file name, or - for standard input')
     const { ifAbsent: onlyNew, files: acceptsPlainFolder, ...otherFlags } = flags
     const toPrefix = flags.toPrefix === undefined ? undefined : argToBytes(flags.toPrefix)
     return { ...otherFlags, file, toPrefix, onlyNew, acceptsPlainFolder }

@@ -6,6 +6,7 @@ import type { Source } from '../../data/keyspace/sources/source.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import { separatorFlag } from '../framework/flags/source-flag.js'
 import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
 import type { Column } from '../output/column.js'
@@ -22,7 +23,7 @@ export const lsCommand = defineCommand({
       .option('-l, --long', 'also print the number of keys under each entry', false)
       .option('--depth <int>', 'number of levels to print, as a tree', parseWholeNumber, 1)
       .option(...fromFlag)
-      .option('--separator <string>', 'separator between key path segments', '/'),
+      .option(...separatorFlag),
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('ls takes one prefix')

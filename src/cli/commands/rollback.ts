@@ -31,6 +31,7 @@ import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { onceForEach } from '../framework/command-run/once.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
+import { separatorFlag } from '../framework/flags/source-flag.js'
 import {
   declarePlanFlags,
   executePlan,
@@ -70,7 +71,7 @@ export const rollbackCommand = defineCommand({
         .option('--deleted', 'restore only the keys that no longer exist', false)
         .option(...sinceFlag)
         .option('--prune', 'delete keys that do not exist in the source', false)
-        .option('--separator <string>', 'separator between key path segments', '/'),
+        .option(...separatorFlag),
     ),
   options(flags, args) {
     const { from, changes, deleted, since, prune, separator, movedFrom, fingerprint } = flags

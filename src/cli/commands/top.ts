@@ -12,6 +12,7 @@ import {
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { parsePeriodBound } from '../framework/flags/deleted-flags.js'
 import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
+import { separatorFlag } from '../framework/flags/source-flag.js'
 import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
 import { describeCluster } from './top/cluster-name.js'
 import { checkReportFormat, flatColumns, printReport } from './top/print.js'
@@ -28,7 +29,7 @@ export const topCommand = defineCommand({
         parseChoice(writeOrders),
       )
       .option('--limit <int>', 'number of prefixes in a report', parseSafeInt, 20)
-      .option('--separator <string>', 'separator between key path segments', '/')
+      .option(...separatorFlag)
       .option(...metricsEndpointsFlag)
       .option('--from <backup>', 'report past writes from this continuous backup', parseSourceFlag)
       .option(

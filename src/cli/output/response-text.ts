@@ -4,6 +4,7 @@ import type { Permission, Permission_Type } from '../../protocol/etcd/gen/auth.j
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import type { AuthRoleGetResponse, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { AlarmType } from '../../protocol/etcd/gen/rpc_alarm_type.js'
+import { isOpenEnd, openEnd, prefixEnd } from '../../protocol/etcd/key-order.js'
 import type { OutputBuffer } from './output-buffer.js'
 import type { Format, Output, ResultOf } from './result.js'
 
@@ -36,10 +37,6 @@ export const permissionName = enumNamer({
   [permissionTypes.READWRITE]: 'READWRITE',
 })
 
-/** Returns whether a range end is "\0", which in etcd means that the range has no upper bound. */
-export const isOpenEnd = (rangeEnd: Uint8Array): boolean =>
-  rangeEnd.length === 1 && rangeEnd[0] === 0
-
 /** Writes `key`, `[key, end)` or `[key, <open ended>`, without the "(prefix ...)" suffix. */
 export function writeKeyRange(
   out: OutputBuffer,
@@ -67,24 +64,10 @@ export function rolePermissions(
   return role === 'root' && response.perm.length === 0 ? [fullAccess] : response.perm
 }
 
-const openEnd = Buffer.of(0)
-
 const fullAccess: Permission = {
   permType: permissionTypes.READWRITE,
   key: Buffer.alloc(0),
   range_end: openEnd,
-}
-
-/**
- * Returns the first key after all keys with the prefix, by incrementing its last byte below 0xff
- * and dropping the rest.
- */
-function prefixEnd(prefix: Buffer): Buffer {
-  const lastIndex = prefix.findLastIndex((byte) => byte < 0xff)
-  if (lastIndex < 0) return openEnd
-  const end = Buffer.from(prefix.subarray(0, lastIndex + 1))
-  end[lastIndex] = (end[lastIndex] ?? 0) + 1
-  return end
 }
 
 /**

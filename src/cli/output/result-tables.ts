@@ -11,6 +11,7 @@ import type {
   LeaseTimeToLiveResponse,
 } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
+import { isOpenEnd } from '../../protocol/etcd/key-order.js'
 import {
   endpointColumn,
   hashKvColumns,
@@ -29,7 +30,7 @@ import {
 } from './key-value-columns.js'
 import { memberColumns } from './member-columns.js'
 import { zeroPaddedId } from './numbers.js'
-import { alarmName, isOpenEnd, permissionName, rolePermissions } from './response-text.js'
+import { alarmName, permissionName, rolePermissions } from './response-text.js'
 import type { EndpointHealth, FormatSettings, Result, ResultKind, ResultOf } from './result.js'
 import { selectRows } from './selection/select-rows.js'
 import { isSingleRowKind, type SingleRowKind, singleRowColumns } from './single-row-results.js'

@@ -16,6 +16,7 @@ import { withUnpackedSnapshot } from '../snapshot/file/compressed.js'
 import { findDigestProblem } from '../snapshot/file/digest.js'
 import { openSnapshot } from '../snapshot/keys/key-bucket.js'
 import { openRecords } from '../snapshot/keys/records.js'
+import { isAuthRequest } from '../snapshot/wal/denied-requests.js'
 import {
   describeUncommitted,
   findStoppedDatabase,
@@ -85,9 +86,6 @@ async function readMemberAccess(dataDir: string, files: Files): Promise<StoredAc
   const state = await readDatabaseAccess(database, committed.filter(isAuthRequest))
   return { state, notices: describeUncommitted(dataDir, { uncommitted }, canChangeAuth) }
 }
-
-const isAuthRequest = ({ request }: LoggedRequest): boolean =>
-  Object.entries(request).some(([field, value]) => field.startsWith('auth_') && value !== undefined)
 
 /** Reads the state in a database, and applies `requests`, which are only in the member's log. */
 async function readDatabaseAccess(

@@ -9,6 +9,7 @@
 
 import { countWhile } from '../../platform/count-while.js'
 import { type Permission, Permission_Type as Type } from '../../protocol/etcd/gen/auth.js'
+import { isOpenEnd } from '../../protocol/etcd/key-order.js'
 
 export type Access = 'read' | 'write'
 
@@ -91,8 +92,6 @@ function toInterval(key: Buffer, end: Buffer): Interval {
   if (end.length === 0) return { begin, end: `${begin}\0` }
   return { begin, end: isOpenEnd(end) ? openEnd : end.toString('latin1') }
 }
-
-const isOpenEnd = (end: Buffer): boolean => end.length === 1 && end[0] === 0
 
 function mergeIntervals(intervals: readonly Interval[]): Interval[] {
   const sortedIntervals = intervals

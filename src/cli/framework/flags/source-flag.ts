@@ -4,6 +4,13 @@ import { parseSourceSpec, type SourceSpec } from '../../../data/keyspace/sources
 import { isInvalidData } from '../../../platform/operating-error.js'
 import { ValueError } from '../arguments/flag-values.js'
 
+/** The declaration of --separator. */
+export const separatorFlag = [
+  '--separator <string>',
+  'separator between key path segments',
+  '/',
+] as const
+
 /** The declaration of --from. */
 export const fromFlag = [
   '--from <source>',

@@ -5,6 +5,7 @@
 // run is a sequence of segments with no revisions missing. If the agent misses revisions, it starts
 // a new run in the same history. A sample records the cluster's revision at a point in time.
 
+import type { ClusterPosition } from '../../../connection/cluster-position.js'
 import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
 import type { Log } from '../../../platform/log.js'
@@ -23,11 +24,7 @@ import {
   toFinishedFile,
 } from '../chain/chain.js'
 import { segmentsOf } from '../chain/ranges.js'
-import {
-  type ClusterPosition,
-  type RecordedPosition,
-  recordedPositionOf,
-} from '../cluster/history-checks.js'
+import { type RecordedPosition, recordedPositionOf } from '../cluster/history-checks.js'
 import type { RevisionSample, SegmentExtent, SnapshotInfo } from '../format/segment-header.js'
 import { newestMoment } from '../read/moment.js'
 import { fileKindOf, type StoredFile } from '../store/file-names.js'

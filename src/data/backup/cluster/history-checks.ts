@@ -14,8 +14,6 @@ import { hexId } from '../../../protocol/etcd/ids.js'
 import type { Segment } from '../chain/runs.js'
 import { requestTimeoutMs } from './cluster-queries.js'
 
-export type { ClusterPosition }
-
 /**
  * The position up to which a backup has recorded a cluster. `clusterId` and `appliedIndexOffset`
  * have the same meaning as in `ClusterPosition`.

@@ -3,14 +3,12 @@
 import { basename } from 'node:path'
 import { prefixRange } from '../../../connection/key-range.js'
 import type { Clock } from '../../../platform/clock.js'
-import { CorruptionError } from '../../../storage/errors.js'
 import { type Chain, finishedFiles, verifyFiles } from '../../backup/chain/chain.js'
 import type { Coverage, History } from '../../backup/chain/ranges.js'
 import { readKeyHistory, selectExtending } from '../../backup/read/key-history.js'
 import { momentAt, momentFrom, openMomentRecords } from '../../backup/read/moment.js'
 import type { Position } from '../../backup/read/timeline.js'
-import { isUnreadableError, type Store } from '../../backup/store/store.js'
-import { SnapshotError } from '../../snapshot/errors.js'
+import { isDamageError, isUnreadableError, type Store } from '../../backup/store/store.js'
 import { toInterval } from '../../snapshot/keys/interval.js'
 import { describeEarlierHistory } from '../backups/backup-moment.js'
 import {
@@ -105,8 +103,7 @@ async function verifyFailedFile(
 function findFailedFile(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined
   if (isUnreadableError(error) && 'path' in error) return String(error.path)
-  const isFileError = error instanceof CorruptionError || error instanceof SnapshotError
-  return (isFileError ? error.file : undefined) ?? findFailedFile(error.cause)
+  return (isDamageError(error) ? error.file : undefined) ?? findFailedFile(error.cause)
 }
 
 /** Opens a revision from the nearest snapshot, which may be later than that of `coverage`. */

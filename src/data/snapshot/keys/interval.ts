@@ -1,6 +1,6 @@
 // An `Interval` is a half-open range of keys: it includes `from` and excludes `end`.
 
-import { keyAfter } from '../../../protocol/etcd/key-order.js'
+import { isOpenEnd, keyAfter } from '../../../protocol/etcd/key-order.js'
 import type { KeySpan } from './record.js'
 
 /** If `end` is undefined, the interval has no upper bound. */
@@ -15,8 +15,7 @@ export interface Interval {
  */
 export function toInterval({ key, range_end }: { key: Buffer; range_end: Buffer }): Interval {
   if (range_end.length === 0) return { from: key, end: keyAfter(key) }
-  const isOpenEnded = range_end.length === 1 && range_end[0] === 0
-  return { from: key, end: isOpenEnded ? undefined : range_end }
+  return { from: key, end: isOpenEnd(range_end) ? undefined : range_end }
 }
 
 /** Returns whether the key at the span `key` of `bytes` lies in the interval. */

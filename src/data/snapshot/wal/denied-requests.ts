@@ -53,12 +53,11 @@ async function readFinalAuthState(dataDir: string, files: Files): Promise<Applie
   await using database = await openSnapshot(await findStoppedDatabase(dataDir, files), { files })
   const state = await loadStateWithoutKeys(database)
   const { committed } = await readUnappliedRequests(`${dataDir}/member/wal`, database, files)
-  for (const logged of committed)
-    if (isAuthRequest(logged.request)) applyLoggedRequest(state, logged)
+  for (const logged of committed) if (isAuthRequest(logged)) applyLoggedRequest(state, logged)
   return state
 }
 
-const isAuthRequest = (request: InternalRaftRequest): boolean =>
+export const isAuthRequest = ({ request }: LoggedRequest): boolean =>
   Object.entries(request).some(([name, value]) => name.startsWith('auth_') && value !== undefined)
 
 function mayRevokePermission(request: InternalRaftRequest): boolean {
