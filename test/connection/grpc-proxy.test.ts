@@ -92,10 +92,10 @@ describeWithEtcd('behind etcd grpc-proxy', () => {
 
     test('is delivered completely as past events', async () => {
       const revisions: number[] = []
-      const span = { range, from, to: from + count - 1, onGrpcProxy: vi.fn() }
+      const span = { range, from, to: from + count - 1, onIndivisible: vi.fn() }
       for await (const changes of connection.pastEvents(span))
         revisions.push(...changes.map(({ revision }) => revision))
-      expect(span.onGrpcProxy).toHaveBeenCalled()
+      expect(span.onIndivisible).toHaveBeenCalled()
       expect(revisions).toEqual(expected())
     })
 

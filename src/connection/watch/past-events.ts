@@ -60,10 +60,11 @@ export interface PastSpan {
    */
   needsEnd?: boolean
   /**
-   * Called before events are yielded that came through etcd's gRPC proxy. The caller must then not
-   * read other spans of the range at the same time, because the proxy would merge their watches.
+   * Called before events are yielded if the caller must not continue with other spans instead of
+   * this one: etcd's gRPC proxy would merge their watches, and a fragment may end within a
+   * revision.
    */
-  onGrpcProxy?: () => void
+  onIndivisible?: () => void
 }
 
 export interface PastOptions {
@@ -181,7 +182,7 @@ async function* readSpan(
         if (hasEvents) await checkCompaction(completeRevision)
         const changes = tracker.handleResponse(response)
         if (tracker.isDone && !hasEvents) await checkCompaction(completeRevision)
-        if (bugs?.isGrpcProxy) span.onGrpcProxy?.()
+        if (bugs?.isGrpcProxy || fragment) span.onIndivisible?.()
         if (changes.length > 0) yield changes
         // The time spent in the consumer does not count against the server.
         lastResponseAt = clock.now()

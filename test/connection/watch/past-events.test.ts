@@ -1,6 +1,6 @@
 // Tests that `pastEvents` returns every event between two revisions exactly once, even if the
 // server does not signal the end or the connection breaks in the middle of a revision.
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { CallStream, Calls } from '../../../src/connection/calls.js'
 import type { Connection } from '../../../src/connection/connect.js'
 import { CompactedError } from '../../../src/connection/errors.js'
@@ -271,11 +271,10 @@ test('requests fragments only after a response exceeds the receive limit', async
     },
   })
   const connection = await open(server.endpoint)
-  expect(await events(connection, { range: allKeys, from: 2, to: 4 })).toEqual([
-    '2 k',
-    '3 k',
-    '4 k',
-  ])
+  const span = { range: allKeys, from: 2, to: 4, onIndivisible: vi.fn() }
+  expect(await events(connection, span)).toEqual(['2 k', '3 k', '4 k'])
   expect(requests).toEqual(['whole', 'fragments'])
+  // A caller that continued after revision 3 with other watches would lose the rest of it.
+  expect(span.onIndivisible).toHaveBeenCalled()
   await connection.close()
 })

@@ -49,10 +49,10 @@ export async function* readChangesAdaptively(
   clock: Clock,
 ): ChangeStream {
   let allowsParallel = true
-  const onGrpcProxy = (): void => {
+  const onIndivisible = (): void => {
     allowsParallel = false
   }
-  const firstWatch = readChanges({ ...span, onGrpcProxy })
+  const firstWatch = readChanges({ ...span, onIndivisible })
   let revisionCount = 0
   let bytes = 0
   let first: number | undefined

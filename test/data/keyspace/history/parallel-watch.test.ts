@@ -62,7 +62,7 @@ describe('with a server that pauses between batches', () => {
   test("one watch reads all changes behind etcd's gRPC proxy", async () => {
     const server = slowServer(everyThird)
     const past: ReadChanges = (span) => {
-      span.onGrpcProxy?.()
+      span.onIndivisible?.()
       return server.past(span)
     }
     expect(await readRevisions({ ...server, past }, everyThird)).toEqual(everyThird)
