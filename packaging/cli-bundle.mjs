@@ -25,6 +25,7 @@ const commonModules = [
   'src/cli/output/changes/load-comparer.ts',
   'src/cli/output/selection/select-rows.ts',
   'src/cli/output/terminal.ts',
+  'src/connection/watch/merge-guard.ts',
   'src/protocol/etcd/range-summary.ts',
 ]
 
@@ -47,7 +48,6 @@ export function cliGroups(moreModules = []) {
     ),
     chunkGroup('cells', ['src/cli/output/result-tables.ts', 'src/cli/output/table-cells.ts']),
     chunkGroup('watch-checks', [
-      'src/connection/watch/merge-guard.ts',
       'src/connection/watch/watch-checkpoint.ts',
       'src/connection/watch/watch-history.ts',
       'src/connection/watch/watch-position.ts',

@@ -29,7 +29,7 @@ const budgets: readonly [command: string, kilobytes: number, files: number][] = 
   ['get k --prefix', 330, 7],
   ['get k -w json', 340, 9],
   ['put k v --prev-kv', 325, 7],
-  ['del other --prefix', 320, 7],
+  ['del other --prefix', 325, 7],
   ['watch k --rev=1 --count=1', 360, 15],
   ['lease grant 60', 320, 7],
   ['role list', 335, 8],

@@ -121,13 +121,15 @@ const bans: readonly Ban[] = [
 /** A bare Error is a bug, or imitates a system error by its `code`. */
 const bareErrorPattern = /(?<!Object\.assign\()\bnew (Range)?Error\((?!\s*['`]internal error: |\))/g
 
-/** The client library rejects an invalid argument with a RangeError, as JavaScript does. */
-const mayThrowRangeError = (name: string): boolean => name === 'src/platform/url-scheme.ts'
+/** These errors of the libraries are released, and programs may compare their classes. */
+const hasReleasedErrors = (name: string): boolean =>
+  name === 'src/platform/url-scheme.ts' || name.startsWith('src/sdk/test-server/')
 
 function bareErrors({ name, text }: SourceFile): string[] {
-  return [...text.matchAll(bareErrorPattern)]
-    .filter(([, range]) => range === undefined || !mayThrowRangeError(name))
-    .map(({ index }) => `${name}:${text.slice(0, index).split('\n').length}: use an OperatingError`)
+  if (hasReleasedErrors(name)) return []
+  return [...text.matchAll(bareErrorPattern)].map(
+    ({ index }) => `${name}:${text.slice(0, index).split('\n').length}: use an OperatingError`,
+  )
 }
 
 function bannedConstructs(file: SourceFile): string[] {

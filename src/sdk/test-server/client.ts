@@ -1,7 +1,6 @@
 // This module creates the clients that a test server provides: tsctl's own `Etcd`, or one from the
 // `etcd3` package, which the user must install. Each is loaded lazily.
 import type { Etcd3, IOptions } from 'etcd3'
-import { GeneralError } from '../../platform/operating-error.js'
 import type { Etcd, EtcdOptions } from '../client/client.js'
 import { type KeyRestorers, keyRestorersOf } from '../client/key-restorers.js'
 
@@ -80,9 +79,7 @@ async function importEtcd3() {
     return await import('etcd3')
   } catch (cause) {
     const hint = 'install it, or call etcd() to get the built-in client'
-    throw new GeneralError(`client() needs the package etcd3, which is not installed; ${hint}`, {
-      cause,
-    })
+    throw new Error(`client() needs the package etcd3, which is not installed; ${hint}`, { cause })
   }
 }
 

@@ -17,7 +17,6 @@ import type { Etcd3, IOptions } from 'etcd3'
 import { systemClock } from '../../platform/clock.js'
 import { systemFiles } from '../../platform/files.js'
 import { createLineLog, type LogLevel, silentLog } from '../../platform/log.js'
-import { GeneralError } from '../../platform/operating-error.js'
 import { systemRandom } from '../../platform/random.js'
 import { requireLocalPaths } from '../../platform/url-scheme.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
@@ -136,7 +135,7 @@ export async function startClusterWithPorts(
       `cannot start a cluster of ${size} members: size must be a positive integer`,
     )
   if (savedPeerPorts !== undefined && savedPeerPorts.length !== size) {
-    throw new GeneralError(
+    throw new Error(
       `${options.dir} holds a cluster of ${savedPeerPorts.length} members, not of ${size}`,
     )
   }
@@ -243,7 +242,7 @@ class Member implements ClusterMember {
     this.#startAbort = startAbort
     return this.#enqueue(async () => {
       if (this.#server !== undefined)
-        throw new GeneralError(`cannot start ${this.name}: it is already running`)
+        throw new Error(`cannot start ${this.name}: it is already running`)
       const serverOptions = { stopGraceMs: 0, isBackground: true, signal: startAbort.signal }
       this.#server = await startServer(this.#config, this.#platform, serverOptions)
       this.#id = this.#server.memberId
@@ -329,7 +328,7 @@ class Cluster implements RunningCluster {
       const leader = this.#findLeader()
       if (leader !== undefined) return leader
       if (systemClock.now() >= deadlineMs)
-        throw new GeneralError('timed out waiting for a leader that a majority follows')
+        throw new Error('timed out waiting for a leader that a majority follows')
       await sleep(pollIntervalMs)
     }
   }
@@ -340,7 +339,7 @@ class Cluster implements RunningCluster {
 
   async #moveLeader(to: ClusterMember): Promise<void> {
     if (to.id === undefined)
-      throw new GeneralError(`cannot move the leadership to ${to.name}: it was never started`)
+      throw new Error(`cannot move the leadership to ${to.name}: it was never started`)
     const deadlineMs = systemClock.now() + leaderTimeoutMs
     for (;;) {
       const leader = (await this.leader()) as Member

@@ -131,7 +131,7 @@ export async function enableRootAuth(methods: ReadonlyMap<string, Handler>, pass
   for (const [method, request] of steps) {
     const path = `/etcdserverpb.Auth/${method}`
     const handler = methods.get(path)
-    if (handler?.kind !== 'unary') throw new Error(`internal error: ${path} is not a unary method`)
+    if (handler?.kind !== 'unary') throw new Error(`${path} is not a unary method`)
     const { signal } = new AbortController()
     const call: ServerCall = { path, metadata: {}, signal, peer: { address: '@' } }
     try {

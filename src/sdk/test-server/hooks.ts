@@ -1,8 +1,6 @@
 // This module provides one server for all tests in a file: it is started before the first test,
 // reset before each one and stopped after the last. The entry point for each test runner supplies
 // that runner's hooks.
-
-import { GeneralError } from '../../platform/operating-error.js'
 import { keyRestorersOf } from '../client/key-restorers.js'
 import { preloadClient } from './client.js'
 import { startServer } from './library.js'
@@ -30,7 +28,7 @@ export function registerServerHooks(hooks: TestRunnerHooks, options: HookOptions
   let runningServer: RunningServer | undefined
   const server = (): RunningServer => {
     if (runningServer !== undefined) return runningServer
-    throw new GeneralError('the server runs only during tests: use it inside a test or a hook')
+    throw new Error('the server runs only during tests: use it inside a test or a hook')
   }
   hooks.beforeAll(async () => {
     const [server] = await Promise.all([startServer(startOptions), preloadClient()])

@@ -8,8 +8,6 @@
 // Node's streams and etcd3's transport need them:
 //
 //     jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] })
-
-import { GeneralError } from '../../platform/operating-error.js'
 import { type HookOptions, registerServerHooks, type TestRunnerHooks } from './hooks.js'
 import type { RunningServer } from './running-server.js'
 import { registerSharedServerHooks, type SharedServer } from './shared.js'
@@ -50,5 +48,5 @@ function findGlobalHook(name: keyof TestRunnerHooks): Hook | undefined {
 function globalHook(name: keyof TestRunnerHooks): Hook {
   const hook = findGlobalHook(name)
   if (hook !== undefined) return hook
-  throw new GeneralError(`${name}() is not defined: tsctl/jest must be used in a Jest test`)
+  throw new Error(`${name}() is not defined: tsctl/jest must be used in a Jest test`)
 }

@@ -23,7 +23,6 @@ import {
 } from '../../data/keyspace/plans/plan.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import type { Files } from '../../platform/files.js'
-import { GeneralError } from '../../platform/operating-error.js'
 import { formatCount } from '../../platform/plural.js'
 import { Secret } from '../../platform/secret.js'
 import { requireLocalPaths } from '../../platform/url-scheme.js'
@@ -217,8 +216,7 @@ async function writeKeys(
   })
   reportLeased(current.name, skippedCount, deps)
   const [key] = conflictingKeys
-  if (key !== undefined)
-    throw new GeneralError(`another client wrote ${key} while it was being loaded`)
+  if (key !== undefined) throw new Error(`another client wrote ${key} while it was being loaded`)
 }
 
 async function writeAccess({ auth }: Connection, { file, passwords }: LoadedAccess): Promise<void> {

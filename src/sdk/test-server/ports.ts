@@ -6,7 +6,7 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import path from 'node:path'
-import { GeneralError, hasErrorCode } from '../../platform/operating-error.js'
+import { hasErrorCode } from '../../platform/operating-error.js'
 import { openPort } from '../../protocol/grpc/server/listener.js'
 
 const portMin = 20_000
@@ -38,7 +38,7 @@ export async function findFreePorts(count: number): Promise<number[]> {
     nextPort = port + 1 < portEnd ? port + 1 : portMin
     if (await isFree(port)) ports.push(port)
   }
-  if (ports.length < count) throw new GeneralError(`no free port between ${portMin} and ${portEnd}`)
+  if (ports.length < count) throw new Error(`no free port between ${portMin} and ${portEnd}`)
   return ports
 }
 
@@ -78,7 +78,7 @@ export async function loadPeerPorts(dir: string): Promise<number[] | undefined> 
   }
   const ports: unknown = JSON.parse(text)
   if (Array.isArray(ports) && ports.every((port) => Number.isInteger(port))) return ports
-  throw new GeneralError(`${file} does not contain a list of ports`)
+  throw new Error(`${file} does not contain a list of ports`)
 }
 
 export async function savePeerPorts(dir: string, ports: readonly number[]): Promise<void> {

@@ -3,7 +3,6 @@
 import type { Etcd3, IOptions } from 'etcd3'
 import type { Clock } from '../../platform/clock.js'
 import type { LogLevel } from '../../platform/log.js'
-import { GeneralError } from '../../platform/operating-error.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import type { ServerConfig } from '../../server/config.js'
 import type { Etcd, EtcdOptions } from '../client/client.js'
@@ -202,8 +201,6 @@ export class ServerHandle implements RunningServer {
 
   #checkRunning(operation: string): void {
     if (this.isRunning) return
-    throw new GeneralError(
-      `${operation} needs a running server; the one on port ${this.port} was stopped`,
-    )
+    throw new Error(`${operation} needs a running server; the one on port ${this.port} was stopped`)
   }
 }

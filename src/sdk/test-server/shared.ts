@@ -8,7 +8,6 @@
 // that no file has to start a server.
 
 import { systemEnvironment } from '../../platform/environment.js'
-import { GeneralError } from '../../platform/operating-error.js'
 import { systemRandom } from '../../platform/random.js'
 import type { Etcd } from '../client/client.js'
 import { keyRestorersOf } from '../client/key-restorers.js'
@@ -66,5 +65,5 @@ async function openClient(prefix: string): Promise<Etcd> {
 function sharedEndpoint({ TSCTL_SERVER_URL: endpoint }: typeof systemEnvironment): string {
   if (endpoint !== undefined) return endpoint
   const hint = 'call shareServer() in the global setup, or put `tsctl run -- ` before the command'
-  throw new GeneralError(`there is no server to share: ${hint}`)
+  throw new Error(`there is no server to share: ${hint}`)
 }

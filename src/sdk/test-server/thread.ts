@@ -6,7 +6,6 @@
 // arrives, so that a fault is in effect when the next line of the test runs.
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import { setEnvironmentVariables } from '../../platform/environment.js'
-import { GeneralError } from '../../platform/operating-error.js'
 import { serverEnvironment } from './client.js'
 import type { Faults } from './faults.js'
 import {
@@ -99,7 +98,7 @@ class ServerThread {
       this.#post({ method, args }, ({ result, error }) => {
         this.#unrefIfIdle()
         if (error === undefined) resolve(result)
-        else reject(new GeneralError(error))
+        else reject(new Error(error))
       })
     })
   }
@@ -112,7 +111,7 @@ class ServerThread {
       syncResponse = response
     })
     if (Atomics.wait(wake, 0, 0, syncCallTimeoutMs) === 'timed-out') {
-      throw new GeneralError(`the server's thread did not respond to ${method}`)
+      throw new Error(`the server's thread did not respond to ${method}`)
     }
     for (let received = receiveMessageOnPort(this.#port); received; ) {
       this.#onMessage(received.message as WorkerResponse | LogLine)

@@ -57,7 +57,6 @@ async function start(
 }
 
 function requireServer(): RunningServer {
-  if (server === undefined)
-    throw new Error('internal error: the server of this thread has not started')
+  if (server === undefined) throw new Error('the server of this thread has not started')
   return server
 }

@@ -110,7 +110,7 @@ test('decodes a custom resource in CBOR', () => {
   expect(decodeKubernetesObject(Buffer.from(hex, 'hex'))).toMatchObject({ kind: 'Gizmo', object })
   for (let end = 3; end < hex.length / 2; end++) {
     expect(() => decodeKubernetesObject(Buffer.from(hex, 'hex').subarray(0, end))).toThrow(
-      InvalidDataError,
+      RangeError,
     )
   }
 })

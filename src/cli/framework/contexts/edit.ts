@@ -122,7 +122,7 @@ export async function updateContextsFile(
     throw new UsageError('cannot save contexts: neither HOME nor XDG_CONFIG_HOME is set', 'failure')
   }
   try {
-    await replaceFile(file, clock, async () =>
+    await replaceUnderLock(file, clock, async () =>
       applyContextEdit(await readContextsText(file), edit, file),
     )
   } catch (error) {
@@ -131,7 +131,7 @@ export async function updateContextsFile(
   }
 }
 
-async function replaceFile(file: string, clock: Clock, getText: () => Promise<string>) {
+async function replaceUnderLock(file: string, clock: Clock, getText: () => Promise<string>) {
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 })
   // The file may be a symbolic link, as with managed dotfiles, so replace its target.
   const target = await realpath(file).catch(() => file)

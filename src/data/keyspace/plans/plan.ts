@@ -8,8 +8,8 @@
 //     a=1@7    a=2        write a, if its mod revision is still 7
 //     a=1@7    -          delete a, if its mod revision is still 7; only with `prune`
 //
-// `planChange` is the only place that applies the lease rule. A key cannot gain a lease without a
-// new mod revision, so its decision still holds when the change is written.
+// `planChange` applies the lease rule. A key cannot gain a lease without a new mod revision, so
+// its decision still holds when the change is written. `LiveLeases` handles leases that have ended.
 
 import { type KeyRange, openEnd, prefixRange } from '../../../connection/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'

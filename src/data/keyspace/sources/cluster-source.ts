@@ -17,6 +17,7 @@ import { EtcdError, isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { joinHistories } from '../deleted/recorded-history.js'
 import { readClusterChanges } from '../history/cluster-changes.js'
 import type { OlderChanges } from '../history/older-changes.js'
+import { readChangesAdaptively } from '../history/parallel-watch.js'
 import { findChangedKeysByWatch } from '../history/touched-keys.js'
 import { decodeFirstKeys, decodeKeyValues, decodeTransientKeyValues } from '../key-values.js'
 import { ClusterKeyLookup, operationsMax } from './key-lookup.js'
@@ -273,7 +274,6 @@ class ClusterSource implements Source {
     // This read pins the revision, and fails if that revision is not readable.
     await this.countKeys(ranges)
     const to = await this.revision()
-    const { readChangesAdaptively } = await import('../history/parallel-watch.js')
     const span: RecordedSpan = {
       after: Math.min(await this.oldestRevision(ranges.at(-1)?.key), to),
       to,
