@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { isJsonObject, parseExactJson } from '../../../src/data/kubernetes/json.js'
 import { toManifest } from '../../../src/data/kubernetes/manifest/manifest.js'
 import { decodeKubernetesObject, isKubernetesObject } from '../../../src/data/kubernetes/object.js'
-import { InvalidDataError } from '../../../src/platform/operating-error.js'
+import { InvalidDataError, isInvalidData } from '../../../src/platform/operating-error.js'
 import { repetitions } from '../../support/repetitions.js'
 
 interface Recorded {
@@ -110,7 +110,7 @@ test('decodes a custom resource in CBOR', () => {
   expect(decodeKubernetesObject(Buffer.from(hex, 'hex'))).toMatchObject({ kind: 'Gizmo', object })
   for (let end = 3; end < hex.length / 2; end++) {
     expect(() => decodeKubernetesObject(Buffer.from(hex, 'hex').subarray(0, end))).toThrow(
-      RangeError,
+      expect.toSatisfy(isInvalidData),
     )
   }
 })
