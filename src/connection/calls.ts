@@ -52,6 +52,8 @@ export interface CallDeps {
   channel: Channel | undefined
   problems: readonly string[]
   endpointCount: number
+  /** Whether the endpoints use TLS. */
+  isSecure?: boolean
   clock: Clock
   random: Random
   signal: AbortSignal | undefined
@@ -399,6 +401,8 @@ class Caller implements Calls {
     return this.#channel()
       .unary(path, request, {
         metadata: createMetadata(undefined, { needsLeader }),
+        // Without TLS, the password waits until the port has turned out to speak plain HTTP/2.
+        idempotent: this.#deps.isSecure === true,
         isRepeatable: true,
         ...(signal && { signal }),
         ...(timeoutMs !== undefined && { deadlineMs: timeoutMs }),

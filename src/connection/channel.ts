@@ -22,6 +22,7 @@ export interface OpenedChannel {
   server?: KnownServer
   problems: readonly string[]
   endpointCount: number
+  isSecure: boolean
   getStreamLimit(): number | undefined
 }
 
@@ -51,7 +52,7 @@ export async function createChannel(
       `gRPC message recv limit (${receiveMaxBytes} bytes) must be greater than ${sendLimitText}`,
     )
   }
-  const endpointInfo = { problems, endpointCount: addresses.length }
+  const endpointInfo = { problems, endpointCount: addresses.length, isSecure: secure }
   if (addresses.length === 0)
     return { channel: undefined, ...endpointInfo, getStreamLimit: () => undefined }
 

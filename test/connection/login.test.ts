@@ -4,9 +4,11 @@
 import { expect, test } from 'vitest'
 import type { ConnectDeps, Connection } from '../../src/connection/connect.js'
 import { waitForLogin } from '../../src/connection/login.js'
+import { replaceCalls } from '../../src/connection/replace-calls.js'
 import { AuthenticateResponse, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { startCuttingProxy } from '../support/cutting-proxy.js'
+import { freePorts } from '../support/free-ports.js'
 import { createManualClock, type ManualClock } from '../support/manual-clock.js'
 import { connected, failure } from './connecting.js'
 import { type FakeServer, startFakeServer, status, untilAborted } from './fake-server.js'
@@ -274,3 +276,24 @@ test.each([
   const leftMs = await waitForLogin({ clock, login, userName: 'root' }, { waitMs, dialTimeoutMs })
   expect([deadlineMs, leftMs]).toEqual(expected)
 })
+
+test.each([
+  ['https', true],
+  ['http', false],
+])(
+  'a login over %s is sent before the server has confirmed HTTP/2: %s',
+  async (scheme, isEager) => {
+    const sent: unknown[] = []
+    const wrapChannel = (channel: Channel): Channel =>
+      replaceCalls(channel, {
+        stream: (path, options) => channel.stream(path, options),
+        async unary(_path, _request, options) {
+          sent.push(options?.idempotent)
+          return Buffer.alloc(0)
+        },
+      })
+    const [port] = await freePorts(1)
+    await using _ = await connected(`${scheme}://127.0.0.1:${port}`, { user }, { wrapChannel })
+    expect(sent).toEqual([isEager])
+  },
+)
