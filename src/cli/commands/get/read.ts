@@ -95,9 +95,19 @@ async function* readFromServer(
   { connection, budget, stream }: Server,
   request: Request,
 ): AsyncGenerator<Buffer> {
-  if (!stream) yield await connection.rangeRaw(request, budget())
+  if (!stream) yield await readAtOnce(connection, request, budget())
   else if (!beginsWithHeader(ctx.outputFormat)) yield* connection.rangeStream(request, budget())
   else yield* streamWithHeaderFirst(connection, request, budget())
+}
+
+async function readAtOnce(connection: Connection, request: Request, callOptions: CallOptions) {
+  try {
+    return await connection.rangeRaw(request, callOptions)
+  } catch (error) {
+    const { recordUnstreamedFailure } = await import('../../framework/hints/stream-note.js')
+    recordUnstreamedFailure(error, request)
+    throw error
+  }
 }
 
 /**

@@ -33,6 +33,7 @@ import { rootCommand, withGrantCommands } from './grant-commands.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
 import { withRouteNotes } from './route-notes.js'
 import { explainForSecondCluster } from './second-cluster.js'
+import { withStreamNote } from './stream-note.js'
 import {
   type ClusterSettings,
   formatCommandAtEndpoint,
@@ -280,7 +281,7 @@ async function diagnoseMembers(
   if (reason !== undefined) return [{ ...reason, facts: { ...facts, ...reason.facts } }]
   // If the error was "no leader", the cluster has elected one since, because it now has a quorum.
   // That error then needs no explanation.
-  return hasCode(error, noLeaderCodes) ? [] : [slowness]
+  return hasCode(error, noLeaderCodes) ? [] : [withStreamNote(slowness, error, members)]
 }
 
 /**
