@@ -11,6 +11,7 @@ import {
 import { KeySample } from '../../data/keyspace/key-sample.js'
 import { compareSources, type Difference } from '../../data/keyspace/plans/compare.js'
 import { withReplacedPrefix } from '../../data/keyspace/plans/plan.js'
+import { readRanges } from '../../data/keyspace/sources/read-ranges.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
@@ -138,11 +139,11 @@ export const diffCommand = defineCommand({
         const { isDrift, ignored } = createDriftFilter({ oldKeys, newKeys }, options)
         async function* rows(): AsyncGenerator<readonly ValueChange[]> {
           const { commonDirectory, ...sides } = alignSources({ before, after }, options)
-          for (const range of directoryRanges(commonDirectory)) {
-            for await (const differences of compareSources(sides, range, { keysOnly })) {
-              yield differences.filter(isDrift).map(toValueChange)
-            }
-          }
+          const batches = readRanges([before, after], directoryRanges(commonDirectory), (range) =>
+            compareSources(sides, range, { keysOnly }),
+          )
+          for await (const differences of batches)
+            yield differences.filter(isDrift).map(toValueChange)
         }
         const columns = changeColumns({ names: changeNames, comparer, decode })
         count = await ctx.printRows(columns, rows(), createChangeWriter(comparer), noChanges)

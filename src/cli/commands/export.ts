@@ -3,7 +3,6 @@
 // Kubernetes objects for kubectl, --nested writes YAML for editing, and `--format env` writes
 // environment variables.
 
-import type { KeyRange } from '../../connection/key-range.js'
 import {
   exportVersion,
   type StoredExportEnd,
@@ -12,8 +11,10 @@ import {
 } from '../../data/keyspace/export/export-file.js'
 import { fetchTtls, type LeaseTtls } from '../../data/keyspace/export/lease-ttls.js'
 import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-directory.js'
+import { readRanges } from '../../data/keyspace/sources/read-ranges.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import { unsignedHexId } from '../../protocol/etcd/ids.js'
+import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { parseChoice, parseLocalPath } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/flags/deleted-flags.js'
@@ -170,9 +171,12 @@ export const exportCommand = defineCommand({
         return ctx.write(ctx.isTerminal ? escapeForTerminal(text) : text)
       }
       const ranges = directoryRanges(directory)
-      // Count the keys before reading the revision. The first request to the source fixes the
-      // revision that all later reads use. That request must be for the exported keys, because the
-      // user may have no permission to read any others.
+      const batches = readRanges([source], ranges, (range) =>
+        source.keyValues(range, { detail: 'values' }),
+      )
+      // Count the keys before reading the revision. The first response fixes the revision that all
+      // reads use. Its request must be for the exported keys, because the user may have no
+      // permission to read any others.
       const count = (await source.countKeys(ranges)).reduce(
         (sum, rangeCount) => sum + rangeCount,
         0,
@@ -186,7 +190,7 @@ export const exportCommand = defineCommand({
         revision,
         count,
       }
-      const rows = readExportRows(source, ranges)
+      const rows = toExportRows(source, batches)
       if ('folder' in to) {
         const { exportToFolder } = await import('./export/folder.js')
         return exportToFolder(ctx, { folder: to.folder, directory, header, rows })
@@ -271,21 +275,19 @@ interface ExportEncoder {
   end(count: number): string
 }
 
-async function* readExportRows(
+async function* toExportRows(
   source: Source,
-  ranges: readonly KeyRange[],
+  batches: AsyncIterable<readonly KeyValueView[]>,
 ): AsyncGenerator<readonly StoredExportRow[], void, undefined> {
   const ttls: LeaseTtls = new Map()
-  for (const range of ranges) {
-    for await (const kvs of source.keyValues(range, { detail: 'values' })) {
-      const leases = kvs.map(({ lease }) => lease)
-      await fetchTtls(ttls, leases, (lease) => source.ttlOf(lease))
-      yield kvs.map(({ key, value }, index): StoredExportRow => {
-        const id = leases[index] ?? 0n
-        const lease = id === 0n ? undefined : unsignedHexId(id)
-        return { key, value, lease, ttl: ttls.get(id) }
-      })
-    }
+  for await (const kvs of batches) {
+    const leases = kvs.map(({ lease }) => lease)
+    await fetchTtls(ttls, leases, (lease) => source.ttlOf(lease))
+    yield kvs.map(({ key, value }, index): StoredExportRow => {
+      const id = leases[index] ?? 0n
+      const lease = id === 0n ? undefined : unsignedHexId(id)
+      return { key, value, lease, ttl: ttls.get(id) }
+    })
   }
 }
 

@@ -8,6 +8,7 @@ import {
 } from '../../../connection/diagnosis/cluster-health.js'
 import {
   type EndpointView,
+  isUnlisted,
   type MemberView,
   queryEndpoint,
   type StatusQueryDeps,
@@ -87,7 +88,9 @@ export async function checkCluster(
   const hasTimedOut = findings.some(isTimeout)
   // The test write has reached only one of several copies of a member, so now they differ.
   const mayHaveCopies = health.members.some((it) => it.state === 'healthy' && it.successiveViews)
-  if (hasTimedOut || mayHaveCopies || (await hasStoppedServing(health, probeDeps))) {
+  const mayHaveStopped = async (): Promise<boolean> =>
+    !hasSoleMemberServed(health, findings) && (await hasStoppedServing(health, probeDeps))
+  if (hasTimedOut || mayHaveCopies || (await mayHaveStopped())) {
     const latest = await Promise.all(views.map((it) => queryEndpoint(it.endpoint, probeDeps)))
     const rechecked = await checkHealth(latest, healthDeps)
     if (!hasTimedOut) health = rechecked
@@ -106,6 +109,15 @@ export async function checkCluster(
 }
 
 const isTimeout = ({ problem }: Finding): boolean => problem === 'tooSlow'
+
+/**
+ * The test write and the list of alarms go through the log. They succeed without a member whose
+ * disk hangs, unless it is the only one.
+ */
+const hasSoleMemberServed = ({ members }: ClusterHealth, findings: readonly Finding[]): boolean =>
+  members.length === 1 &&
+  !isUnlisted(members) &&
+  findings.every(({ result }) => result !== 'failure')
 
 /** A fault that the cluster tolerates is a failure if it keeps this client from being served. */
 function withFailures(health: ClusterHealth, views: readonly EndpointView[]): ClusterHealth {

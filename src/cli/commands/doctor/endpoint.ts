@@ -48,6 +48,9 @@ export async function checkEndpoint(
   endpoint: string,
   probeDeps: StatusQueryDeps,
 ): Promise<EndpointReport> {
+  // The probe has a connection of its own, so it need not wait for the query.
+  const pendingProbe = probePort(ctx, endpoint, probeDeps)
+  pendingProbe.catch(() => {}) // The rejection is handled below, unless the probe is not needed.
   const view = await queryWithRetry(ctx, endpoint, probeDeps)
   if (view.error instanceof PasswordCommandError) {
     const facts = { detail: view.error.message }
@@ -67,7 +70,7 @@ export async function checkEndpoint(
   // Without an address, there is no port to probe.
   const hasAddress =
     connectFailure === undefined || stepIndex(connectFailure) > diagnosisSteps.indexOf('address')
-  const portProbe = hasAddress ? await probePort(ctx, endpoint, probeDeps) : undefined
+  const portProbe = hasAddress ? await pendingProbe : undefined
   const failedStepIndex =
     connectFailure === undefined ? lastStepIndex + 1 : stepIndex(connectFailure)
   const transportSteps =

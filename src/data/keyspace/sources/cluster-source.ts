@@ -115,8 +115,6 @@ class ClusterSource implements Source {
   #supportsRangeTxn = true
   /** The newest revision of the store, according to the first response. */
   #newestRevision: number | undefined
-  /** The first request, while it is in flight. Other requests wait for it to pin the revision. */
-  #pinning: Promise<void> | undefined
 
   constructor(deps: ClusterSourceDeps, { name, revision, backup }: ClusterSourceOptions) {
     this.name = name
@@ -253,7 +251,9 @@ class ClusterSource implements Source {
     const { connection, call, clock } = this.#deps
     const { deadlineMs } = call
     // Pin the revision with this range, because the user may not be allowed to read any other.
-    if (this.#revision === undefined) await this.countKeys([range])
+    // `readClusterChanges` begins by reading a single key, which does the same.
+    const needsRevision = range.range_end.length > 0 || this.#backup !== undefined
+    if (this.#revision === undefined && needsRevision) await this.countKeys([range])
     const older = await this.#backup?.readChanges(range, await this.revision())
     if (older !== undefined) yield* older.changes
     yield* readClusterChanges(
@@ -406,32 +406,22 @@ class ClusterSource implements Source {
 
   /**
    * Sends a range request at the revision of this source. The first response pins that revision.
+   * Requests do not wait for it, so one that was served at another revision is sent again.
    */
   readonly #range = async (
     request: DeepPartial<RangeRequest>,
     options: CallOptions = this.#deps.call,
   ): Promise<Buffer> => {
-    while (this.#revision === undefined && this.#pinning !== undefined) await this.#pinning
-    const { connection } = this.#deps
-    const revision = String(this.#revision ?? 0)
-    const response = connection.rangeRaw({ ...request, revision }, options)
-    if (this.#revision === undefined) {
-      const pinRevision = (message: Buffer): void => {
-        this.#revision = toRevisionNumber(summarizeRange(message).metadata.header?.revision)
-      }
-      // A failure is reported below, to this caller only. The next request then pins the revision.
-      this.#pinning = response
-        .then(pinRevision, () => {})
-        .finally(() => (this.#pinning = undefined))
-      await this.#pinning
-    }
-    try {
-      const message = await response
-      this.#newestRevision ??= Number(summarizeRange(message).metadata.header?.revision)
-      return message
-    } catch (error) {
-      throw await this.#explainError(error)
-    }
+    const pinned = this.#revision
+    const message = await this.connection
+      .rangeRaw({ ...request, revision: String(pinned ?? 0) }, options)
+      .catch(async (error: unknown) => Promise.reject(await this.#explainError(error)))
+    if (pinned !== undefined && this.#newestRevision !== undefined) return message
+    const newest = summarizeRange(message).metadata.header?.revision
+    this.#revision ??= toRevisionNumber(newest)
+    this.#newestRevision ??= Number(newest)
+    const servedAt = pinned ?? toRevisionNumber(newest)
+    return servedAt === this.#revision ? message : this.#range(request, options)
   }
 
   /**
