@@ -1,0 +1,217 @@
+// This benchmark measures commands as most people run them: with a context, TLS and a network
+// between them and the cluster, and also with a login. It compares the run time and the number of
+// round trips with those of etcdctl (NEWER_ETCDCTL if that is set), and counts the round trips of
+// tsctl's own commands. It needs hyperfine.
+//
+// The proxy that adds the latency does not delay the TCP handshake, which would be one more round
+// trip for each connection of either program.
+import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
+import { copyFileSync, existsSync } from 'node:fs'
+import net from 'node:net'
+import path from 'node:path'
+import { startDelayingProxy } from '../../test/support/delaying-proxy.js'
+import { checkout } from '../../test/support/program.js'
+import type { BenchContext } from '../core-benchmarks.js'
+import { compareSamples, type Goal } from '../harness/comparison.js'
+import { loadDataset } from '../harness/dataset.js'
+import { timeCommandsMs } from '../harness/launcher.js'
+import {
+  clientEnv,
+  etcdctl,
+  isInstalled,
+  measureRun,
+  type Program,
+  tsctl,
+} from '../harness/processes.js'
+import { bundledServer, startServer, tlsFlags, withTls } from '../harness/servers.js'
+
+/** The run time of the executable, and the round trips on both runtimes, relative to etcdctl's. */
+const budgets = { read: { atMost: 1 }, write: { atMost: 1.1 }, roundTrips: { atMost: 1 } } as const
+
+const latencyMs = 30
+
+/** Round trips are counted at a latency that dwarfs the work between them, even a login. */
+const countingLatencyMs = 300
+
+const everydayCommands: readonly { label: string; commandLine: string; goal: Goal }[] = [
+  { label: 'get', commandLine: 'get /app/000000000', goal: budgets.read },
+  { label: 'get --prefix', commandLine: 'get /app/ --prefix', goal: budgets.read },
+  { label: 'put', commandLine: 'put /other value', goal: budgets.write },
+  { label: 'del', commandLine: 'del /absent', goal: budgets.write },
+  { label: 'member list -w table', commandLine: 'member list -w table', goal: budgets.read },
+  { label: 'get of 10 MB', commandLine: 'get /large/ --prefix', goal: budgets.read },
+]
+
+const ownCommands = [
+  'history /app/000000000',
+  'history /app/',
+  'diff /app --from 2',
+  'export /app',
+  'status --timeout=5s',
+  'doctor --timeout=5s',
+]
+
+const login = { user: 'root', password: 'password' }
+
+/** The way to one port: a context for tsctl, and the same settings as flags for etcdctl. */
+interface Route {
+  readonly env: NodeJS.ProcessEnv
+  readonly etcdctlFlags: readonly string[]
+}
+
+interface Setting {
+  readonly suffix: string
+  readonly timed: Route
+  /** The route through `counter`. */
+  readonly counted: Route
+  readonly counter: RoundTripCounter
+}
+
+interface Programs {
+  readonly ours: readonly Program[]
+  readonly theirs: Program
+}
+
+export async function benchLatency(bench: BenchContext): Promise<void> {
+  const { dir, print } = bench
+  if (!isInstalled('hyperfine')) return print('latency: SKIPPED, hyperfine is not installed')
+  const programs = findPrograms(bench)
+  await using server = await startServer(withTls(bundledServer))
+  await loadDataset(server.port, { prefix: '/app/', count: 20, valueBytes: 100 })
+  await loadDataset(server.port, { prefix: '/large/', count: 1000, valueBytes: 10_000 })
+  using proxy = await startDelayingProxy(server.tlsPort, latencyMs)
+  using counter = await startRoundTripCounter(server.tlsPort)
+  print(`${latencyMs} ms of latency, a context and TLS; round trips include the TLS handshake`)
+  for (const hasLogin of [false, true]) {
+    if (hasLogin) enableAuth(server.port)
+    const setting = {
+      suffix: hasLogin ? ', a login' : '',
+      timed: createRoute(proxy.port, { dir, hasLogin }),
+      counted: createRoute(counter.port, { dir, hasLogin }),
+      counter,
+    }
+    await compareEverydayCommands(bench, programs, setting)
+    for (const commandLine of ownCommands) {
+      const count = await countRoundTrips(tsctl, commandLine, setting)
+      print(`${(commandLine + setting.suffix).padEnd(40)} ${count} round trips`)
+    }
+  }
+}
+
+function findPrograms({ dir, print }: BenchContext): Programs {
+  const { NEWER_ETCDCTL: file } = process.env
+  const theirs = file === undefined ? etcdctl : { ...etcdctl, argv: [file] }
+  print(runProgram(theirs, ['version'], clientEnv(0)).split('\n')[0] ?? '')
+  const built = path.join(checkout, 'dist/bin/tsctl')
+  if (!existsSync(built)) {
+    print('executable: SKIPPED, `npm run build:binary` makes it')
+    return { ours: [tsctl], theirs }
+  }
+  // A fresh copy has the layout in the page cache that a user's has.
+  const copy = path.join(dir, 'tsctl')
+  copyFileSync(built, copy)
+  return { ours: [{ name: 'executable', argv: [copy] }, tsctl], theirs }
+}
+
+async function compareEverydayCommands(
+  { dir, print }: BenchContext,
+  { ours, theirs }: Programs,
+  setting: Setting,
+): Promise<void> {
+  const { timed } = setting
+  for (const { label: name, commandLine, goal } of everydayCommands) {
+    const label = name + setting.suffix
+    const commands = [theirs, ...ours].map((it) => [...it.argv, ...argsOf(it, commandLine, timed)])
+    const [theirMs = [], ...ourMs] = await timeCommandsMs(commands, { env: timed.env, dir })
+    const theirCount = await countRoundTrips(theirs, commandLine, setting)
+    for (const [index, program] of ours.entries()) {
+      const compare = (own: number[], other: number[], format: { unit: string; goal?: Goal }) =>
+        compareSamples(
+          label,
+          { name: program.name, samples: own },
+          { name: theirs.name, samples: other },
+          { digits: 0, ...format },
+        )
+      // The time has no goal on Node, whose own start-up takes as long as a round trip.
+      print(
+        compare(ourMs[index] ?? [], theirMs, { unit: 'ms', ...(program !== tsctl && { goal }) }),
+      )
+      const count = await countRoundTrips(program, commandLine, setting)
+      print(compare([count], [theirCount], { unit: 'round trips', goal: budgets.roundTrips }))
+    }
+  }
+}
+
+async function countRoundTrips(program: Program, commandLine: string, setting: Setting) {
+  const { counted, counter } = setting
+  counter.count = 0
+  await measureRun(program, argsOf(program, commandLine, counted), counted)
+  return counter.count
+}
+
+interface RoundTripCounter extends Disposable {
+  readonly port: number
+  /** The longest chain of responses in which each was requested after the previous one arrived. */
+  count: number
+}
+
+/** Starts a proxy that counts round trips without reading the bytes, so it works with TLS. */
+async function startRoundTripCounter(targetPort: number): Promise<RoundTripCounter> {
+  const delayed = await startDelayingProxy(targetPort, countingLatencyMs)
+  const server = net.createServer({ noDelay: true }, (client) => {
+    const upstream = net.connect({ host: '127.0.0.1', port: delayed.port, noDelay: true })
+    const sent: { atMs: number; roundTrip: number }[] = []
+    client.on('data', () => sent.push({ atMs: performance.now(), roundTrip: counter.count + 1 }))
+    upstream.on('data', () => {
+      // Only bytes that were sent a round trip ago can have caused these. Timers may be early.
+      const sentByMs = performance.now() - 0.9 * countingLatencyMs
+      const cause = sent.findLast(({ atMs }) => atMs <= sentByMs)
+      counter.count = Math.max(counter.count, cause?.roundTrip ?? 0)
+    })
+    client.on('error', () => {}).on('close', () => upstream.destroy())
+    upstream.on('error', () => client.destroy())
+    client.pipe(upstream).pipe(client)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const counter = {
+    port: (server.address() as net.AddressInfo).port,
+    count: 0,
+    [Symbol.dispose]() {
+      server.close()
+      delayed[Symbol.dispose]()
+    },
+  }
+  return counter
+}
+
+const argsOf = ({ name }: Program, commandLine: string, { etcdctlFlags }: Route): string[] => [
+  ...commandLine.split(' '),
+  ...(name === etcdctl.name ? etcdctlFlags : []),
+]
+
+function createRoute(port: number, { dir, hasLogin }: { dir: string; hasLogin: boolean }): Route {
+  const flags = [`--endpoints=https://127.0.0.1:${port}`, ...tlsFlags]
+  // At the counting latency, some commands take longer than the default timeouts.
+  flags.push('--dial-timeout=30s', '--command-timeout=30s')
+  if (hasLogin) flags.push(`--user=${login.user}`)
+  const env = {
+    ...clientEnv(port),
+    ETCDCTL_ENDPOINTS: undefined,
+    XDG_CONFIG_HOME: path.join(dir, `config-${port}`),
+  }
+  runProgram(tsctl, ['context', 'set', 'bench', ...flags], env)
+  runProgram(tsctl, ['context', 'use', 'bench'], env)
+  return { env: hasLogin ? { ...env, ETCDCTL_PASSWORD: login.password } : env, etcdctlFlags: flags }
+}
+
+function enableAuth(port: number): void {
+  const { user, password } = login
+  const steps = [`user add ${user}:${password}`, `user grant-role ${user} root`, 'auth enable']
+  for (const commandLine of steps) runProgram(tsctl, commandLine.split(' '), clientEnv(port))
+}
+
+function runProgram({ argv }: Program, args: readonly string[], env: NodeJS.ProcessEnv): string {
+  const [file = '', ...rest] = [...argv, ...args]
+  return execFileSync(file, rest, { env, encoding: 'utf8', stdio: 'pipe' })
+}
