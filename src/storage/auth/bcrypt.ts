@@ -9,7 +9,10 @@
 //
 // One hash takes tens of milliseconds, which is too long to block a server's event loop. The
 // computation is therefore a generator that yields about every millisecond, so that the caller can
-// run other work in between.
+// run other work in between. A caller can also run the rounds elsewhere, between
+// `startKeySchedule` and `digestOf`.
+
+import { createBlowfish, type KeySchedule, pArrayWords, stateWords } from './blowfish.js'
 
 export const costMin = 4
 export const costMax = 31
@@ -19,14 +22,14 @@ export const saltBytes = 16
 
 const digestBytes = 23
 /** The number of key schedule rounds between two yields, which take about a millisecond. */
-const roundsPerStep = 16
+const roundsPerStep = 2 ** costMin
 /**
  * How far the denominator `n` of the series in `arctanOfInverse` advances between two yields. `n`
  * grows by 2 per term, so the function yields every 256 terms, which take about a millisecond.
  */
 const denominatorAdvancePerStep = 512n
-const pArrayWords = 18
-const sBoxWords = 4 * 256
+
+const blowfish = /* @__PURE__ */ createBlowfish()
 
 export interface BcryptHash {
   cost: number
@@ -42,17 +45,34 @@ export function* bcryptSteps(
   password: Uint8Array,
   { cost, salt }: Omit<BcryptHash, 'digest'>,
 ): Generator<void, Buffer, void> {
-  const key = toWords(Buffer.concat([password, Buffer.alloc(1)]), pArrayWords)
-  const saltWords = toWords(salt, pArrayWords)
-  const cipher = new Blowfish(yield* initialState())
-  cipher.expand(key, saltWords)
-  const rounds = 2 ** cost
-  for (let round = 0; round < rounds; round++) {
-    cipher.expand(key, noSalt)
-    cipher.expand(saltWords, noSalt)
-    if (round % roundsPerStep === 0) yield
+  const schedule = yield* startKeySchedule(password, salt)
+  for (let round = 0; round < 2 ** cost; round += roundsPerStep) {
+    blowfish.runRounds(schedule, roundsPerStep)
+    yield
   }
-  return cipher.digest()
+  return digestOf(schedule.state)
+}
+
+/** Returns the key schedule before its first round. */
+export function* startKeySchedule(
+  password: Uint8Array,
+  salt: Buffer,
+): Generator<void, KeySchedule, void> {
+  const state = (yield* initialState()).slice()
+  const key = toWords(Buffer.concat([password, Buffer.alloc(1)]), pArrayWords)
+  blowfish.expandKey(state, key, toWords(salt, stateWords))
+  return { state, key, salt: toWords(salt, pArrayWords) }
+}
+
+/** Returns the digest, which is the magic text after each block has been encrypted 64 times. */
+export function digestOf(state: Int32Array): Buffer {
+  const text = Buffer.from('OrpheanBeholderScryDoubt')
+  for (let at = 0; at < text.length; at += 8) {
+    const block = toWords(text.subarray(at), 2)
+    for (let iteration = 0; iteration < 64; iteration++) blowfish.encryptBlock(state, block)
+    for (const [index, word] of block.entries()) text.writeInt32BE(word, at + index * 4)
+  }
+  return text.subarray(0, digestBytes)
 }
 
 /** Formats a hash in the `$2a$` form that etcd writes and reads. */
@@ -76,110 +96,22 @@ export function parseHash(text: string): BcryptHash | undefined {
 
 const hashPattern = /^\$2[a-z]?\$(\d\d)\$([./A-Za-z0-9]{22})([./A-Za-z0-9]{31})$/
 
-class Blowfish {
-  readonly #p: Int32Array
-  readonly #s: Int32Array
-  #left = 0
-  #right = 0
-
-  constructor({ p, s }: BlowfishState) {
-    this.#p = p.slice()
-    this.#s = s.slice()
-  }
-
-  /** Mixes an 18-word key and a repeating 4-word salt into the cipher state. */
-  expand(key: Int32Array, salt: Int32Array): void {
-    const p = this.#p
-    for (let i = 0; i < pArrayWords; i++) p[i] = wordAt(p, i) ^ wordAt(key, i)
-    this.#left = 0
-    this.#right = 0
-    this.#refill(p, salt, 0)
-    this.#refill(this.#s, salt, pArrayWords)
-  }
-
-  /**
-   * Returns the digest, which is the three blocks of the magic text after each has been encrypted
-   * 64 times.
-   */
-  digest(): Buffer {
-    const out = Buffer.alloc(magicWords.length * 4)
-    for (let i = 0; i < magicWords.length; i += 2) {
-      this.#left = wordAt(magicWords, i)
-      this.#right = wordAt(magicWords, i + 1)
-      for (let iteration = 0; iteration < 64; iteration++) this.#encrypt()
-      out.writeInt32BE(this.#left, i * 4)
-      out.writeInt32BE(this.#right, i * 4 + 4)
-    }
-    return out.subarray(0, digestBytes)
-  }
-
-  /**
-   * Overwrites `target`, two words at a time, with successive encryptions of the current 64-bit
-   * block (`#left` and `#right`).
-   */
-  #refill(target: Int32Array, salt: Int32Array, offset: number): void {
-    for (let i = 0; i < target.length; i += 2) {
-      this.#left ^= wordAt(salt, (offset + i) & 3)
-      this.#right ^= wordAt(salt, (offset + i + 1) & 3)
-      this.#encrypt()
-      target[i] = this.#left
-      target[i + 1] = this.#right
-    }
-  }
-
-  /** Encrypts the current block (`#left` and `#right`) in 16 rounds, two per loop iteration. */
-  #encrypt(): void {
-    const p = this.#p
-    const s = this.#s
-    let left = this.#left ^ wordAt(p, 0)
-    let right = this.#right
-    for (let i = 1; i <= 16; i += 2) {
-      right ^= roundFunction(s, left) ^ wordAt(p, i)
-      left ^= roundFunction(s, right) ^ wordAt(p, i + 1)
-    }
-    this.#left = right ^ wordAt(p, 17)
-    this.#right = left
-  }
-}
-
-/** Blowfish's round function F. */
-function roundFunction(s: Int32Array, word: number): number {
-  const sum = wordAt(s, word >>> 24) + wordAt(s, 256 | ((word >>> 16) & 255))
-  return ((sum ^ wordAt(s, 512 | ((word >>> 8) & 255))) + wordAt(s, 768 | (word & 255))) | 0
-}
-
-/** Reads an array element. Every index in this module is in bounds by construction. */
-function wordAt(array: Int32Array, index: number): number {
-  return array[index] as number
-}
-
-const noSalt = new Int32Array(4)
-
 /** Returns `count` big-endian words, repeating `bytes` as often as necessary. */
 function toWords(bytes: Uint8Array, count: number): Int32Array {
   const buffer = Buffer.alloc(count * 4, bytes)
   return Int32Array.from({ length: count }, (_, index) => buffer.readInt32BE(index * 4))
 }
 
-const magicWords = toWords(Buffer.from('OrpheanBeholderScryDoubt'), 6)
-
-interface BlowfishState {
-  readonly p: Int32Array
-  readonly s: Int32Array
-}
-
-let cachedInitialState: BlowfishState | undefined
+let cachedInitialState: Int32Array | undefined
 
 /**
  * Returns the initial P-array and S-boxes, which are the first 1042 words of the fractional part of
  * pi. They are computed on first use and then cached.
  */
-function* initialState(): Generator<void, BlowfishState, void> {
+function* initialState(): Generator<void, Int32Array, void> {
   if (cachedInitialState !== undefined) return cachedInitialState
-  const count = pArrayWords + sBoxWords
-  const fraction = yield* piFraction(count * 32)
-  const piWords = toWords(Buffer.from(fraction.toString(16).padStart(count * 8, '0'), 'hex'), count)
-  cachedInitialState = { p: piWords.subarray(0, pArrayWords), s: piWords.subarray(pArrayWords) }
+  const digits = (yield* piFraction(stateWords * 32)).toString(16).padStart(stateWords * 8, '0')
+  cachedInitialState = toWords(Buffer.from(digits, 'hex'), stateWords)
   return cachedInitialState
 }
 

@@ -1,4 +1,4 @@
-// Tests bcrypt against published vectors and against hashes thon a real etcd wrote.
+// Tests bcrypt against published vectors and against hashes that a real etcd wrote.
 import { expect, test } from 'vitest'
 import { bcryptSteps, formatHash, parseHash } from '../../../src/storage/auth/bcrypt.js'
 
