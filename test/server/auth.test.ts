@@ -623,18 +623,19 @@ describe('a dedicated server', () => {
   })
 
   test('rejects a password that is changed while it is being verified', async () => {
-    const { server: own, client: to } = await startWithAuth({ bcryptCost: 9 })
+    const { server: own, client: to } = await startWithAuth()
     await using _ = own
     await using __ = to
     const token = await to.logIn('root', rootPassword)
     await to.call('UserAdd', { name: 'u', password: 'old' }, token)
-    // The new password is hashed first, so the old one is verified just before the change is
-    // applied.
-    const change = to.outcome('UserChangePassword', { name: 'u', password: 'new' }, token)
-    await to.call('AuthStatus', {}, token)
-    const [changed, old] = await Promise.all([change, outcomeOf(to.logIn('u', 'old'))])
-    expect(changed).toBe('ok')
-    expect(old).toMatch(/authentication failed/)
+    const { passwords } = own.server.service.auth
+    const matches = passwords.matches.bind(passwords)
+    passwords.matches = async (password, hash) => {
+      passwords.matches = matches
+      await to.call('UserChangePassword', { name: 'u', password: 'new' }, token)
+      return matches(password, hash)
+    }
+    expect(await outcomeOf(to.logIn('u', 'old'))).toMatch(/authentication failed/)
     expect(await outcomeOf(to.logIn('u', 'new'))).toBe('ok')
   })
 

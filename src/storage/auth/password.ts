@@ -1,6 +1,6 @@
 // `PasswordHasher` creates and verifies bcrypt hashes without blocking the server. It computes one
-// hash at a time, for about a millisecond per turn of the event loop, so even a thousand concurrent
-// logins delay only each other.
+// hash at a time on the event loop, for about a millisecond per turn, so even a thousand concurrent
+// logins delay only each other. Hashes that would have to wait go to worker threads, if it has any.
 
 import { timingSafeEqual } from 'node:crypto'
 // `nextTurn` is imported instead of using the global `setImmediate`, so that logins keep working in
@@ -14,17 +14,23 @@ import {
   bcryptSteps,
   costMax,
   costMin,
+  digestOf,
   formatHash,
   parseHash,
   passwordBytesMax,
   saltBytes,
+  startKeySchedule,
 } from './bcrypt.js'
+import type { BcryptThread } from './bcrypt-thread.js'
 
 /** etcd's default bcrypt cost. It also replaces a cost that is outside bcrypt's valid range. */
 export const defaultCost = 10
 
-/** This many queued hashes are about a minute and a half of work at the default cost. */
+/** This many queued hashes are over a minute of work for one core at the default cost. */
 const defaultQueuedHashesMax = 1_000
+
+/** A hash of a lower cost, such as the test server's, takes too little time to start a thread. */
+const threadCostMin = 8
 
 /** Reports a password that is too long for bcrypt to hash in full. */
 export class PasswordError extends OperatingError {
@@ -41,18 +47,33 @@ export function decodePasswordHash(base64: string): Buffer | undefined {
   return isValid ? Buffer.from(text, 'base64') : undefined
 }
 
+interface HasherOptions {
+  threads?: readonly BcryptThread[]
+  /** The limit for the hashes that are waiting or being computed. */
+  queuedHashesMax?: number
+}
+
+interface HashJob extends Omit<BcryptHash, 'digest'> {
+  password: Buffer
+  resolve(digest: Buffer): void
+  reject(error: unknown): void
+}
+
 export class PasswordHasher {
   readonly #cost: number
   readonly #random: Random
+  readonly #threads: readonly BcryptThread[]
   readonly #queuedHashesMax: number
+  readonly #waiting: HashJob[] = []
   #queuedCount = 0
-  #queueTail: Promise<unknown> = Promise.resolve()
+  #isEventLoopHashing = false
 
   /** `cost` is the bcrypt cost. Each increment doubles the work needed to guess a password. */
-  constructor(cost: number, random: Random, { queuedHashesMax = defaultQueuedHashesMax } = {}) {
+  constructor(cost: number, random: Random, options: HasherOptions = {}) {
     this.#cost = cost >= costMin && cost <= costMax ? cost : defaultCost
     this.#random = random
-    this.#queuedHashesMax = queuedHashesMax
+    this.#threads = options.threads ?? []
+    this.#queuedHashesMax = options.queuedHashesMax ?? defaultQueuedHashesMax
   }
 
   /**
@@ -66,7 +87,7 @@ export class PasswordHasher {
       throw new PasswordError(`bcrypt: password length exceeds ${passwordBytesMax} bytes`)
     }
     const params = this.#createHashParams()
-    return formatHash({ ...params, digest: await this.#enqueue(() => bcryptSteps(bytes, params)) })
+    return formatHash({ ...params, digest: await this.#enqueue(bytes, params) })
   }
 
   /**
@@ -76,7 +97,7 @@ export class PasswordHasher {
   async matches(password: string, hash: string): Promise<boolean> {
     const expected = parseHash(hash)
     if (expected === undefined) return false
-    const digest = await this.#enqueue(() => bcryptSteps(Buffer.from(password), expected))
+    const digest = await this.#enqueue(Buffer.from(password), expected)
     return timingSafeEqual(digest, expected.digest)
   }
 
@@ -102,20 +123,50 @@ export class PasswordHasher {
     return { cost: this.#cost, salt: this.#random.bytes(saltBytes) }
   }
 
-  #enqueue(createSteps: () => Generator<void, Buffer, void>): Promise<Buffer> {
-    if (this.#queuedCount >= this.#queuedHashesMax)
-      return Promise.reject(new EtcdError('tooManyRequests'))
+  async #enqueue(password: Buffer, { cost, salt }: Omit<BcryptHash, 'digest'>): Promise<Buffer> {
+    if (this.#queuedCount >= this.#queuedHashesMax) throw new EtcdError('tooManyRequests')
     this.#queuedCount++
-    const result = this.#queueTail
-      .then(() => runSteps(createSteps()))
-      .finally(() => this.#queuedCount--)
-    // The caller receives any error through the returned promise.
-    this.#queueTail = result.catch(() => {})
-    return result
+    return new Promise<Buffer>((resolve, reject) => {
+      this.#waiting.push({ password, cost, salt, resolve, reject })
+      this.#startWaitingJobs()
+    }).finally(() => this.#queuedCount--)
+  }
+
+  /** Starts jobs in call order. The event loop comes first, so a lone login needs no thread. */
+  #startWaitingJobs(): void {
+    for (let job = this.#waiting[0]; job !== undefined; job = this.#waiting[0]) {
+      const running = this.#isEventLoopHashing ? this.#tryThread(job) : this.#runOnEventLoop(job)
+      if (running === undefined) return
+      this.#waiting.shift()
+      running.catch(job.reject).finally(() => this.#startWaitingJobs())
+    }
+  }
+
+  async #runOnEventLoop(job: HashJob): Promise<void> {
+    this.#isEventLoopHashing = true
+    try {
+      job.resolve(await runSteps(bcryptSteps(job.password, job)))
+    } finally {
+      this.#isEventLoopHashing = false
+    }
+  }
+
+  #tryThread(job: HashJob): Promise<void> | undefined {
+    const thread =
+      job.cost >= threadCostMin ? this.#threads.find((each) => each.tryReserve()) : undefined
+    return thread && this.#runOnThread(job, thread)
+  }
+
+  /** If the thread fails, the job returns to the head of the queue. */
+  async #runOnThread(job: HashJob, thread: BcryptThread): Promise<void> {
+    const schedule = await runSteps(startKeySchedule(job.password, job.salt))
+    const state = await thread.runRounds(schedule, 2 ** job.cost)
+    if (state === undefined) this.#waiting.unshift(job)
+    else job.resolve(digestOf(state))
   }
 }
 
-async function runSteps(steps: Generator<void, Buffer, void>): Promise<Buffer> {
+async function runSteps<T>(steps: Generator<void, T, void>): Promise<T> {
   for (;;) {
     const step = steps.next()
     if (step.done) return step.value

@@ -49,7 +49,7 @@ test('yields to the event loop many times during one hash', async () => {
   expect(turnCount).toBeGreaterThan(50)
 })
 
-test('computes hashes one at a time, in call order', async () => {
+test('without threads, computes hashes one at a time, in call order', async () => {
   const slow = new PasswordHasher(8, systemRandom).hashSync('p')
   const quick = passwords.hashSync('p')
   const done: string[] = []
