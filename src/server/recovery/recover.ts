@@ -8,6 +8,7 @@
 import type { Files } from '../../platform/files.js'
 import * as raft from '../../protocol/etcd/gen/raft.js'
 import { createAppliedState } from '../../storage/apply/state.js'
+import { createBcryptThreads } from '../../storage/auth/bcrypt-thread.js'
 import { PasswordHasher } from '../../storage/auth/password.js'
 import type { TokenProvider } from '../../storage/auth/token.js'
 import { openDatabase } from '../../storage/bbolt/reader.js'
@@ -385,9 +386,10 @@ function removeMemberChange(id: bigint): raft.ConfChange {
 export function createEmptyState(
   config: ServerConfig,
   clusterId: bigint,
-  { clock, random, tokens }: Pick<Platform, 'clock' | 'random'> & { tokens: TokenProvider },
+  { clock, random, log, tokens }: Omit<Platform, 'files'> & { tokens: TokenProvider },
 ): MemberState {
-  const passwords = new PasswordHasher(config.bcryptCost, random)
+  const threads = createBcryptThreads(log)
+  const passwords = new PasswordHasher(config.bcryptCost, random, { threads })
   const state = createAppliedState({
     clock,
     minTtlSeconds: minTtlSeconds(config),
