@@ -19,12 +19,16 @@
 //   1       main watch: events 12, 13   probe 1
 //   2       probe 2                     main watch: events 31, 40
 //
+// The last revision may be a deletion of very many keys. Once a probe has received that, later
+// probes of the same revision watch only one of its keys.
+//
 // A server with the bug `hidesCompaction` may omit compacted events without an error. Each
 // response, and the end, is then accepted only if the revision before it can still be read.
 //
 // A response contains all events of a revision, and of up to 1,000 revisions while the watch lags.
 // etcd can fragment it, but that takes quadratic time: 15 s for one deletion of 100,000 keys.
-// Fragments are therefore requested only after a response has exceeded the size limit.
+// Fragments are therefore requested only after a response has exceeded the size limit, and only
+// until one of them stalls.
 
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
@@ -85,8 +89,18 @@ const retryDelayMs = 100
 /** The longest wait for the response to a cancel request. */
 const cancelTimeoutMs = 1000
 
-/** The size limit of an unfragmented response. A deletion of a million keys stays below it. */
-const maxResponseBytes = 64 * 1024 * 1024
+/**
+ * The size limit of an unfragmented response. A deletion of a million keys stays below it, and so
+ * do 1,000 full transactions with values of 500 bytes.
+ */
+const maxResponseBytes = 80 * 1024 * 1024
+
+/**
+ * In a history of at least `stallEventsMin` events, a fragment that takes `stallMs` is taken to be
+ * part of a large deletion. With fewer, the server is more likely to be reading large values.
+ */
+const stallMs = 1000
+const stallEventsMin = 10_000
 
 /**
  * This many probe events, with no event of the main watch between them, prove that the main watch
@@ -99,6 +113,18 @@ const requiredProbeEvents = 3
  * event count as the end.
  */
 const maxRejectedProbes = 10
+
+/** After a probe has received this many events at once, the next ones watch a single key. */
+const largeProbeEventCount = 1000
+
+/** A key that has an event at or after `revision`. */
+interface ProbeTarget {
+  readonly revision: number
+  readonly key: Buffer
+}
+
+/** The last target of each connection. A command reads several ranges up to one revision. */
+const probeTargets = new WeakMap<Calls, ProbeTarget>()
 
 /**
  * Yields the events of the span in order. Throws CompactedError if some of them have been
@@ -123,7 +149,7 @@ async function* readSpan(
   { deadlineMs, signal }: { deadlineMs: number; signal: AbortSignal },
 ): AsyncGenerator<readonly Change[], void, undefined> {
   const { clock } = calls
-  const tracker = new SpanTracker(span)
+  const tracker = new SpanTracker(span, probeTargets.get(calls))
   const mergeGuard = new MergeGuard()
   let lastResponseAt = clock.now()
   const throwIfEnded = (cause?: unknown): void => {
@@ -133,6 +159,14 @@ async function* readSpan(
   }
   const callOptions = { signal, deadlineMs: Number.isFinite(deadlineMs) ? deadlineMs : undefined }
   let fragment = false
+  /** The last complete revision when a response was too large. */
+  let tooLargeAfter = 0
+  let eventCount = 0
+  const isFragmentStalled = (): boolean =>
+    fragment &&
+    eventCount >= stallEventsMin &&
+    tracker.completeRevision > tooLargeAfter &&
+    clock.now() - lastResponseAt > stallMs
   while (!tracker.isDone) {
     const limit = fragment ? {} : { receiveMaxBytes: maxResponseBytes }
     const streamOptions = { signal, needsLeader: true, ...limit }
@@ -157,6 +191,10 @@ async function* readSpan(
         if (received?.done) break
         if (received === undefined) {
           throwIfEnded()
+          if (isFragmentStalled()) {
+            fragment = false
+            break
+          }
           if (bugs === undefined) continue
           // The event that would mark the end may have been omitted.
           if (span.isLastKnown === true) await checkCompaction(tracker.completeRevision)
@@ -181,8 +219,10 @@ async function* readSpan(
         const hasEvents = tracker.hasEvents(response)
         if (hasEvents) await checkCompaction(completeRevision)
         const changes = tracker.handleResponse(response)
+        if (tracker.probeTarget !== undefined) probeTargets.set(calls, tracker.probeTarget)
         if (tracker.isDone && !hasEvents) await checkCompaction(completeRevision)
         if (bugs?.isGrpcProxy || fragment) span.onIndivisible?.()
+        eventCount += changes.length
         if (changes.length > 0) yield changes
         // The time spent in the consumer does not count against the server.
         lastResponseAt = clock.now()
@@ -196,9 +236,12 @@ async function* readSpan(
         pending = next()
       }
     } catch (error) {
+      // The cluster may have been restored or compacted, so that the target's event is gone.
+      probeTargets.delete(calls)
       const isTooLarge = error instanceof RpcError && error.code === Status.resourceExhausted
       if (isTooLarge && !fragment) {
         fragment = true
+        tooLargeAfter = tracker.completeRevision
         continue
       }
       if (signal.aborted) throwIfEnded(error)
@@ -243,14 +286,20 @@ class SpanTracker {
   #probeEventCount = 0
   /** The number of probes that were rejected since the main watch's last event. */
   #rejectedProbeCount = 0
+  #probeTarget: ProbeTarget | undefined
 
-  constructor(span: PastSpan) {
+  constructor(span: PastSpan, probeTarget: ProbeTarget | undefined) {
     this.#span = span
+    if (probeTarget?.revision === span.to) this.#probeTarget = probeTarget
     this.#nextRevision = span.from
   }
 
   get isDone(): boolean {
     return this.#isDone
+  }
+
+  get probeTarget(): ProbeTarget | undefined {
+    return this.#probeTarget
   }
 
   /** The last revision whose events have all been delivered. */
@@ -292,11 +341,13 @@ class SpanTracker {
     if (usesProgress) this.#requests.requestProgress()
     else if (!this.#isProbePending) {
       this.#isProbePending = true
-      this.#requests.create({
-        key: openEnd,
-        range_end: openEnd,
-        start_revision: `${this.#span.to}`,
-      })
+      const key = this.#probeTarget?.key
+      // etcd's gRPC proxy could merge the main watch with a probe of the same key.
+      const isUsable = key !== undefined && !key.equals(this.#span.range.key)
+      const range = isUsable
+        ? { key, range_end: Buffer.alloc(0) }
+        : { key: openEnd, range_end: openEnd }
+      this.#requests.create({ ...range, start_revision: `${this.#span.to}` })
     }
   }
 
@@ -314,7 +365,7 @@ class SpanTracker {
     if (this.#usesProgress === true) {
       this.#isDone = !rest.created && Number(rest.header?.revision) >= this.#span.to
     } else if (rest.watch_id !== this.#watchId) {
-      this.#handleProbeResponse(rest, changes.length > 0)
+      this.#handleProbeResponse(rest, changes)
     }
     return []
   }
@@ -344,7 +395,7 @@ class SpanTracker {
     return newChanges
   }
 
-  #handleProbeResponse(rest: WatchResponse, hasEvent: boolean): void {
+  #handleProbeResponse(rest: WatchResponse, changes: readonly Change[]): void {
     if (rest.created && rest.canceled) {
       this.#isProbePending = false
       this.#rejectedProbeCount++
@@ -353,7 +404,10 @@ class SpanTracker {
       // revision could still have marked the end.
       if (this.#isDone && this.#span.needsEnd) throw new EtcdError('permissionDenied')
     }
-    if (!hasEvent || rest.watch_id === this.#lastProbeId) return
+    const [first] = changes
+    if (first === undefined || rest.watch_id === this.#lastProbeId) return
+    if (changes.length >= largeProbeEventCount)
+      this.#probeTarget = { revision: this.#span.to, key: Buffer.from(first.pair.key) }
     this.#isProbePending = false
     this.#lastProbeId = rest.watch_id
     this.cancel(rest.watch_id)

@@ -10,11 +10,13 @@ import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import {
   type DeepPartial,
   StatusResponse,
+  type WatchCreateRequest,
   WatchRequest,
   WatchResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { ClientStream } from '../../../src/protocol/grpc/client/channel.js'
 import { MessageQueue } from '../../../src/protocol/grpc/message-queue.js'
+import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { open } from '../../data/keyspace/sample-history.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'
 import { startEmbedded } from '../../support/embedded.js'
@@ -277,4 +279,76 @@ test('requests fragments only after a response exceeds the receive limit', async
   // A caller that continued after revision 3 with other watches would lose the rest of it.
   expect(span.onIndivisible).toHaveBeenCalled()
   await connection.close()
+})
+
+/** Simulates an etcd 3.4 on which each new watch receives the responses that `respond` returns. */
+function scriptedEtcd(
+  respond: (request: WatchCreateRequest) => readonly DeepPartial<WatchResponse>[],
+  clock: Clock = systemClock,
+): Calls {
+  const stream = (): ReturnType<Calls['stream']> => {
+    const responses = new MessageQueue({ pause() {}, resume() {}, onReturn() {} })
+    let watchCount = 0
+    return opening({
+      async write(bytes) {
+        const { create_request: request } = WatchRequest.decode(bytes)
+        if (request === undefined) return
+        const watch_id = String(watchCount++)
+        for (const response of [{ created: true }, ...respond(request)]) {
+          const whole = WatchResponse.fromPartial({ header: {}, watch_id, ...response })
+          responses.push(Buffer.from(WatchResponse.encode(whole).finish()))
+        }
+      },
+      cancel() {},
+      [Symbol.asyncIterator]: () => responses,
+    })()
+  }
+  return { ...fakeOldEtcd([], clock), stream }
+}
+
+const eventsOf = (revision: number, length: number) => ({
+  events: Array.from({ length }, (_, at) => ({
+    kv: { key: Buffer.from(`a${at}`), mod_revision: String(revision) },
+  })),
+})
+
+/** Returns a clock on which each timer fires at once, and moves the time by its delay. */
+function hurriedClock(): Clock {
+  let nowMs = 0
+  return {
+    now: () => nowMs,
+    after: (ms: number, callback: () => void) =>
+      systemClock.after(0, () => {
+        nowMs += ms
+        callback()
+      }),
+  } as Clock
+}
+
+test('only one probe of a connection receives a large last revision', async () => {
+  const probes: string[] = []
+  const calls = scriptedEtcd(({ key: watched, range_end: end, start_revision: start }) => {
+    if (start === '1') return []
+    probes.push(end.length > 0 ? 'all' : `${watched}`)
+    return [eventsOf(Number(start), end.length > 0 ? 1000 : 1)]
+  }, hurriedClock())
+  for (const to of [50, 50, 51]) await pastEvents(calls, { range: singleKey, from: 1, to }).next()
+  expect(probes.join(' ')).toBe('all a0 a0 a0 a0 a0 all a0 a0')
+})
+
+test('requests whole responses again when the fragments of a large deletion stall', async () => {
+  const requests: string[] = []
+  const scripted = scriptedEtcd(({ fragment, start_revision: start }) => {
+    requests.push(`${fragment ? 'fragments' : 'whole'} from ${start}`)
+    if (!fragment) return [eventsOf(3, 5)]
+    return [eventsOf(2, 10_000), { ...eventsOf(3, 2), fragment: true }]
+  }, hurriedClock())
+  const tooLarge = new RpcError(Status.resourceExhausted, 'message larger than max')
+  const stream = vi.fn(scripted.stream).mockRejectedValueOnce(tooLarge)
+  const span = { range: allKeys, from: 2, to: 3, isLastKnown: true }
+  const counts: number[] = []
+  for await (const changes of pastEvents({ ...scripted, stream }, span, { deadlineMs: 5000 }))
+    counts.push(changes.length)
+  expect(counts).toEqual([10_000, 2, 3])
+  expect(requests).toEqual(['fragments from 2', 'whole from 3'])
 })
