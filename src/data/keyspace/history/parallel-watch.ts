@@ -57,18 +57,26 @@ export async function* readChangesAdaptively(
   let bytes = 0
   let first: number | undefined
   let last = span.from
-  let roundMs = 0
+  let watches = 1
   try {
-    while (roundMs <= pauseMs || !allowsParallel) {
+    // Replacing the watch by a single other one would only make the server send a batch twice.
+    while (watches < 2 || !allowsParallel) {
       const startMs = clock.now()
       const { value: changes, done } = await firstWatch.next()
       if (done) return
-      if (revisionCount >= revisionsPerBatch) roundMs = clock.now() - startMs
+      const roundMs = revisionCount >= revisionsPerBatch ? clock.now() - startMs : 0
       for (const { revision, pair } of changes) {
         if (revision !== last || first === undefined) revisionCount++
         first ??= revision
         last = revision
         bytes += pair.value.length
+      }
+      if (roundMs > pauseMs) {
+        watches = Math.min(
+          watchesMax,
+          Math.floor((bufferedBytesMax * revisionCount) / revisionsPerBatch / bytes),
+          Math.floor((roundMsMax / roundMs - 1) / watchCost),
+        )
       }
       yield changes
     }
@@ -77,14 +85,8 @@ export async function* readChangesAdaptively(
   }
   if (last >= span.to) return
   const batchCount = revisionCount / revisionsPerBatch
-  const watches = Math.min(
-    watchesMax,
-    Math.floor((bufferedBytesMax * batchCount) / bytes),
-    Math.floor((roundMsMax / roundMs - 1) / watchCost),
-  )
   const revisions = Math.ceil((last - (first ?? last) + 1) / batchCount)
-  const rest = { ...span, from: last + 1 }
-  yield* watches < 2 ? readChanges(rest) : readInParallel(readChanges, rest, { revisions, watches })
+  yield* readInParallel(readChanges, { ...span, from: last + 1 }, { revisions, watches })
 }
 
 /**

@@ -121,7 +121,7 @@ describe('with a server that pauses between batches', () => {
     const few = everyThird.slice(0, 5000)
     const server = slowServer(few, { valueBytes: 20_000 })
     expect(await readRevisions(server, few)).toEqual(few)
-    expect(server.mostOpen()).toBe(1)
+    expect(server.watchStarts).toEqual([1])
   })
 })
 
