@@ -4,6 +4,7 @@ import type { Connection } from '../../../connection/connection.js'
 import type { Guard, GuardError } from '../../../connection/guard.js'
 import type { KeyRange } from '../../../connection/key-range.js'
 import { displayText, quoteGoString } from '../../../protocol/etcd/quote.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { belongsToKubernetes } from '../../kubernetes/recognize.js'
 import { fetchTtls } from '../export/lease-ttls.js'
 import { directoryRanges, type KeyDirectory } from '../key-directory.js'
@@ -146,15 +147,22 @@ export async function requireWritePermission(
   plan: PlannedChanges,
   { connection, call }: { connection: Connection; call: CallOptions },
 ): Promise<void> {
-  // The permission check below is unnecessary if authentication is disabled. With authentication
-  // enabled, only administrators may call AuthStatus, so a failure of that call is ignored and the
-  // check runs.
-  const authStatus = await connection.auth.authStatus(call).catch(() => undefined)
-  if (authStatus?.enabled === false) return
+  if (await mayWriteAllKeys(connection, call)) return
   const deniedKey = await findDeniedKey(connection, effectiveChanges(plan), call)
   if (deniedKey === undefined) return
   const message = `nothing written: this user has no write permission for ${displayText(deniedKey)}`
   throw new SourceError(message)
+}
+
+/** Returns false if that is not known. The keys of a plan must then be checked one by one. */
+async function mayWriteAllKeys({ auth }: Connection, call: CallOptions): Promise<boolean> {
+  try {
+    return !(await auth.authStatus(call)).enabled
+  } catch (error) {
+    if (isEtcdError(error, 'permissionDenied')) return false
+    // etcd 3.4 has no AuthStatus. It lists its users only without authentication, or for root.
+    return (await auth.userList(call).catch(() => undefined)) !== undefined
+  }
 }
 
 /**
