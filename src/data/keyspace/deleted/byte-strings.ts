@@ -59,6 +59,13 @@ export class ByteStrings {
     return copyPart(this.bytes, [this.starts[id] ?? 0, this.ends[id] ?? 0], target, offset)
   }
 
+  /** Empties the strings of the first `count` entries, which must be all that are in use. */
+  clear(count: number): void {
+    this.starts.fill(0, 0, count)
+    this.ends.fill(0, 0, count)
+    this.#usedBytes = 0
+  }
+
   /** Frees all other strings, and renumbers the ascending `ids` from 0. */
   keepOnly(ids: Uint32Array): void {
     const { bytes, starts, ends } = this

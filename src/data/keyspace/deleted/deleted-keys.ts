@@ -1,8 +1,8 @@
 // This module finds deleted keys: keys that do not exist in a source, but did exist in the history
 // that the source still has. For a cluster, that history includes the backup of its context.
 //
-// The changes are read twice, once for the deletions and once for the last values, so the time
-// follows the number of changes that are searched. Memory is limited by `DeletionWindow`.
+// The changes are read once for the deletions and at most once more for the last values, so the
+// time follows the number of changes that are searched. Memory is limited by `DeletionWindow`.
 
 import type { KeyRange } from '../../../connection/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
@@ -59,7 +59,7 @@ export interface DeletedKeys {
   ttlOf(lease: bigint): Promise<number | undefined>
 }
 
-/** This is enough for about 750,000 keys without their values. */
+/** This is enough for about 750,000 short keys. Values that do not fit go to a temporary file. */
 const windowBytesDefault = 40 * 1024 * 1024
 
 /**

@@ -1,6 +1,7 @@
 // `DeletionWindow` collects the deleted keys of a key range in a bounded amount of memory: first
-// their deletions, then their last states. When it is full, it drops its highest keys and shortens
-// its range. Those keys need another pass over the changes.
+// their deletions, then their last states. When it is full, it moves the states to a `SpillFile`.
+// If that is not enough, it drops its highest keys and shortens its range. Those keys need another
+// pass over the changes.
 //
 // An entry is an index into parallel arrays, and a hash table finds the entry of a key.
 import type { KeyRange } from '../../../connection/key-range.js'
@@ -14,6 +15,7 @@ import { batchKeysMax } from '../key-values.js'
 import { type ChangeSpan, SourceError } from '../sources/source.js'
 import { type BytePart, ByteStrings, keepEntries } from './byte-strings.js'
 import { KeyFilter } from './key-filter.js'
+import { SpillFile } from './spill-file.js'
 
 export interface Deletion {
   /** It is undefined if the key disappeared in a gap, where the changes are not recorded. */
@@ -34,10 +36,20 @@ export interface DeletedKey {
 }
 
 export interface WindowOptions {
-  /** The limit for the keys and their last states together. */
+  /** The memory limit for the keys and their last states together. */
   readonly bytesMax: number
   readonly withValues: boolean
 }
+
+interface MissingStates {
+  readonly count: number
+  readonly lastRevisionBefore: number
+  /** The `revisionBefore` of each deletion, unless there are more than `fewDeletionsMax`. */
+  readonly revisionsBefore: readonly number[] | undefined
+}
+
+/** Reading the state before each deletion pays only for a few, because each may scan a backup. */
+const fewDeletionsMax = 8
 
 /** The window has one entry for this many bytes. An entry takes about as many again. */
 const bytesPerEntry = 56
@@ -82,8 +94,12 @@ export class DeletionWindow {
   readonly #bytesMax: number
   #count = 0
   #keys: ByteStrings
-  /** The fields of the last KeyValue that follow its key. */
+  /** The fields of the last KeyValue that follow its key, unless they are in `#spillFile`. */
   #states: ByteStrings
+  readonly #spillFile = new SpillFile()
+  #spillOffsets: Float64Array
+  /** The size of the state in `#spillFile`, or 0 if it is not there. */
+  #spillSizes: Uint32Array
   /** The size of the last value, or `unknownSize` while the last state is unknown. */
   #valueSizes: Uint32Array
   /** `Deletion.revisionBefore`, negated for a gap. It is NaN if the key exists again. */
@@ -103,6 +119,8 @@ export class DeletionWindow {
     this.#bytesMax = bytesMax
     this.#keys = new ByteStrings(capacity)
     this.#states = new ByteStrings(capacity)
+    this.#spillOffsets = new Float64Array(entriesMax)
+    this.#spillSizes = new Uint32Array(entriesMax)
     this.#valueSizes = new Uint32Array(entriesMax)
     this.#revisions = new Float64Array(entriesMax)
     this.#times = new Float64Array(entriesMax)
@@ -115,6 +133,7 @@ export class DeletionWindow {
     this.#requested = range
     this.#kept.end = undefined
     this.filter.clear()
+    this.#spillFile.clear()
     if (this.#count > 0) this.#keepOnly(() => false)
   }
 
@@ -142,6 +161,7 @@ export class DeletionWindow {
     if (this.#slots[slot] === 0) {
       this.#keys.set(this.#count, bytes, [[keyFrom, keyTo]])
       this.#states.set(this.#count, bytes, [])
+      this.#spillSizes[this.#count] = 0
       this.#valueSizes[this.#count] = unknownSize
       this.#slots[slot] = ++this.#count
       this.filter.add(bytes, keyFrom, keyTo)
@@ -181,18 +201,23 @@ export class DeletionWindow {
     if (this.#makeSpace({ entries: 0, bytes })) id = this.#find(kv)
     if (id === undefined) return
     this.#states.set(id, kv.bytes, parts)
+    this.#spillSizes[id] = 0
     this.#valueSizes[id] = kv.valueSize
   }
 
   /** Counts the keys that were deleted in `span` and have no last state yet. */
-  findMissingStates(span: ChangeSpan): { count: number; lastRevisionBefore: number } {
+  findMissingStates(span: ChangeSpan): MissingStates {
     let [count, lastRevisionBefore] = [0, 0]
+    const revisions = new Set<number>()
     for (let id = 0; id < this.#count; id++) {
       if (!this.#lacksState(id, span)) continue
       count++
-      lastRevisionBefore = Math.max(lastRevisionBefore, Math.abs(this.#revisions[id] ?? 0))
+      const revisionBefore = Math.abs(this.#revisions[id] ?? 0)
+      lastRevisionBefore = Math.max(lastRevisionBefore, revisionBefore)
+      if (revisions.size <= fewDeletionsMax) revisions.add(revisionBefore)
     }
-    return { count, lastRevisionBefore }
+    const revisionsBefore = revisions.size <= fewDeletionsMax ? [...revisions] : undefined
+    return { count, lastRevisionBefore, revisionsBefore }
   }
 
   /** Yields those keys in key order. Their states may be set meanwhile. */
@@ -212,7 +237,8 @@ export class DeletionWindow {
       for (const id of this.#sortedIds(at)) {
         if (this.#valueSizes[id] === unknownSize) continue
         ids.push(id)
-        sizeBytes += fieldHeaderBytesMax + this.#keys.sizeOf(id) + this.#states.sizeOf(id)
+        const stateBytes = this.#spillSizes[id] || this.#states.sizeOf(id)
+        sizeBytes += fieldHeaderBytesMax + this.#keys.sizeOf(id) + stateBytes
         if (sizeBytes < batchBytesMax) continue
         yield this.#toDeletedKeys(ids, sizeBytes)
         ids = []
@@ -229,13 +255,21 @@ export class DeletionWindow {
       const start = end
       bytes[start] = keyValueTag.key
       const keyStart = writeVarint(bytes, start + 1, this.#keys.sizeOf(id))
-      end = this.#states.copyTo(id, bytes, this.#keys.copyTo(id, bytes, keyStart))
+      end = this.#copyState(id, bytes, this.#keys.copyTo(id, bytes, keyStart))
       const kv = new KeyValueView(bytes, start, end, this.#valueSizes[id])
       const [stored = 0, to = 0] = [this.#revisions[id], this.#times[id]]
       const time = to === 0 ? undefined : { from: to - (this.#timeWidthsMs[id] ?? 0), to }
       const revision = stored > 0 ? stored + 1 : undefined
       return { kv, deletion: { revision, revisionBefore: Math.abs(stored), time } }
     })
+  }
+
+  /** Copies the state of `id` to `target`, and returns the offset after it. */
+  #copyState(id: number, target: Buffer, offset: number): number {
+    const end = offset + (this.#spillSizes[id] ?? 0)
+    if (end === offset) return this.#states.copyTo(id, target, offset)
+    this.#spillFile.read(this.#spillOffsets[id] ?? 0, target.subarray(offset, end))
+    return end
   }
 
   /** Returns the parts of `kv` to store, which follow its key. */
@@ -287,13 +321,15 @@ export class DeletionWindow {
   /** Makes space for more entries and bytes. Returns whether that has renumbered the entries. */
   #makeSpace(needed: { entries: number; bytes: number }): boolean {
     const fits = (share: number): boolean =>
-      this.#count + needed.entries <= Math.ceil(share * this.#revisions.length) &&
+      (needed.entries === 0 ||
+        this.#count + needed.entries <= Math.ceil(share * this.#revisions.length)) &&
       this.#keys.usedBytes + this.#states.usedBytes + needed.bytes <=
         share * this.#keys.bytes.length
     if (!fits(1) && this.#keys.bytes.length < this.#bytesMax) this.#enlarge()
     if (fits(1)) return false
     // Freeing the keys that exist again and the replaced states may be enough.
     this.#keepOnly(() => true)
+    if (!fits(keptShare)) this.#spillStates()
     if (!fits(keptShare)) {
       do this.#dropHighestKeys()
       while (!fits(1) && this.#count > 1)
@@ -302,12 +338,27 @@ export class DeletionWindow {
     throw new SourceError(`a deleted key or its value is too large: ${needed.bytes} bytes`)
   }
 
+  /** Moves all states to the file. They stay in memory if it cannot be written. */
+  #spillStates(): void {
+    const { bytes, starts, usedBytes } = this.#states
+    const offset = usedBytes > 0 ? this.#spillFile.append(bytes.subarray(0, usedBytes)) : undefined
+    if (offset === undefined) return
+    for (let id = 0; id < this.#count; id++) {
+      if (this.#states.sizeOf(id) === 0) continue
+      this.#spillOffsets[id] = offset + (starts[id] ?? 0)
+      this.#spillSizes[id] = this.#states.sizeOf(id)
+    }
+    this.#states.clear(this.#count)
+  }
+
   /** Allocates the full capacity. The entries keep their IDs. */
   #enlarge(): void {
     const capacity = capacityOf(this.#bytesMax)
     const { entriesMax } = capacity
     this.#keys = this.#keys.enlarged(capacity)
     this.#states = this.#states.enlarged(capacity)
+    this.#spillOffsets = copiedTo(new Float64Array(entriesMax), this.#spillOffsets)
+    this.#spillSizes = copiedTo(new Uint32Array(entriesMax), this.#spillSizes)
     this.#valueSizes = copiedTo(new Uint32Array(entriesMax), this.#valueSizes)
     this.#revisions = copiedTo(new Float64Array(entriesMax), this.#revisions)
     this.#times = copiedTo(new Float64Array(entriesMax), this.#times)
@@ -338,6 +389,7 @@ export class DeletionWindow {
     for (const column of [this.#valueSizes, this.#revisions, this.#times, this.#timeWidthsMs]) {
       keepEntries(column, ids)
     }
+    for (const column of [this.#spillOffsets, this.#spillSizes]) keepEntries(column, ids)
     this.#keys.keepOnly(ids)
     this.#states.keepOnly(ids)
     this.#count = count

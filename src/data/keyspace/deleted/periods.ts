@@ -14,6 +14,9 @@ export interface Period {
   addLastStates(window: DeletionWindow): Promise<void>
 }
 
+/** With fewer keys for each deletion, their last states are taken from the changes. */
+const largeDeletionKeysMin = 1000
+
 /** Returns the period for the changes of `span`, which must not be empty. */
 export function recordedPeriod(span: RecordedSpan): Period {
   return {
@@ -32,7 +35,13 @@ export function recordedPeriod(span: RecordedSpan): Period {
       }
     },
     async addLastStates(window) {
-      const part = { after: span.after, to: window.findMissingStates(span).lastRevisionBefore }
+      const { count, lastRevisionBefore, revisionsBefore } = window.findMissingStates(span)
+      if (revisionsBefore !== undefined && count >= largeDeletionKeysMin * revisionsBefore.length) {
+        for (const after of revisionsBefore)
+          await addStatesFrom(() => span.openState(after), window, { after, to: after + 1 })
+        return
+      }
+      const part = { after: span.after, to: lastRevisionBefore }
       const mayMatter: ChangeFilter = (bytes, { start, end }, isDeletion) =>
         !isDeletion && window.filter.mayHave(bytes, start, end)
       if (part.after < part.to) {
