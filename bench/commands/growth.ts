@@ -27,12 +27,15 @@ interface ScalingGoal {
   /** The maximum factor by which the time may grow. */
   readonly growthMax: number
   readonly wallMaxMs?: number
+  readonly peakBytesMax?: number
 }
 
 /** For a command whose input grows tenfold, with a margin for noise. */
 const linearGoal: ScalingGoal = { growthMax: 12 }
 /** For a command whose input stays the same while the store grows tenfold. */
 const constantGoal: ScalingGoal = { growthMax: 2 }
+/** A server sends the changes of 1,000 transactions in one message, which is 70 MB here. */
+const undeleteGoal: ScalingGoal = { ...linearGoal, peakBytesMax: 350 * 2 ** 20 }
 /** The time limit for an undo, which a user waits for. */
 const interactiveLimit = { wallMaxMs: 5_000 }
 
@@ -98,7 +101,11 @@ export async function benchGrowth({ dir, hasEtcd, print }: BenchContext): Promis
 
 /** Formats one result line: `find --from 304 ms 522 ms (1.7 x) 740 ms (1.4 x) 55 MiB`. */
 function formatGrowth(label: string, rows: readonly Measurement[]): string {
-  const { growthMax, wallMaxMs = Number.POSITIVE_INFINITY } = rows[0]?.goal ?? linearGoal
+  const {
+    growthMax,
+    wallMaxMs = Number.POSITIVE_INFINITY,
+    peakBytesMax = memoryBytesMax,
+  } = rows[0]?.goal ?? linearGoal
   const runs = rows.map(({ run }) => run)
   const ratios = runs.map(({ wallMs }, index) => wallMs / (runs[index - 1]?.wallMs ?? wallMs))
   const times = runs.map(({ wallMs }, index) => {
@@ -107,10 +114,10 @@ function formatGrowth(label: string, rows: readonly Measurement[]): string {
   })
   const peakBytes = runs.at(-1)?.peakBytes ?? 0
   const isWithinTimeLimit = (runs.at(-1)?.wallMs ?? 0) <= wallMaxMs
-  const isMet = Math.max(...ratios) <= growthMax && peakBytes <= memoryBytesMax && isWithinTimeLimit
+  const isMet = Math.max(...ratios) <= growthMax && peakBytes <= peakBytesMax && isWithinTimeLimit
   const memory = `${(peakBytes / 2 ** 20).toFixed(0)} MiB`.padStart(10)
   const timeLimitText = Number.isFinite(wallMaxMs) ? `, ${wallMaxMs / 1000} s` : ''
-  const goals = `${growthMax} x, ${memoryBytesMax / 2 ** 20} MiB${timeLimitText}`
+  const goals = `${growthMax} x, ${peakBytesMax / 2 ** 20} MiB${timeLimitText}`
   const goal = `goal ${goals}: ${isMet ? 'met' : 'MISSED'}`
   return `${label.padEnd(32)}${times.join('')}${memory}   ${goal}`
 }
@@ -189,15 +196,26 @@ async function measureCommands(
   }
   await writeLines(file, size, (index) => `name${index}`)
   await run('import of JSON Lines with one key per line', ['import', file, '--to-prefix', '/lines'])
+  // The values of the largest size exceed the memory for deleted keys.
+  await writeLines(file, size / 5, (index) => `name${index}`, 500)
+  await run('import of values of 500 bytes', ['import', file, '--to-prefix', '/deleted'])
+  await measureRun(tsctl, ['del', '/deleted/', '--prefix'], { env })
+  await run('find --deleted', ['find', '/deleted', '--deleted'], undeleteGoal)
+  await run('rollback --deleted', ['rollback', '/deleted', '--deleted', '--yes'], undeleteGoal)
   rmSync(file)
   return results
 }
 
 /** Writes JSON Lines in the format of `export`. */
-async function writeLines(file: string, count: number, keyOf: (index: number) => string) {
+async function writeLines(
+  file: string,
+  count: number,
+  keyOf: (index: number) => string,
+  valueBytesMin = 0,
+) {
   const lines = function* () {
     for (let index = 0; index < count; index++)
-      yield `${JSON.stringify({ key: keyOf(index), value: `${index}` })}\n`
+      yield `${JSON.stringify({ key: keyOf(index), value: `${index}`.padEnd(valueBytesMin) })}\n`
   }
   await pipeline(Readable.from(lines()), createWriteStream(file))
 }
