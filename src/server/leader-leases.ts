@@ -15,6 +15,7 @@ import type { Store } from '../storage/mvcc/store.js'
 import type { Membership } from './membership/membership.js'
 import type { Node } from './node.js'
 import { fetchLeaseTimeToLive, type PeerRequestOptions, renewLease } from './peer/client.js'
+import { RequestQueue } from './peer/request-queue.js'
 import type { LeaseTtl } from './peer/transport.js'
 
 /** The delay between two attempts to reach the leader, as in etcd. */
@@ -44,9 +45,20 @@ interface LeaderLeasesDeps {
 
 export class LeaderLeases {
   readonly #deps: LeaderLeasesDeps
+  readonly #forwardOptions: PeerRequestOptions
+  #queue: RequestQueue | undefined
+  #isClosed = false
 
   constructor(deps: LeaderLeasesDeps) {
+    const timeoutMs = deps.electionTimeoutMs + forwardTimeoutMarginMs
     this.#deps = deps
+    this.#forwardOptions = { ...deps.peerRequestOptions, timeoutMs }
+  }
+
+  /** Closes the connections to the leader. The requests that are being forwarded fail. */
+  close(): void {
+    this.#isClosed = true
+    this.#queue?.close()
   }
 
   /**
@@ -55,7 +67,7 @@ export class LeaderLeases {
    * @throws EtcdError noLeader, timeout
    */
   renew(id: bigint, caller: Caller): Promise<number | undefined> {
-    const remote = (url: string) => renewLease(url, id, this.#forwardOptions())
+    const remote = (url: string, options: PeerRequestOptions) => renewLease(url, id, options)
     return this.#callLeader(caller, () => this.renewAsLeader(id), remote)
   }
 
@@ -65,8 +77,8 @@ export class LeaderLeases {
    * @throws EtcdError noLeader, timeout
    */
   timeToLive(id: bigint, includeKeys: boolean, caller: Caller): Promise<LeaseTtl | undefined> {
-    const remote = (url: string) =>
-      fetchLeaseTimeToLive(url, id, includeKeys, this.#forwardOptions())
+    const remote = (url: string, options: PeerRequestOptions) =>
+      fetchLeaseTimeToLive(url, id, includeKeys, options)
     return this.#callLeader(caller, () => this.timeToLiveAsLeader(id), remote)
   }
 
@@ -98,11 +110,6 @@ export class LeaderLeases {
     return lease && { ...lease, revision: store.revision }
   }
 
-  #forwardOptions(): Partial<PeerRequestOptions> {
-    const { peerRequestOptions, electionTimeoutMs } = this.#deps
-    return { ...peerRequestOptions, timeoutMs: electionTimeoutMs + forwardTimeoutMarginMs }
-  }
-
   async #confirmLeadership(): Promise<void> {
     const { node, memberId } = this.#deps
     if (node.leader !== memberId) throw new EtcdError('notLeader')
@@ -117,29 +124,37 @@ export class LeaderLeases {
   }
 
   /**
-   * Calls `local` if this member is the leader, and otherwise `remote` with each URL of the leader.
+   * Calls `local` if this member is the leader, and otherwise `remote` with a URL of the leader.
    * Retries until a call succeeds or the request times out.
    */
   async #callLeader<T>(
     caller: Caller,
     local: () => Promise<T | undefined>,
-    remote: (url: string) => Promise<T | undefined>,
+    remote: (url: string, options: PeerRequestOptions) => Promise<T | undefined>,
   ): Promise<T | undefined> {
-    const { node, memberId, membership, clock, requestTimeoutMs } = this.#deps
+    const { node, memberId, clock, requestTimeoutMs } = this.#deps
     const deadlineMs = clock.now() + requestTimeoutMs
     let lastError: EtcdError | undefined
     while (!isAborted(caller)) {
-      const isLeader = node.leader === memberId
-      const urls = isLeader ? [''] : (membership.member(node.leader)?.peerUrls ?? [])
-      for (const url of urls) {
-        try {
-          return await (isLeader ? local() : remote(url))
-        } catch (error) {
-          // A retry cannot fix a local bug.
-          const isLocalBug = isLeader && !(error instanceof EtcdError)
-          if (isLocalBug || isEtcdError(error, 'stopped')) throw error
-          lastError = new EtcdError('timeout', { cause: error })
+      if (this.#isClosed) throw new EtcdError('stopped')
+      const { leader } = node
+      const isLeader = leader === memberId
+      const queue = isLeader ? undefined : this.#queueTo(leader)
+      try {
+        if (isLeader) return await local()
+        if (queue !== undefined) {
+          return await queue.run(async (url, pool) => {
+            // The request may have waited for a connection.
+            if (node.leader !== leader) throw new EtcdError('notLeader')
+            if (isAborted(caller) || clock.now() >= deadlineMs) throw new EtcdError('timeout')
+            return await remote(url, { ...this.#forwardOptions, pool })
+          })
         }
+      } catch (error) {
+        // A retry cannot fix a local bug.
+        const isLocalBug = isLeader && !(error instanceof EtcdError)
+        if (isLocalBug || isEtcdError(error, 'stopped')) throw error
+        lastError = new EtcdError('timeout', { cause: error })
       }
       // Report `noLeader` rather than a timeout if the leader that did not respond has gone away in
       // the meantime.
@@ -148,5 +163,20 @@ export class LeaderLeases {
       await new Promise<void>((resolve) => clock.after(retryDelayMs, resolve).hold?.())
     }
     return undefined
+  }
+
+  /**
+   * Returns the queue of requests to `leader`, or undefined if its URLs are unknown. Closing the
+   * queue of the previous leader makes its requests retry, instead of waiting for their timeout.
+   */
+  #queueTo(leader: bigint): RequestQueue | undefined {
+    const { membership, peerRequestOptions } = this.#deps
+    const urls = membership.member(leader)?.peerUrls ?? []
+    if (urls.length === 0) return undefined
+    if (this.#queue?.urls.join() !== urls.join()) {
+      this.#queue?.close()
+      this.#queue = new RequestQueue(urls, peerRequestOptions.tls)
+    }
+    return this.#queue
   }
 }

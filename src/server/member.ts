@@ -194,6 +194,7 @@ export class Member {
     for (const timer of this.#timers) timer.cancel()
     this.#firstStartCheck?.cancel()
     if (!this.#isAbandoned) await this.#leadership.transferBeforeStop()
+    this.#leases.close()
     await this.transport?.close()
     await this.#node.close()
     this.#wait.rejectAll(new EtcdError('stopped'))

@@ -11,6 +11,7 @@ import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/et
 import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { type MemberRecord, memberFromJson } from '../../storage/schema.js'
+import type { ConnectionPool } from './connection-pool.js'
 import { clusterIdMismatch, headerName, isFromOtherCluster, parseId } from './identity.js'
 import { promotePath, promotionErrors } from './member-routes.js'
 import type { PeerTlsSource } from './peer-url.js'
@@ -21,6 +22,11 @@ export interface PeerRequestOptions {
   timeoutMs: number
   /** The TLS settings for https URLs. */
   tls?: PeerTlsSource
+  /**
+   * Only a request that the caller retries should use a pool, because the peer may close an idle
+   * connection just when it is reused.
+   */
+  pool?: ConnectionPool
   clock?: Clock
   /**
    * If set, responses from any other cluster are rejected. A stale or mistaken URL may point to a
@@ -233,6 +239,7 @@ async function requestPeer(
   {
     timeoutMs = defaultTimeoutMs,
     tls,
+    pool,
     clock = systemClock,
     clusterId,
   }: Partial<PeerRequestOptions>,
@@ -242,8 +249,8 @@ async function requestPeer(
     ...(token !== undefined && { Authorization: token }),
     ...(clusterId !== undefined && { [headerName.clusterId]: hexId(clusterId) }),
   }
-  const limits = { clock, idleMs: timeoutMs, signal: AbortSignal.timeout(timeoutMs) }
-  const target = { url, path, method, tls, agents: undefined } as const
+  const limits = { clock, idleMs: timeoutMs, totalMs: timeoutMs }
+  const target = { url, path, method, tls, pool } as const
   const response = await sendRequest({ ...target, headers, body, ...limits })
   if (clusterId !== undefined && isFromOtherCluster(clusterId, response.headers))
     throw new GeneralError(clusterIdMismatch)

@@ -32,22 +32,16 @@ export interface RequestTarget {
 }
 
 /**
- * Returns the options for a request to `path` at a peer URL.
+ * Returns the options for a request to `path` at a peer URL, apart from those of `tlsOptions`.
  * @throws TypeError if `url` is invalid
  */
-export function buildRequestTarget(
-  url: string,
-  path: string,
-  tlsSource: PeerTlsSource | undefined,
-): RequestTarget {
+export function buildRequestTarget(url: string, path: string): RequestTarget {
   const { scheme, host, port } = parsePeerUrl(url)
   const isTls = scheme === 'https' || scheme === 'unixs'
   const address = scheme.startsWith('unix')
     ? { socketPath: url.replace(/^unixs?:\/\//, '') }
     : { hostname: host, port: port || (isTls ? 443 : 80) }
-  if (!isTls) return { isTls, options: { ...address, path } }
-  const tls = typeof tlsSource === 'function' ? tlsSource() : tlsSource
-  return { isTls, options: { ...address, path, ...tlsOptions(tls ?? {}) } }
+  return { isTls, options: { ...address, path } }
 }
 
 /**
@@ -64,7 +58,9 @@ function parsePeerUrl(url: string): Omit<MemberUrl, 'text'> {
   }
 }
 
-function tlsOptions(tls: PeerTls): RequestOptions {
+/** Returns the options for a new TLS connection, from the current settings. */
+export function tlsOptions(source: PeerTlsSource = {}): RequestOptions {
+  const tls = typeof source === 'function' ? source() : source
   const { ca, cert, key, serverName, insecureSkipVerify, problem } = tls
   return {
     ...(ca === undefined ? {} : { ca }),

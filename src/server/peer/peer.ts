@@ -70,10 +70,10 @@ export class Peer {
     this.#id = id
     this.#deps = deps
     this.#pipeline = pipeline
-    const { context, agents } = pipeline
+    const { context, pool } = pipeline
     this.#metrics = context.metrics
     this.#snapshots = new SnapshotSender(context, (ok) => deps.onSnapshotDone(id, ok))
-    this.#prober = new Prober(context, agents)
+    this.#prober = new Prober(context, pool)
     this.#readers = [this.#createReader('message'), this.#createReader('msgapp')]
     for (const reader of this.#readers) reader.start()
   }

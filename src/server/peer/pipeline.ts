@@ -5,10 +5,11 @@
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import type { Message } from '../../protocol/etcd/gen/raft.js'
+import { ConnectionPool } from './connection-pool.js'
 import { buildIdentityHeaders, type PeerIdentity, removedSenderText } from './identity.js'
 import { encodeMessage } from './message-stream.js'
 import type { PeerTlsSource, UrlPicker } from './peer-url.js'
-import { createAgents, destroyAgents, type PeerAgents, sendRequest } from './request.js'
+import { sendRequest } from './request.js'
 import type { PeerMetrics } from './traffic.js'
 
 /**
@@ -42,17 +43,15 @@ export interface PeerContext {
 export class Pipeline {
   readonly context: PeerContext
   readonly #onUnreachable: () => void
-  /**
-   * The connection pools. They are shared with the `Prober`, whose requests keep the connections
-   * from idling out.
-   */
-  readonly agents: PeerAgents = createAgents()
+  /** The `Prober` shares the pool, and its requests keep the connections from idling out. */
+  readonly pool: ConnectionPool
   readonly #abort = new AbortController()
   readonly #queue: Message[] = []
   #activePostCount = 0
 
   constructor(context: PeerContext, onUnreachable: () => void) {
     this.context = context
+    this.pool = new ConnectionPool(context.tls)
     this.#onUnreachable = onUnreachable
   }
 
@@ -71,7 +70,7 @@ export class Pipeline {
   close(): void {
     this.#queue.length = 0
     this.#abort.abort()
-    destroyAgents(this.agents)
+    this.pool.close()
   }
 
   /**
@@ -90,7 +89,7 @@ export class Pipeline {
 
   async #postOne(message: Message): Promise<void> {
     const { urls, tls, identity, clock, metrics, onRemoved } = this.context
-    const { agents } = this
+    const { pool } = this
     const { signal } = this.#abort
     const url = urls.pick()
     try {
@@ -99,7 +98,7 @@ export class Pipeline {
         'Content-Type': 'application/protobuf',
       }
       const body = encodeMessage(message)
-      const target = { url, path: '/raft', method: 'POST', tls, agents } as const
+      const target = { url, path: '/raft', method: 'POST', tls, pool } as const
       const limits = { clock, idleMs: postTimeoutMs, signal }
       const response = await sendRequest({ ...target, ...limits, headers, body })
       if (response.status === 204) {

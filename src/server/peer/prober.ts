@@ -5,8 +5,9 @@ import type { Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import { hexId } from '../../protocol/etcd/ids.js'
+import type { ConnectionPool } from './connection-pool.js'
 import type { PeerContext } from './pipeline.js'
-import { operationTimeoutMs, type PeerAgents, sendRequest } from './request.js'
+import { operationTimeoutMs, sendRequest } from './request.js'
 
 /**
  * The interval between probes, as in etcd. It is below the 5 s after which an etcd peer closes an
@@ -23,10 +24,10 @@ export class Prober {
   #isHealthy = true
   #isClockInSync = true
 
-  constructor(context: PeerContext, agents: PeerAgents) {
+  constructor(context: PeerContext, pool: ConnectionPool) {
     this.#context = context
     this.#timer = context.clock.every(probeIntervalMs, () => {
-      void this.#probe(agents)
+      void this.#probe(pool)
       void this.#probe(undefined)
     })
   }
@@ -36,8 +37,8 @@ export class Prober {
     this.#abort.abort()
   }
 
-  /** Sends one probe, on a new connection if `agents` is undefined. It never rejects. */
-  async #probe(agents: PeerAgents | undefined): Promise<void> {
+  /** Sends one probe, on a new connection if `pool` is undefined. It never rejects. */
+  async #probe(pool: ConnectionPool | undefined): Promise<void> {
     const { urls, tls, clock, metrics } = this.#context
     const { signal } = this.#abort
     const startedMs = clock.now()
@@ -47,7 +48,7 @@ export class Prober {
         path: '/raft/probing',
         method: 'GET',
         tls,
-        agents,
+        pool,
       } as const
       const limits = { clock, idleMs: operationTimeoutMs, signal }
       const { body } = await sendRequest({

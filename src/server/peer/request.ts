@@ -1,5 +1,4 @@
-// This module sends one HTTP request to a peer and collects the response, enforcing dial and idle
-// timeouts.
+// This module sends one HTTP request to a peer and collects the response, enforcing its timeouts.
 import type { ClientRequest } from 'node:http'
 import http from 'node:http'
 import https from 'node:https'
@@ -7,7 +6,8 @@ import { TLSSocket } from 'node:tls'
 import type { Clock, Timer } from '../../platform/clock.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import { alertText, parseTlsAlert } from '../../protocol/grpc/tls/tls-alert.js'
-import { buildRequestTarget, type PeerTlsSource } from './peer-url.js'
+import type { ConnectionPool } from './connection-pool.js'
+import { buildRequestTarget, type PeerTlsSource, tlsOptions } from './peer-url.js'
 
 /** The size limit of a response. A real peer sends only a short text or a member list. */
 const responseBytesMax = 16 * 1024 * 1024
@@ -20,11 +20,13 @@ interface PeerHttpRequest {
   /** The request body. An iterable is streamed as fast as the peer reads it. */
   body: Uint8Array | AsyncIterable<Uint8Array>
   tls: PeerTlsSource | undefined
-  /** The connection pools to use, or undefined for a dedicated connection. */
-  agents: PeerAgents | undefined
+  /** Without a pool, the request gets a dedicated connection. A pool has its own `tls`. */
+  pool?: ConnectionPool | undefined
   clock: Clock
   /** The request fails if no data moves in either direction for this long. */
   idleMs: number
+  /** The request fails if it takes this long, even if data moves. */
+  totalMs?: number
   /**
    * The timeout for establishing a new connection, including its TLS handshake. If it is absent,
    * only `idleMs` applies.
@@ -41,34 +43,19 @@ export interface PeerResponse {
   body: Buffer
 }
 
-/** The pools of keep-alive connections to a peer, one for each URL scheme. */
-export interface PeerAgents {
-  http: http.Agent
-  https: https.Agent
-}
-
-export function createAgents(): PeerAgents {
-  return { http: new http.Agent({ keepAlive: true }), https: new https.Agent({ keepAlive: true }) }
-}
-
-export function destroyAgents(agents: PeerAgents): void {
-  agents.http.destroy()
-  agents.https.destroy()
-}
-
 /**
  * Sends a request and returns the complete response, whatever its status. Throws if no complete
  * response arrives.
  */
 export async function sendRequest(params: PeerHttpRequest): Promise<PeerResponse> {
-  const { clock, idleMs, dialMs, signal, onProgress } = params
+  const { clock, idleMs, totalMs, dialMs, signal, onProgress } = params
   signal?.throwIfAborted()
   const request = openRequest(params)
   const cancel = () => request.destroy(signal?.reason)
   signal?.addEventListener('abort', cancel)
-  const idleTimeout = new IdleTimeout(clock, idleMs, () =>
-    request.destroy(new GeneralError('request timed out')),
-  )
+  const timeOut = () => request.destroy(new GeneralError('request timed out'))
+  const idleTimeout = new IdleTimeout(clock, idleMs, timeOut)
+  const totalTimer = totalMs === undefined ? undefined : clock.after(totalMs, timeOut)
   const touch = () => {
     idleTimeout.touch()
     onProgress?.()
@@ -82,6 +69,7 @@ export async function sendRequest(params: PeerHttpRequest): Promise<PeerResponse
     return await pendingResponse
   } finally {
     idleTimeout.cancel()
+    totalTimer?.cancel()
     dialTimer?.cancel()
     signal?.removeEventListener('abort', cancel)
     if (!request.writableEnded) request.destroy()
@@ -95,16 +83,19 @@ function openRequest({
   headers,
   body,
   tls,
-  agents,
+  pool,
 }: PeerHttpRequest): http.ClientRequest {
-  const { isTls, options } = buildRequestTarget(url, path, tls)
-  const agent = agents === undefined ? false : isTls ? agents.https : agents.http
+  const { isTls, options } = buildRequestTarget(url, path)
+  const connection =
+    pool === undefined
+      ? { agent: false, ...(isTls && tlsOptions(tls)) }
+      : { agent: pool.agentFor({ isTls }) }
   const lengthHeader = body instanceof Uint8Array ? { 'Content-Length': String(body.length) } : {}
   const allHeaders = {
     ...headers,
     ...(method === 'GET' && lengthHeader['Content-Length'] === '0' ? {} : lengthHeader),
   }
-  return (isTls ? https : http).request({ ...options, agent, method, headers: allHeaders })
+  return (isTls ? https : http).request({ ...options, ...connection, method, headers: allHeaders })
 }
 
 /**
@@ -162,7 +153,8 @@ function waitForDrain(request: http.ClientRequest): Promise<void> {
 function readResponse(request: http.ClientRequest, touch: () => void): Promise<PeerResponse> {
   return new Promise((resolve, reject) => {
     request.on('error', (error) => reject(translateRequestError(request, error)))
-    request.on('close', () => reject(new GeneralError('connection closed')))
+    const onClose = () => reject(new GeneralError('connection closed'))
+    request.on('close', onClose)
     request.on('response', (response) => {
       const chunks: Buffer[] = []
       let bytes = 0
@@ -174,6 +166,8 @@ function readResponse(request: http.ClientRequest, touch: () => void): Promise<P
       })
       response.on('error', reject)
       response.on('end', () => {
+        // Every request closes, and an error with its stack trace is costly even if it is ignored.
+        request.off('close', onClose)
         const { statusCode: status = 0, headers } = response
         resolve({ status, headers, body: Buffer.concat(chunks) })
       })

@@ -101,7 +101,7 @@ export class SnapshotSender {
       'Content-Type': 'application/octet-stream',
     }
     // Use a dedicated connection, so that the long body does not block short messages.
-    const target = { url, path: '/raft/snapshot', method: 'POST', tls, agents: undefined } as const
+    const target = { url, path: '/raft/snapshot', method: 'POST', tls } as const
     const onProgress = () => {
       this.#mayBeStalled = false
     }

@@ -9,7 +9,7 @@ import { GeneralError } from '../../platform/operating-error.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { buildIdentityHeaders, clusterIdMismatch, headerName } from './identity.js'
 import { ByteFeed, type ByteParser } from './message-stream.js'
-import { buildRequestTarget } from './peer-url.js'
+import { buildRequestTarget, tlsOptions } from './peer-url.js'
 import type { PeerContext } from './pipeline.js'
 import { IdleTimeout, operationTimeoutMs, translateRequestError } from './request.js'
 
@@ -107,13 +107,15 @@ export class StreamReader {
     const { kind, peerId, tls, identity, isBackground } = this.#deps
     const localIdentity = identity()
     const path = `/raft/stream/${kind}/${hexId(localIdentity.localId)}`
-    const { isTls, options } = buildRequestTarget(url, path, tls)
+    const { isTls, options } = buildRequestTarget(url, path)
     const headers = {
       ...buildIdentityHeaders(localIdentity),
       [headerName.to]: hexId(peerId),
     }
     // A stream needs a dedicated connection, so do not use a pool.
-    const request = (isTls ? https : http).get({ ...options, headers, agent: false })
+    const request = isTls
+      ? https.get({ ...options, ...tlsOptions(tls), headers, agent: false })
+      : http.get({ ...options, headers, agent: false })
     request.setNoDelay(true)
     if (isBackground) request.on('socket', (socket) => socket.unref())
     return request

@@ -10,7 +10,7 @@ test.each([
   ['http://[::1]:2380/path', { hostname: '::1', port: '2380' }],
   ['http://example', { hostname: 'example', port: 80 }],
 ])('resolves the dial target of %s', (url, target) => {
-  expect(buildRequestTarget(url, '/raft', undefined)).toEqual({
+  expect(buildRequestTarget(url, '/raft')).toEqual({
     isTls: false,
     options: { ...target, path: '/raft' },
   })

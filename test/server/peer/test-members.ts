@@ -168,7 +168,6 @@ export function postMessage(to: TestMember, message: Message): Promise<PeerRespo
     headers: buildIdentityHeaders(identity),
     body: encodeMessage(message),
     tls: undefined,
-    agents: undefined,
     clock: systemClock,
     idleMs: 5_000,
   })
