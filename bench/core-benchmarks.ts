@@ -10,7 +10,6 @@ import { compareSamples, type Goal, median, type Print } from './harness/compari
 import { loadDataset } from './harness/dataset.js'
 import {
   clientEnv,
-  cpuSeconds,
   etcdctl,
   measureRun,
   type Program,
@@ -22,11 +21,16 @@ import {
   baselineServer,
   bundledServer,
   etcd,
+  isFollower,
+  type LoadTarget,
   type MeasuredServer,
+  type ServerKind,
+  startFollower,
   startServer,
 } from './harness/servers.js'
 import type { LoadKind, LoadResult } from './load/load.js'
 import type { MixedLoadOptions } from './load/mixed-load.js'
+import { takeTurns } from './server/turns.js'
 
 export interface BenchContext {
   /**
@@ -48,52 +52,100 @@ export interface BenchContext {
 const run = promisify(execFile)
 
 const loadSeconds = 2
-const loadRounds = 5
 const inFlight = 128
 const connections = 8
+/** The measured runs of each load on each server, which follow one run as a warm-up. */
+const runsPerServer = 2
 
 /**
  * Measures the throughput, latency and CPU cost with 128 requests in flight. Both servers sync
  * their writes.
  */
 export async function benchServerLoad({ print }: BenchContext): Promise<void> {
-  await using ours = await startServer(bundledServer)
-  await using theirs = await startServer(baselineServer())
-  for (const kind of ['put', 'range', 'txn'] as const) {
-    const rounds: { ours: LoadMetrics; theirs: LoadMetrics }[] = []
-    for (const server of [ours, theirs]) await runLoadGenerator(server, kind) // warm-up
-    for (let i = 0; i < loadRounds; i++) {
-      rounds.push({
-        ours: await runLoadGenerator(ours, kind),
-        theirs: await runLoadGenerator(theirs, kind),
-      })
+  const loads = (['put', 'range', 'txn'] as const).map((kind) => ({
+    kind,
+    ...budgets.server[kind],
+  }))
+  await compareLoads(loads, print, { rounds: 6, start: startServer })
+}
+
+/** Runs the same loads and keep-alives through a follower of three members, all with TLS. */
+export async function benchFollowerLoad({ print }: BenchContext): Promise<void> {
+  const loads: Load[] = [
+    { kind: 'put' },
+    { kind: 'range' },
+    { kind: 'txn' },
+    { kind: 'keepalive', rate: { atLeast: 1 } },
+  ]
+  print('through a follower of three members with TLS; the processor time is that of all three')
+  await compareLoads(loads, print, {
+    rounds: 2,
+    start: startFollower,
+    async check(target) {
+      if (!(await isFollower(target))) throw new Error('the member is no longer a follower')
+    },
+  })
+}
+
+interface Load {
+  kind: LoadKind
+  rate?: Goal
+  cost?: Goal
+}
+
+interface LoadProcedure {
+  rounds: number
+  start(kind: ServerKind): Promise<LoadTarget>
+  /** Throws if the run that has just ended is invalid. */
+  check?(target: LoadTarget): Promise<void>
+}
+
+/**
+ * Every round starts new servers, and only one side runs at a time, so that no server waits for its
+ * turn. V8 may shrink the young generation of an idle process from 16 MB to 1 MB, and reads keep too
+ * few objects alive to grow it back soon. An idle server also writes its checkpoint, which would
+ * slow down the other side.
+ */
+async function compareLoads(
+  loads: readonly Load[],
+  print: Print,
+  { rounds, start, check }: LoadProcedure,
+): Promise<void> {
+  const servers = { ours: bundledServer, theirs: baselineServer() }
+  const results = await takeTurns(rounds, servers, async (server) => {
+    await using target = await start(server)
+    const runs: (LoadMetrics & { kind: LoadKind })[] = []
+    for (const { kind } of loads) {
+      await runLoadGenerator(target, kind)
+      for (let i = 0; i < runsPerServer; i++) {
+        runs.push({ kind, ...(await runLoadGenerator(target, kind)) })
+        await check?.(target)
+      }
     }
-    const sides = (metric: (metrics: LoadMetrics) => number) =>
-      [
-        { name: 'tsctl', samples: rounds.map((round) => metric(round.ours)) },
-        { name: theirs.name, samples: rounds.map((round) => metric(round.theirs)) },
-      ] as const
-    const rate = { digits: 0, unit: '/s', goal: budgets.server[kind].rate }
-    const time = { digits: 2, unit: 'ms' }
-    print(compareSamples(`${kind}, ${inFlight} in flight`, ...sides(({ rate }) => rate), rate))
-    print(compareSamples(`${kind} latency, median`, ...sides(({ p50Ms }) => p50Ms), time))
-    print(compareSamples(`${kind} latency, p99`, ...sides(({ p99Ms }) => p99Ms), time))
-    const cost = { digits: 1, unit: 'us', goal: budgets.server[kind].cost }
-    print(
-      compareSamples(
-        `${kind} processor time of the server`,
-        ...sides(({ costUs }) => costUs),
-        cost,
-      ),
-    )
-    const generatorUtilization = median(
-      rounds.flatMap(({ ours, theirs }) => [
-        ours.generatorUtilization,
-        theirs.generatorUtilization,
-      ]),
-    )
-    const busyPercent = (generatorUtilization * 100).toFixed(0)
-    print(`  (the load generator itself was busy ${busyPercent} % of the time)`)
+    return runs
+  })
+  for (const { kind, rate, cost } of loads) {
+    const side = (name: keyof typeof servers, metric: keyof LoadMetrics) => ({
+      name: servers[name].program.name,
+      samples: results[name].flat().flatMap((run) => (run.kind === kind ? [run[metric]] : [])),
+    })
+    const printRow = (
+      label: string,
+      metric: keyof LoadMetrics,
+      format: Parameters<typeof compareSamples>[3],
+    ) => print(compareSamples(label, side('ours', metric), side('theirs', metric), format))
+    printRow(`${kind}, ${inFlight} in flight`, 'rate', { digits: 0, unit: '/s', goal: rate })
+    printRow(`${kind} latency, median`, 'p50Ms', { digits: 2, unit: 'ms' })
+    printRow(`${kind} latency, p99`, 'p99Ms', { digits: 2, unit: 'ms' })
+    printRow(`${kind} processor time of the server`, 'costUs', {
+      digits: 1,
+      unit: 'us',
+      goal: cost,
+    })
+    const busyPercent = (name: keyof typeof servers) =>
+      (median(side(name, 'generatorUtilization').samples) * 100).toFixed(0)
+    const shares = `${busyPercent('ours')} % and ${busyPercent('theirs')} %`
+    print(`  (the load generator itself was busy ${shares} of the time)`)
   }
 }
 
@@ -105,20 +157,18 @@ export interface LoadMetrics extends LoadResult {
   generatorUtilization: number
 }
 
-/** Runs the load generator against `server` for one round. */
-export async function runLoadGenerator(
-  { port, pid }: MeasuredServer,
-  kind: LoadKind,
-): Promise<LoadMetrics> {
+/** Runs the load generator against `target` for one round. */
+export async function runLoadGenerator(target: LoadTarget, kind: LoadKind): Promise<LoadMetrics> {
   const generator = path.join(import.meta.dirname, 'load/load.ts')
-  const args = [port, kind, loadSeconds, inFlight, connections].map(String)
-  const cpuSecondsBefore = cpuSeconds(pid)
+  const args = [target.port, kind, loadSeconds, inFlight, connections].map(String)
+  if (target.loadTlsPort !== undefined) args.push(String(target.loadTlsPort))
+  const cpuSecondsBefore = target.cpuSeconds()
   const { stdout } = await run(process.execPath, ['--import', 'tsx', generator, ...args])
   const result = JSON.parse(stdout) as LoadResult
   return {
     ...result,
     rate: result.calls / result.seconds,
-    costUs: ((cpuSeconds(pid) - cpuSecondsBefore) * 1e6) / result.calls,
+    costUs: ((target.cpuSeconds() - cpuSecondsBefore) * 1e6) / result.calls,
     generatorUtilization: result.cpuSeconds / result.seconds,
   }
 }

@@ -4,16 +4,25 @@
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
-import net from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { PutRequest } from '../../src/protocol/etcd/gen/rpc.js'
+import { freePorts } from '../../test/support/free-ports.js'
 import { RawClient } from '../load/raw-client.js'
-import { type Program, startProgram, tsctl } from './processes.js'
+import { RpcClient } from '../load/rpc-client.js'
+import { cpuSeconds, type Program, startProgram, tsctl } from './processes.js'
 
-export interface MeasuredServer extends AsyncDisposable {
-  readonly name: string
+/** A server or a cluster that a load is sent to. */
+export interface LoadTarget extends AsyncDisposable {
   readonly port: number
+  /** If this is set, the load uses TLS on this port. */
+  readonly loadTlsPort?: number
+  /** Returns the processor time that all of its processes have used. */
+  cpuSeconds(): number
+}
+
+export interface MeasuredServer extends LoadTarget {
+  readonly name: string
   /** Only a server that was configured by `withTls` listens on this port. */
   readonly tlsPort: number
   readonly pid: number
@@ -94,9 +103,67 @@ export function baselineServer(): ServerKind {
   return { ...bundledServer, program: { name: 'other tsctl', argv } }
 }
 
-export async function startServer({ program, args }: ServerKind): Promise<MeasuredServer> {
+/**
+ * Starts three members with TLS for clients and between members, and returns a follower. Its
+ * processor time is that of all three.
+ */
+export async function startFollower(kind: ServerKind): Promise<LoadTarget> {
+  const { program, args } = withTls(kind)
+  const peerUrls = (await freePorts(3)).map((port) => `https://127.0.0.1:${port}`)
+  const memberFlags = (peerUrl: string, index: number) => [
+    `--name=m${index}`,
+    `--listen-peer-urls=${peerUrl}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+    `--initial-cluster=${peerUrls.map((url, i) => `m${i}=${url}`).join(',')}`,
+    `--peer-cert-file=${path.join(tlsFixtures, 'server.crt')}`,
+    `--peer-key-file=${path.join(tlsFixtures, 'server.key')}`,
+    `--peer-trusted-ca-file=${tlsFiles.ca}`,
+    '--peer-client-cert-auth',
+  ]
+  // If a member fails to start, the others may never get a quorum.
+  const failure = new AbortController()
+  const starts = peerUrls.map((url, index) =>
+    startServer(
+      { program, args: (at) => [...args(at), ...memberFlags(url, index)] },
+      failure.signal,
+    ),
+  )
+  const stop = async () => {
+    failure.abort()
+    await Promise.allSettled(starts.map(async (start) => (await start)[Symbol.asyncDispose]()))
+  }
+  try {
+    const members = await Promise.all(starts)
+    const { port, tlsPort } = await findFollower(members)
+    return {
+      port,
+      loadTlsPort: tlsPort,
+      cpuSeconds: () => members.reduce((sum, member) => sum + member.cpuSeconds(), 0),
+      [Symbol.asyncDispose]: stop,
+    }
+  } catch (error) {
+    await stop()
+    throw error
+  }
+}
+
+async function findFollower(members: readonly MeasuredServer[]): Promise<MeasuredServer> {
+  for (const member of members) if (await isFollower(member)) return member
+  throw new Error('no member follows a leader')
+}
+
+export async function isFollower({ port }: LoadTarget): Promise<boolean> {
+  const client = new RpcClient(port)
+  const { header, leader } = await client.status({}).finally(() => client.close())
+  return leader !== '0' && leader !== header?.member_id
+}
+
+export async function startServer(
+  { program, args }: ServerKind,
+  signal?: AbortSignal,
+): Promise<MeasuredServer> {
   const dir = mkdtempSync(path.join(tmpdir(), 'tsctl-bench-'))
-  const { port, peerPort, tlsPort } = await freePorts()
+  const [port = 0, peerPort = 0, tlsPort = 0] = await freePorts(3)
   const serverArgs = args({ port, peerPort, tlsPort, dataDir: path.join(dir, 'data') })
   const spawnedAtMs = performance.now()
   const child = startProgram(program, serverArgs, {
@@ -107,8 +174,15 @@ export async function startServer({ program, args }: ServerKind): Promise<Measur
   child.stderr?.on('data', (chunk: Buffer) => {
     stderrText = (stderrText + chunk.toString()).slice(-4096)
   })
+  const stop = async () => {
+    await killAndWait(child)
+    rmSync(dir, { recursive: true, force: true })
+  }
+  signal?.addEventListener('abort', () => child.kill('SIGKILL'))
   while (!(await tryPut(port))) {
-    if (child.exitCode !== null) throw new Error(`${program.name} did not start: ${stderrText}`)
+    if (!hasExited(child)) continue
+    await stop()
+    throw new Error(`${program.name} did not start: ${stderrText}`)
   }
   return {
     name: program.name,
@@ -116,15 +190,16 @@ export async function startServer({ program, args }: ServerKind): Promise<Measur
     tlsPort,
     pid: child.pid ?? 0,
     startMs: performance.now() - spawnedAtMs,
-    async [Symbol.asyncDispose]() {
-      await killAndWait(child)
-      rmSync(dir, { recursive: true, force: true })
-    },
+    cpuSeconds: () => cpuSeconds(child.pid ?? 0),
+    [Symbol.asyncDispose]: stop,
   }
 }
 
+const hasExited = (child: ChildProcess): boolean =>
+  child.exitCode !== null || child.signalCode !== null
+
 async function killAndWait(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return
+  if (hasExited(child)) return
   child.kill('SIGKILL')
   await once(child, 'exit')
 }
@@ -142,18 +217,4 @@ async function tryPut(port: number): Promise<boolean> {
   client?.close()
   if (!succeeded) await new Promise((resolve) => setTimeout(resolve, reconnectDelayMs))
   return succeeded
-}
-
-/** Returns ports that were free a moment ago. */
-async function freePorts(): Promise<{ port: number; peerPort: number; tlsPort: number }> {
-  const servers = [net.createServer(), net.createServer(), net.createServer()]
-  const ports: number[] = []
-  for (const server of servers) {
-    server.listen(0, '127.0.0.1')
-    await once(server, 'listening')
-    ports.push((server.address() as net.AddressInfo).port)
-  }
-  for (const server of servers) server.close()
-  const [port = 0, peerPort = 0, tlsPort = 0] = ports
-  return { port, peerPort, tlsPort }
 }

@@ -2,9 +2,13 @@
 // requests in flight for some seconds and prints the results as one line of JSON. Requests are
 // encoded before timing starts.
 //
-//     load.ts PORT KIND SECONDS IN_FLIGHT CONNECTIONS
+//     load.ts PORT KIND SECONDS IN_FLIGHT CONNECTIONS [TLS_PORT]
+//
+// With TLS_PORT, the load goes there, and PORT only serves to prepare it.
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
+import { createSecureContext } from 'node:tls'
 import {
   Compare_CompareResult,
   Compare_CompareTarget,
@@ -13,6 +17,7 @@ import {
   RangeRequest,
   TxnRequest,
 } from '../../src/protocol/etcd/gen/rpc.js'
+import { tlsFiles } from '../harness/servers.js'
 import { RawClient } from './raw-client.js'
 import { RpcClients } from './rpc-client.js'
 
@@ -79,13 +84,23 @@ async function createRequests(kind: LoadKind, port: number): Promise<Uint8Array[
   return requests
 }
 
-async function main([portText, kindText, seconds, inFlight, connections]: readonly string[]) {
+async function main(args: readonly string[]) {
+  const [portText, kindText, seconds, inFlight, connections, tlsPort] = args
   const port = Number(portText)
   const kind = kindText as LoadKind
   const requests = await createRequests(kind, port)
+  const { ca, cert, key } = tlsFiles
+  const secureContext =
+    tlsPort === undefined
+      ? undefined
+      : createSecureContext({
+          ca: readFileSync(ca),
+          cert: readFileSync(cert),
+          key: readFileSync(key),
+        })
   const clients = Array.from(
     { length: Number(connections) },
-    () => new RawClient(port, methods[kind], fail),
+    () => new RawClient(Number(tlsPort ?? port), methods[kind], fail, secureContext),
   )
   const result = await runLoad(clients, requests, {
     seconds: Number(seconds),

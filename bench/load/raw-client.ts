@@ -3,9 +3,9 @@
 // client sends headers as HPACK table indexes from the second call on, does not decode responses,
 // and combines all frames triggered by one input chunk into one write.
 //
-// It is only for benchmarks: it has no TLS, a request must fit in one frame, and any rejection is
-// fatal.
+// It is only for benchmarks: a request must fit in one frame, and any rejection is fatal.
 import net from 'node:net'
+import tls from 'node:tls'
 import { SortedIdMap } from '../../src/protocol/grpc/sorted-id-map.js'
 
 const frameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7, window: 8 }
@@ -45,10 +45,19 @@ export class RawClient {
   #isBatching = false
 
   /** `onClose` is called when the connection becomes unusable. */
-  constructor(port: number, path: string, onClose: (error: Error) => void) {
+  constructor(
+    port: number,
+    path: string,
+    onClose: (error: Error) => void,
+    secureContext?: tls.SecureContext,
+  ) {
     this.#onClose = onClose
     this.#firstHeaders = encodeFirstHeaders(path, `127.0.0.1:${port}`)
-    this.#socket = net.connect({ port, host: '127.0.0.1' })
+    const address = { port, host: '127.0.0.1' }
+    this.#socket =
+      secureContext === undefined
+        ? net.connect(address)
+        : tls.connect({ ...address, secureContext, ALPNProtocols: ['h2'] })
     this.#socket.setNoDelay(true)
     this.#socket.on('data', (chunk: Buffer) => this.#read(chunk))
     this.#socket.on('error', (error) => onClose(error))

@@ -13,8 +13,9 @@ import {
   startServer,
 } from '../harness/servers.js'
 import { EventCounter, RpcClients } from '../load/rpc-client.js'
+import { takeTurns } from './turns.js'
 
-const rounds = 3
+const rounds = 4
 const connections = 10
 
 /** The operations per second, and the server's CPU time for each in microseconds. */
@@ -101,21 +102,19 @@ async function compareServers(
   rows: readonly { label: string; goal: Goal }[],
   runLoad: (server: MeasuredServer) => Promise<Throughput[]>,
 ): Promise<void> {
-  const ours = { kind: bundledServer, results: [] as Throughput[][] }
-  const theirs = { kind: baselineServer(), results: [] as Throughput[][] }
-  for (let round = 0; round < rounds; round++) {
-    for (const { kind, results } of [ours, theirs]) {
-      await using server = await startServer(kind)
-      await runLoad(server)
-      results.push(await runLoad(server))
-    }
-  }
+  const kinds = { ours: bundledServer, theirs: baselineServer() }
+  const results = await takeTurns(rounds, kinds, async (kind) => {
+    await using server = await startServer(kind)
+    await runLoad(server)
+    return await runLoad(server)
+  })
   for (const [index, { label, goal }] of rows.entries()) {
-    const side = ({ kind, results }: typeof ours, metric: keyof Throughput) => ({
-      name: kind.program.name,
-      samples: results.map((result) => result[index]?.[metric] ?? Number.NaN),
+    const side = (name: keyof typeof kinds, metric: keyof Throughput) => ({
+      name: kinds[name].program.name,
+      samples: results[name].map((result) => result[index]?.[metric] ?? Number.NaN),
     })
-    const sides = (metric: keyof Throughput) => [side(ours, metric), side(theirs, metric)] as const
+    const sides = (metric: keyof Throughput) =>
+      [side('ours', metric), side('theirs', metric)] as const
     print(compareSamples(label, ...sides('rate'), { digits: 0, unit: '/s', goal }))
     print(
       compareSamples('  processor time of the server', ...sides('costUs'), {
