@@ -77,25 +77,26 @@ export async function benchLatency(bench: BenchContext): Promise<void> {
   const { dir, print } = bench
   if (!isInstalled('hyperfine')) return print('latency: SKIPPED, hyperfine is not installed')
   const programs = findPrograms(bench)
-  await using server = await startServer(withTls(bundledServer))
-  await loadDataset(server.port, { prefix: '/app/', count: 20, valueBytes: 100 })
-  await loadDataset(server.port, { prefix: '/large/', count: 1000, valueBytes: 10_000 })
-  using proxy = await startDelayingProxy(server.tlsPort, latencyMs)
-  using counter = await startRoundTripCounter(server.tlsPort)
   print(`${latencyMs} ms of latency, a context and TLS; round trips include the TLS handshake`)
   for (const hasLogin of [false, true]) {
+    await using server = await startServer(withTls(bundledServer))
+    await loadDataset(server.port, { prefix: '/app/', count: 20, valueBytes: 100 })
+    await loadDataset(server.port, { prefix: '/large/', count: 1000, valueBytes: 10_000 })
     if (hasLogin) enableAuth(server.port)
+    using proxy = await startDelayingProxy(server.tlsPort, latencyMs)
+    using counter = await startRoundTripCounter(server.tlsPort)
     const setting = {
       suffix: hasLogin ? ', a login' : '',
       timed: createRoute(proxy.port, { dir, hasLogin }),
       counted: createRoute(counter.port, { dir, hasLogin }),
       counter,
     }
-    await compareEverydayCommands(bench, programs, setting)
+    // These come first, because `doctor` takes more samples of a member that has been busy.
     for (const commandLine of ownCommands) {
       const count = await countRoundTrips(tsctl, commandLine, setting)
       print(`${(commandLine + setting.suffix).padEnd(40)} ${count} round trips`)
     }
+    await compareEverydayCommands(bench, programs, setting)
   }
 }
 
