@@ -2,15 +2,10 @@
 // prints each goal beside its result. The manual gives only the measured figures.
 
 export const budgets = {
-  /**
-   * The total run time of the single executable relative to etcdctl, and on Node relative to `node
-   * -e 0`: for the commands of the fast path, for other short commands, and for short tables.
-   */
-  commonCommand: { executable: { atMost: 1 }, onNode: { atMost: 1.5 } },
-  otherCommand: { executable: { atMost: 1.45 }, onNode: { atMost: 2.1 } },
-  shortTable: { executable: { atMost: 1.6 }, onNode: { atMost: 2.2 } },
-  /** The executable is compared with `etcdctl --user`, which logs in. */
-  getWithToken: { executable: { atMost: 0.35 }, onNode: { atMost: 2.1 } },
+  /** A time relative to the last release in the same run. Ratios to etcdctl vary between machines. */
+  heldTime: { atMost: 1.1 },
+  /** What a context and TLS add to a command of the full CLI, relative to the fast path. */
+  contextAndTls: { atMost: 1.5 },
   largeGet: { wall: { atMost: 0.3 }, peak: { atMost: 0.3 } },
   watch: { atMost: 0.19 },
   snapshotSave: { wall: { atMost: 0.8 }, peak: { atMost: 2 } },

@@ -6,8 +6,8 @@
 // --seconds and --compact-every (in seconds) change their size.
 //
 // The baseline is the first etcd on the PATH. NEWER_ETCDCTL=FILE adds a second etcdctl.
-// TSCTL_CHECKOUT=FOLDER measures the build of another checkout, and OTHER_TSCTL=FOLDER compares the
-// server with such a build instead of etcd.
+// TSCTL_CHECKOUT=FOLDER measures the build of another checkout. OTHER_TSCTL=FOLDER compares the
+// server with such a build instead of etcd, and the short commands instead of the last release.
 import '../test/support/aws-isolation.mjs'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
@@ -33,7 +33,7 @@ import { benchBackup } from './data/backup.js'
 import { benchMirror } from './data/mirror.js'
 import { benchSalvage } from './data/salvage.js'
 import { benchSnapshotFiles } from './data/snapshot-files.js'
-import { formatComparison, type Print } from './harness/comparison.js'
+import { formatComparison, meetsGoal, type Print } from './harness/comparison.js'
 import { loadDataset } from './harness/dataset.js'
 import { isInstalled } from './harness/processes.js'
 import { bundledServer, startServer } from './harness/servers.js'
@@ -116,8 +116,12 @@ async function main(args: string[]): Promise<void> {
   const dir = mkdtempSync(path.join(tmpdir(), 'tsctl-bench-files-'))
   try {
     await using server = await startServer(bundledServer)
-    const print: Print = (line) =>
-      console.log(typeof line === 'string' ? line : formatComparison(line))
+    const outcomes: boolean[] = []
+    const print: Print = (line) => {
+      if (typeof line === 'string') return console.log(line)
+      if (line.goal !== undefined) outcomes.push(meetsGoal(line.ratio, line.goal))
+      console.log(formatComparison(line))
+    }
     let largeKeysLoading: Promise<void> | undefined
     const ensureLargeKeys = () => {
       largeKeysLoading ??= loadDataset(server.port, largeKeys)
@@ -133,6 +137,8 @@ async function main(args: string[]): Promise<void> {
         print(`${name}: SKIPPED, etcd and etcdctl are not installed`)
       else await runBenchmark(name, benchmark, bench)
     }
+    if (outcomes.length > 0)
+      print(`${outcomes.filter(Boolean).length} of ${outcomes.length} goals are met`)
   } finally {
     rmSync(dir, { recursive: true, force: true })
   }

@@ -36,7 +36,8 @@ jobs:
       options: --privileged --init
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with: { persist-credentials: false }
+        # The benchmark builds the last release from the history.
+        with: { persist-credentials: false, fetch-depth: 0 }
       - uses: ./.github/actions/setup-node
         with: { node-version: 24 }
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0

@@ -1,44 +1,35 @@
 // This benchmark measures the total run time of short commands, which is what a user or a script
-// waits for. It compares tsctl (as the single executable and on Node) with etcdctl, and with a
-// second etcdctl if NEWER_ETCDCTL names one. The programs take turns against one server.
-// It needs hyperfine.
+// waits for. It compares tsctl (as the single executable and on Node) with its last release, with
+// etcdctl, and with a second etcdctl if NEWER_ETCDCTL names one. The programs take turns against
+// one server. It needs hyperfine.
 //
-// Two copies of one executable can differ by 10%, depending on their layout in the page cache, so
-// compare several copies of each build. To profile a command, set BUN_OPTIONS=--cpu-prof-md for the
-// executable, or run it with `node --cpu-prof`.
+// To profile a command, set BUN_OPTIONS=--cpu-prof-md for the executable, or run it with
+// `node --cpu-prof`.
 import { execFileSync } from 'node:child_process'
-import { copyFileSync, existsSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdtempSync } from 'node:fs'
 import path from 'node:path'
 import { checkout } from '../../test/support/program.js'
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
-import { compareSamples, formatSamples, type Goal } from '../harness/comparison.js'
-import { timeCommandsMs } from '../harness/launcher.js'
-import {
-  bareNode,
-  clientEnv,
-  etcdctl,
-  isInstalled,
-  type Program,
-  tsctl,
-} from '../harness/processes.js'
+import { compareSamples, formatSamples, type Goal, pairedMedian } from '../harness/comparison.js'
+import { findLastRelease } from '../harness/last-release.js'
+import { type TimedCommand, timeCommandsMs } from '../harness/launcher.js'
+import { bareNode, clientEnv, isInstalled, type Program, tsctl } from '../harness/processes.js'
 import { bundledServer, startServer, tlsFlags, withTls } from '../harness/servers.js'
 import { benchFloor } from './floor.js'
 
 const get = ['get', 'bench/first']
 const getPrefix = [...get, '--prefix']
 
-const commonCommands: Readonly<Record<string, readonly string[]>> = {
+const userFlags = ['--user=root:password']
+
+/** The first five use the fast path. */
+const plainCommands: Readonly<Record<string, readonly string[]>> = {
   get,
   'get of a missing key': ['get', 'bench/absent'],
   put: ['put', 'bench/second', 'value'],
   'member list': ['member', 'list'],
   del: ['del', 'bench/absent'],
-}
-
-const userFlags = ['--user=root:password']
-
-const otherCommands: typeof commonCommands = {
   'watch, to the first event': ['watch', 'bench/first', '--rev=1'],
   'get --prefix': getPrefix,
   'get --sort-by': ['get', 'bench/first', '--sort-by=KEY'],
@@ -52,23 +43,42 @@ const otherCommands: typeof commonCommands = {
   'lease grant': ['lease', 'grant', '60'],
   'user list': ['user', 'list'],
   'get --user, authentication is off': ['get', 'bench/first', ...userFlags],
-}
-
-const tableCommands: typeof commonCommands = {
   'member list -w table': ['member', 'list', '-w', 'table'],
   'endpoint status -w table': ['endpoint', 'status', '-w', 'table'],
 }
 
-const builtExecutable = path.join(checkout, 'dist/bin/tsctl')
+/** A program whose command line may differ between the rounds of a measurement. */
+interface Contender {
+  readonly name: string
+  /** Returns the arguments for a row, if they are not `row.args`. */
+  argsOf?(row: Row): readonly string[]
+  argv(round: number): readonly string[]
+}
+
+const contenderOf = ({ name, argv }: Program): Contender => ({ name, argv: () => argv })
 
 /**
- * Returns a fresh copy of the executable, as a user would have it. The layout of a file in the page
- * cache depends on how it was written, and changes the start-up time by up to 5 ms.
+ * Two copies of one executable can differ by 10%, depending on their layout in the page cache, so
+ * the rounds use this many fresh copies. An odd number gives each of them both orders of a round.
  */
-function copyExecutable(dir: string): Program {
-  const copy = path.join(dir, 'tsctl')
-  copyFileSync(builtExecutable, copy)
-  return { name: 'executable', argv: [copy] }
+const copyCount = 5
+
+/** Returns the programs of a built checkout. The executable exists only if it was built too. */
+function contendersOf(folder: string, { suffix, dir }: { suffix: string; dir: string }) {
+  const script = path.join(folder, 'bin/tsctl.js')
+  const onNode = contenderOf({ name: `Node${suffix}`, argv: [process.execPath, script] })
+  const built = path.join(folder, 'dist/bin/tsctl')
+  if (!existsSync(built)) return { onNode, executable: undefined }
+  const copies = Array.from({ length: copyCount }, () => {
+    const copy = path.join(mkdtempSync(path.join(dir, 'copy-')), 'tsctl')
+    copyFileSync(built, copy)
+    return copy
+  })
+  const executable: Contender = {
+    name: `executable${suffix}`,
+    argv: (round) => [copies[round % copyCount] ?? built],
+  }
+  return { onNode, executable }
 }
 
 interface Row {
@@ -77,81 +87,132 @@ interface Row {
   /** The arguments of etcdctl, if they differ. */
   readonly etcdctlArgs?: readonly string[]
   readonly env: NodeJS.ProcessEnv
-  readonly goals: { readonly executable?: Goal; readonly onNode?: Goal }
 }
 
-export async function benchShortCommands({
-  dir,
-  server,
-  hasEtcd,
-  print,
-}: BenchContext): Promise<void> {
+/** Two programs to compare. The pair is left out if one of them is missing. */
+interface Pair {
+  readonly subject: Contender | undefined
+  readonly baseline: Contender | undefined
+  readonly goal?: Goal
+}
+
+export async function benchShortCommands(bench: BenchContext): Promise<void> {
+  const { dir, server, hasEtcd, print } = bench
   if (!isInstalled('hyperfine')) return print('get: SKIPPED, hyperfine is not installed')
   const env = clientEnv(server.port)
-  const { NEWER_ETCDCTL: newerEtcdctl } = process.env
-  const files = [
-    ...(hasEtcd ? etcdctl.argv : []),
-    ...(newerEtcdctl === undefined ? [] : [newerEtcdctl]),
-  ]
-  const theirs = files.map((file) => ({ name: versionOf(file, env), argv: [file] }))
-  const executable = existsSync(builtExecutable) ? copyExecutable(dir) : undefined
+  const theirs = [hasEtcd ? 'etcdctl' : undefined, process.env.NEWER_ETCDCTL]
+    .filter((file) => file !== undefined)
+    .map((file): Program => ({ name: versionOf(file, env), argv: [file] }))
+  const { executable, onNode } = contendersOf(checkout, { suffix: '', dir })
   if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
-  const ours = executable === undefined ? [tsctl] : [executable, tsctl]
+  const release = findLastRelease()
+  if (release === undefined) print('goals: SKIPPED, this clone lacks the last release')
+  const released = release && contendersOf(release.folder, { suffix: ` ${release.name}`, dir })
+  const etcdctls = theirs.map((program) => ({
+    ...contenderOf(program),
+    argsOf: (row: Row) => row.etcdctlArgs ?? row.args,
+  }))
+  // A program runs next to its release, because the speed of the machine changes within a second.
+  const pairs: Pair[] = [
+    { subject: executable, baseline: released?.executable, goal: budgets.heldTime },
+    { subject: onNode, baseline: released?.onNode, goal: budgets.heldTime },
+    ...etcdctls.flatMap((baseline) =>
+      [executable, onNode].map((subject) => ({ subject, baseline })),
+    ),
+    { subject: onNode, baseline: { ...contenderOf(bareNode), argsOf: () => [] } },
+  ]
 
   await using tlsServer = await startServer(withTls(bundledServer))
   await using authServer = await startServer(bundledServer)
-  const rowsOf = (commands: typeof commonCommands, goals: Row['goals']): Row[] =>
-    Object.entries(commands).map(([label, args]) => ({ label, args, env, goals }))
+  const plainContext = [`--endpoints=127.0.0.1:${server.port}`]
+  const tlsContext = [`--endpoints=https://127.0.0.1:${tlsServer.tlsPort}`, ...tlsFlags]
+  const productionRows = createContextRows('a context and TLS', tlsContext, dir)
   // A token expires after five minutes without use, so its row comes first.
   const rows = [
     ...createLoginRows(authServer.port),
-    ...rowsOf(commonCommands, budgets.commonCommand),
-    ...createContextRows(server.port, path.join(dir, 'config')),
+    ...Object.entries(plainCommands).map(([label, args]) => ({ label, args, env })),
+    ...createContextRows('a context', plainContext, dir),
     ...createTlsRows(tlsServer.tlsPort),
-    ...rowsOf(otherCommands, budgets.otherCommand),
-    ...rowsOf(tableCommands, budgets.shortTable),
+    ...productionRows,
   ]
 
   const [launchTimesMs = []] = await timeCommandsMs([['true']], { env, dir })
   print(`the launcher with an empty program: ${formatSamples(launchTimesMs, 2, 'ms')}`)
-  const [baseline] = theirs
-  if (executable !== undefined && baseline !== undefined) {
+  if (executable !== undefined && theirs[0] !== undefined) {
     const ports = { plain: server.port, tls: tlsServer.tlsPort }
-    await benchFloor({ dir, print, ports, etcdctl: baseline })
+    await benchFloor({ dir, print, ports, etcdctl: theirs[0] })
   }
-  for (const { label, args, etcdctlArgs = args, env, goals } of rows) {
-    const programs = [...ours, ...theirs, bareNode]
-    const commands = [
-      ...ours.map(({ argv }) => [...argv, ...args]),
-      ...theirs.map(({ argv }) => [...argv, ...etcdctlArgs]),
-      bareNode.argv,
-    ]
-    const endsAtFirstOutput = args[0] === 'watch'
-    const samples = await timeCommandsMs(commands, { env, dir, endsAtFirstOutput })
-    const side = (program: Program) => ({
-      name: program.name,
-      samples: samples[programs.indexOf(program)] ?? [],
-    })
-    const printComparison = (subject: Program, baseline: Program, goal?: Goal): void =>
-      print(compareSamples(label, side(subject), side(baseline), { digits: 1, unit: 'ms', goal }))
-    if (executable !== undefined)
-      for (const baseline of theirs) printComparison(executable, baseline, goals.executable)
-    for (const baseline of theirs) printComparison(tsctl, baseline)
-    printComparison(tsctl, bareNode, goals.onNode)
+  for (const row of rows) await benchRow(bench, row, pairs)
+  if (executable !== undefined) await benchAddedTime(bench, executable, productionRows)
+}
+
+async function benchRow(
+  { dir, print }: BenchContext,
+  row: Row,
+  pairs: readonly Pair[],
+): Promise<void> {
+  const { label, args, env } = row
+  const contenders = [
+    ...new Set(pairs.flatMap(({ subject, baseline }) => [subject, baseline])),
+  ].filter((contender) => contender !== undefined)
+  const commands = contenders.map(
+    ({ argv, argsOf }): TimedCommand =>
+      (round) => [...argv(round), ...(argsOf?.(row) ?? args)],
+  )
+  const samples = await timeCommandsMs(commands, {
+    env,
+    dir,
+    endsAtFirstOutput: args[0] === 'watch',
+  })
+  const sideOf = (contender: Contender) => ({
+    name: contender.name,
+    samples: samples[contenders.indexOf(contender)] ?? [],
+  })
+  for (const { subject, baseline, goal } of pairs) {
+    if (subject === undefined || baseline === undefined) continue
+    const [ours, theirs] = [sideOf(subject), sideOf(baseline)]
+    const ratio = pairedMedian(ours.samples, theirs.samples, (a, b) => a / b)
+    print({ ...compareSamples(label, ours, theirs, { digits: 1, unit: 'ms', goal }), ratio })
   }
 }
 
-function runTsctl(commandLine: string, env: NodeJS.ProcessEnv): string {
-  const [node = '', ...args] = [...tsctl.argv, ...commandLine.split(' ')]
+/** Compares what the setting of `rows` adds to `get --prefix` with what it adds to `get`. */
+async function benchAddedTime(
+  { dir, server, print }: BenchContext,
+  executable: Contender,
+  [{ env }]: readonly [Row, Row],
+): Promise<void> {
+  // The variables of each run are set by `env`, which takes the same time in all of them.
+  const inSetting = (args: readonly string[], variables: NodeJS.ProcessEnv): TimedCommand => {
+    const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`)
+    return (round) => ['env', ...assignments, ...executable.argv(round), ...args]
+  }
+  const commands = [getPrefix, get].flatMap((args) => [
+    inSetting(args, env),
+    inSetting(args, clientEnv(server.port)),
+  ])
+  const [full = [], plainFull = [], fast = [], plainFast = []] = await timeCommandsMs(commands, {
+    env: { PATH: process.env.PATH },
+    dir,
+  })
+  const sides = [
+    { name: 'full CLI', samples: [pairedMedian(full, plainFull, (a, b) => a - b)] },
+    { name: 'fast path', samples: [pairedMedian(fast, plainFast, (a, b) => a - b)] },
+  ] as const
+  const format = { digits: 1, unit: 'ms', goal: budgets.contextAndTls }
+  print(compareSamples('what a context and TLS add', ...sides, format))
+}
+
+function runTsctl(commandArgs: readonly string[], env: NodeJS.ProcessEnv): string {
+  const [node = '', ...args] = [...tsctl.argv, ...commandArgs]
   return execFileSync(node, args, { env, encoding: 'utf8' }).trim()
 }
 
-/** A login has no goal on Node, because the server's bcrypt takes longer than `node -e 0`. */
 function createLoginRows(port: number): Row[] {
   const env = clientEnv(port)
   for (const commandLine of ['user add root:password', 'user grant-role root root', 'auth enable'])
-    runTsctl(commandLine, env)
-  const token = runTsctl(`auth token ${userFlags.join(' ')}`, env)
+    runTsctl(commandLine.split(' '), env)
+  const token = runTsctl(['auth', 'token', ...userFlags], env)
   const withLogin = [...get, ...userFlags]
   return [
     {
@@ -159,35 +220,31 @@ function createLoginRows(port: number): Row[] {
       args: [...get, `--auth-jwt-token=${token}`],
       etcdctlArgs: withLogin,
       env,
-      goals: budgets.getWithToken,
     },
-    {
-      label: 'get --user',
-      args: withLogin,
-      env,
-      goals: { executable: budgets.otherCommand.executable },
-    },
+    { label: 'get --user', args: withLogin, env },
   ]
 }
 
-function createContextRows(port: number, configHome: string): Row[] {
-  const env = { ...clientEnv(port), ETCDCTL_ENDPOINTS: undefined, XDG_CONFIG_HOME: configHome }
-  const endpointsFlag = `--endpoints=127.0.0.1:${port}`
-  runTsctl(`context set bench ${endpointsFlag}`, env)
-  runTsctl('context use bench', env)
-  return [
-    { label: 'get, a context', args: get, goals: budgets.commonCommand },
-    { label: 'get --prefix, a context', args: getPrefix, goals: budgets.otherCommand },
-  ].map((row) => ({ ...row, env, etcdctlArgs: [...row.args, endpointsFlag] }))
+/** Saves `flags` as the current context. etcdctl gets them on its command line. */
+function createContextRows(setting: string, flags: readonly string[], dir: string): [Row, Row] {
+  const env = { PATH: process.env.PATH, XDG_CONFIG_HOME: mkdtempSync(path.join(dir, 'config-')) }
+  runTsctl(['context', 'set', 'bench', ...flags], env)
+  runTsctl(['context', 'use', 'bench'], env)
+  const rowOf = (name: string, args: readonly string[]): Row => ({
+    label: `${name}, ${setting}`,
+    args,
+    etcdctlArgs: [...args, ...flags],
+    env,
+  })
+  return [rowOf('get', get), rowOf('get --prefix', getPrefix)]
 }
 
-/** TLS has no goal on Node, because Node's TLS start-up takes longer than `node -e 0`. */
 function createTlsRows(port: number): Row[] {
   const env = { ...clientEnv(port), ETCDCTL_ENDPOINTS: `https://127.0.0.1:${port}` }
   return [
     { label: 'get, TLS', args: [...get, ...tlsFlags] },
     { label: 'get --prefix, TLS', args: [...getPrefix, ...tlsFlags] },
-  ].map((row) => ({ ...row, env, goals: { executable: budgets.otherCommand.executable } }))
+  ].map((row) => ({ ...row, env }))
 }
 
 /** Returns a label such as `etcdctl 3.4.23`. */

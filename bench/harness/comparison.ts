@@ -48,11 +48,23 @@ export function compareSamples(
   }
 }
 
+/**
+ * Returns the median of `combine` over samples that were taken at the same time. Unlike a ratio of
+ * medians, it is not affected by changes in the speed of the machine.
+ */
+export const pairedMedian = (
+  first: readonly number[],
+  second: readonly number[],
+  combine: (first: number, second: number) => number,
+): number => median(first.map((sample, index) => combine(sample, second[index] ?? Number.NaN)))
+
+export const meetsGoal = (ratio: number, goal: Goal): boolean =>
+  'atMost' in goal ? ratio <= goal.atMost : ratio >= goal.atLeast
+
 export function formatComparison({ label, ours, theirs, ratio, goal }: Comparison): string {
   const columns = [ours, theirs].map(({ name, text }) => `${name} ${text}`.padEnd(34))
   const line = `${label.padEnd(40)} ${columns.join(' ')} ${ratio.toFixed(2).padStart(6)} x`
   if (goal === undefined) return line
-  const isMet = 'atMost' in goal ? ratio <= goal.atMost : ratio >= goal.atLeast
   const bound = 'atMost' in goal ? `at most ${goal.atMost}` : `at least ${goal.atLeast}`
-  return `${line}   goal ${bound} x: ${isMet ? 'met' : 'MISSED'}`
+  return `${line}   goal ${bound} x: ${meetsGoal(ratio, goal) ? 'met' : 'MISSED'}`
 }

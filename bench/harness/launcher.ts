@@ -8,9 +8,9 @@ import { shellQuote } from '../../src/cli/framework/hints/shell-quote.js'
 import { runTimeoutMs } from './processes.js'
 
 /** The commands take turns, so that a change in the machine's speed affects all of them. */
-const rounds = 10
-/** hyperfine's first start of a process takes longer than its later ones. */
-const runsPerRound = 5
+const rounds = 16
+/** These follow one warm-up run, because hyperfine's first start of a process takes longer. */
+const runsPerRound = 3
 
 export interface LaunchOptions {
   readonly env: NodeJS.ProcessEnv
@@ -23,14 +23,25 @@ export interface LaunchOptions {
   readonly endsAtFirstOutput?: boolean
 }
 
-/** Returns the wall times of each command line in milliseconds. Throws if a run fails. */
+/** A command line, or a function that chooses one for each round. */
+export type TimedCommand = readonly string[] | ((round: number) => readonly string[])
+
+/**
+ * Returns the wall times of each command in milliseconds. Samples with the same index were taken
+ * in the same round. Throws if a run fails.
+ */
 export async function timeCommandsMs(
-  commands: readonly (readonly string[])[],
+  commands: readonly TimedCommand[],
   options: LaunchOptions,
 ): Promise<number[][]> {
   const samples = commands.map((): number[] => [])
   for (let round = 0; round < rounds; round++) {
-    const results = await runHyperfine(commands, options)
+    // A command runs faster or slower after certain others, so every second round is reversed.
+    const inOrder = <T>(items: readonly T[]) => (round % 2 === 0 ? items : items.toReversed())
+    const lines = commands.map((command) =>
+      typeof command === 'function' ? command(round) : command,
+    )
+    const results = inOrder(await runHyperfine(inOrder(lines), options))
     for (const [index, { times }] of results.entries())
       samples[index]?.push(...times.map((seconds) => seconds * 1000))
   }
@@ -56,7 +67,7 @@ async function runHyperfine(
   const stdout = endsAtFirstOutput ? openPipeWithoutReader(output) : openSync('/dev/null', 'w')
   const args = [
     ...['--shell=none', '--style=none', '--output=inherit', '--ignore-failure'],
-    ...[`--runs=${runsPerRound}`, `--export-json=${report}`],
+    ...['--warmup=1', `--runs=${runsPerRound}`, `--export-json=${report}`],
     ...commands.map((argv) => argv.map((arg) => shellQuote(arg)).join(' ')),
   ]
   const child = spawn('hyperfine', args, {
