@@ -8,7 +8,6 @@ import assert from 'node:assert'
 import type { GuardError } from '../../../../connection/guard.js'
 import { type KeyRange, prefixRange } from '../../../../connection/key-range.js'
 import { directoryRanges, type KeyDirectory } from '../../../../data/keyspace/key-directory.js'
-import { createKeyValue } from '../../../../data/keyspace/key-values.js'
 import { applyChanges, findDeniedKey } from '../../../../data/keyspace/plans/apply.js'
 import {
   isSkipped,
@@ -362,7 +361,7 @@ function planStep(
   key: Buffer,
   { current, desired }: { current: KeyValueView | undefined; desired: PlannedChange['before'] },
 ): PlannedChange {
-  const difference = { key, before: current, after: desired && createKeyValue({ key, ...desired }) }
+  const difference = { key, before: current, after: desired }
   const step = planChange(difference, { prune: true, onlyNew: false, leases: 'keep' })
   assert(!isSkipped(step), 'these rules skip no key')
   return copyChange(step)
