@@ -102,9 +102,9 @@ interface LoadProcedure {
 
 /**
  * Every round starts new servers, and only one side runs at a time, so that no server waits for its
- * turn. V8 may shrink the young generation of an idle process from 16 MB to 1 MB, and reads keep too
- * few objects alive to grow it back soon. An idle server also writes its checkpoint, which would
- * slow down the other side.
+ * turn. V8 may shrink the young generation of an idle process from 16 MB to 1 MB, and reads keep
+ * too few objects alive to grow it back soon. An idle server also writes its checkpoint, which
+ * would slow down the other side.
  */
 async function compareLoads(
   loads: readonly Load[],
