@@ -96,10 +96,10 @@ const cancelTimeoutMs = 1000
 const maxResponseBytes = 80 * 1024 * 1024
 
 /**
- * In a history of at least `stallEventsMin` events, a fragment that takes `stallMs` is taken to be
+ * In a history of at least `stallEventsMin` events, a fragment that takes this long is taken to be
  * part of a large deletion. With fewer, the server is more likely to be reading large values.
  */
-const stallMs = 1000
+const firstStallMs = 1000
 const stallEventsMin = 10_000
 
 /**
@@ -162,6 +162,7 @@ async function* readSpan(
   /** The last complete revision when a response was too large. */
   let tooLargeAfter = 0
   let eventCount = 0
+  let stallMs = firstStallMs
   const isFragmentStalled = (): boolean =>
     fragment &&
     eventCount >= stallEventsMin &&
@@ -193,6 +194,8 @@ async function* readSpan(
           throwIfEnded()
           if (isFragmentStalled()) {
             fragment = false
+            // On a slow link every fragment stalls, and each new watch costs the server a scan.
+            stallMs *= 2
             break
           }
           if (bugs === undefined) continue
