@@ -75,7 +75,7 @@ export async function benchFollowerLoad({ print }: BenchContext): Promise<void> 
     { kind: 'put' },
     { kind: 'range' },
     { kind: 'txn' },
-    { kind: 'keepalive', rate: { atLeast: 1 } },
+    { kind: 'keepalive', rate: budgets.followerKeepAlives },
   ]
   print('through a follower of three members with TLS; the processor time is that of all three')
   await compareLoads(loads, print, {

@@ -18,9 +18,11 @@ import { benchBrowse } from './commands/browse.js'
 import { benchFields } from './commands/fields.js'
 import { benchGrowth } from './commands/growth.js'
 import { benchImportExport } from './commands/imports.js'
+import { benchLatency } from './commands/latency.js'
 import { benchShortCommands } from './commands/short-commands.js'
 import {
   type BenchContext,
+  benchFollowerLoad,
   benchLargeGet,
   benchManyPuts,
   benchServerLoad,
@@ -40,6 +42,7 @@ import { bundledServer, startServer } from './harness/servers.js'
 import type { MixedLoadOptions } from './load/mixed-load.js'
 import { benchCluster } from './server/cluster.js'
 import { benchEtcdTool } from './server/etcd-tool.js'
+import { benchLogins } from './server/logins.js'
 import { benchMixedLoad, benchMixedLoadOnCluster } from './server/mixed.js'
 import { benchKeepAlives, benchLargePuts, benchWatchers } from './server/service-loads.js'
 import { benchTerminalUi } from './ui/terminal-ui.js'
@@ -53,7 +56,10 @@ interface Benchmark {
 
 const benchmarks: Readonly<Record<string, Benchmark>> = {
   get: { run: benchShortCommands, needsEtcd: false },
+  latency: { run: benchLatency, needsEtcd: true },
   server: { run: benchServerLoad, needsEtcd: true },
+  follower: { run: benchFollowerLoad, needsEtcd: true },
+  logins: { run: benchLogins, needsEtcd: true },
   keepalives: { run: benchKeepAlives, needsEtcd: true },
   watchers: { run: benchWatchers, needsEtcd: true },
   'large-puts': { run: benchLargePuts, needsEtcd: true },

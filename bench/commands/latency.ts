@@ -12,6 +12,7 @@ import net from 'node:net'
 import path from 'node:path'
 import { startDelayingProxy } from '../../test/support/delaying-proxy.js'
 import { checkout } from '../../test/support/program.js'
+import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { compareSamples, type Goal } from '../harness/comparison.js'
 import { loadDataset } from '../harness/dataset.js'
@@ -26,21 +27,22 @@ import {
 } from '../harness/processes.js'
 import { bundledServer, startServer, tlsFlags, withTls } from '../harness/servers.js'
 
-/** The run time of the executable, and the round trips on both runtimes, relative to etcdctl's. */
-const budgets = { read: { atMost: 1 }, write: { atMost: 1.1 }, roundTrips: { atMost: 1 } } as const
-
 const latencyMs = 30
 
 /** Round trips are counted at a latency that dwarfs the work between them, even a login. */
 const countingLatencyMs = 300
 
 const everydayCommands: readonly { label: string; commandLine: string; goal: Goal }[] = [
-  { label: 'get', commandLine: 'get /app/000000000', goal: budgets.read },
-  { label: 'get --prefix', commandLine: 'get /app/ --prefix', goal: budgets.read },
-  { label: 'put', commandLine: 'put /other value', goal: budgets.write },
-  { label: 'del', commandLine: 'del /absent', goal: budgets.write },
-  { label: 'member list -w table', commandLine: 'member list -w table', goal: budgets.read },
-  { label: 'get of 10 MB', commandLine: 'get /large/ --prefix', goal: budgets.read },
+  { label: 'get', commandLine: 'get /app/000000000', goal: budgets.latency.read },
+  { label: 'get --prefix', commandLine: 'get /app/ --prefix', goal: budgets.latency.read },
+  { label: 'put', commandLine: 'put /other value', goal: budgets.latency.write },
+  { label: 'del', commandLine: 'del /absent', goal: budgets.latency.write },
+  {
+    label: 'member list -w table',
+    commandLine: 'member list -w table',
+    goal: budgets.latency.read,
+  },
+  { label: 'get of 10 MB', commandLine: 'get /large/ --prefix', goal: budgets.latency.read },
 ]
 
 const ownCommands = [
@@ -139,7 +141,9 @@ async function compareEverydayCommands(
         compare(ourMs[index] ?? [], theirMs, { unit: 'ms', ...(program !== tsctl && { goal }) }),
       )
       const count = await countRoundTrips(program, commandLine, setting)
-      print(compare([count], [theirCount], { unit: 'round trips', goal: budgets.roundTrips }))
+      print(
+        compare([count], [theirCount], { unit: 'round trips', goal: budgets.latency.roundTrips }),
+      )
     }
   }
 }

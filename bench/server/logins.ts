@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { TokenClient } from '../../test/server/token-client.js'
 import { checkout } from '../../test/support/program.js'
+import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { compareSamples, type Goal } from '../harness/comparison.js'
 import { cpuSeconds } from '../harness/processes.js'
@@ -27,7 +28,7 @@ interface LoginLoad {
 }
 
 const loads: readonly LoginLoad[] = [
-  { label: '40 logins, 8 at once', total: 40, inFlight: 8, goal: { atMost: 1.2 } },
+  { label: '40 logins, 8 at once', total: 40, inFlight: 8, goal: budgets.logins },
   { label: '10 logins, one at a time', total: 10, inFlight: 1 },
 ]
 

@@ -4,6 +4,7 @@
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
+import { compareVersions } from '../../../protocol/etcd/version-numbers.js'
 
 /** The errors of a `get` whose request could have been streamed. */
 const streamableFailures = new WeakSet<Error>()
@@ -45,7 +46,4 @@ export function withStreamNote(
   return { ...observation, facts: { ...observation.facts, note } }
 }
 
-function hasRangeStream(version: string): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number)
-  return major > 3 || (major === 3 && minor >= 7)
-}
+const hasRangeStream = (version: string): boolean => compareVersions(version, '3.7') >= 0
