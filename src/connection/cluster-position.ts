@@ -23,7 +23,7 @@ export const appliedIndexOffsetOf = ({ header, raftAppliedIndex }: StatusRespons
   Number(raftAppliedIndex) - Number(header?.revision)
 
 /** The parts of a position that a caller knows. A part that either side lacks is not compared. */
-interface KnownPosition {
+export interface KnownPosition {
   /** Both sides must use the same notation. */
   readonly clusterId: string | undefined
   readonly revision: number | bigint

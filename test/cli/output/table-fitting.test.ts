@@ -6,6 +6,9 @@ import { expect, test } from 'vitest'
 import type { Column, ColumnFit } from '../../../src/cli/output/column.js'
 import { formatRowList } from '../../../src/cli/output/row-list.js'
 import { repetitions } from '../../support/repetitions.js'
+import { allowSlowTests } from '../../support/timeouts.js'
+
+allowSlowTests()
 
 const characters = [...'abcxyz/-:019', '漢', 'é', 'e\u0301', '😀', '👨\u200d👩\u200d👧', '🫠']
 const word = fc

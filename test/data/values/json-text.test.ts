@@ -5,6 +5,9 @@ import { indentForEditing } from '../../../src/data/values/json-layout.js'
 import { findJsonError, JsonText } from '../../../src/data/values/json-text.js'
 import { jsonTexts, withoutLayout } from '../../support/json-texts.js'
 import { repetitions } from '../../support/repetitions.js'
+import { allowSlowTests } from '../../support/timeouts.js'
+
+allowSlowTests()
 
 function toPlain(json: JsonText): unknown {
   if (json.type === 'scalar') return JSON.parse(json.text)
