@@ -7,7 +7,6 @@
 // trip for each connection of either program.
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { copyFileSync, existsSync } from 'node:fs'
 import net from 'node:net'
 import path from 'node:path'
 import { startDelayingProxy } from '../../test/support/delaying-proxy.js'
@@ -16,6 +15,7 @@ import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { compareSamples, type Goal } from '../harness/comparison.js'
 import { loadDataset } from '../harness/dataset.js'
+import { copyExecutables } from '../harness/executables.js'
 import { timeCommandsMs } from '../harness/launcher.js'
 import {
   clientEnv,
@@ -78,7 +78,7 @@ interface Programs {
 export async function benchLatency(bench: BenchContext): Promise<void> {
   const { dir, print } = bench
   if (!isInstalled('hyperfine')) return print('latency: SKIPPED, hyperfine is not installed')
-  const programs = findPrograms(bench)
+  const programs = await findPrograms(bench)
   print(`${latencyMs} ms of latency, a context and TLS; round trips include the TLS handshake`)
   for (const hasLogin of [false, true]) {
     await using server = await startServer(withTls(bundledServer))
@@ -102,19 +102,13 @@ export async function benchLatency(bench: BenchContext): Promise<void> {
   }
 }
 
-function findPrograms({ dir, print }: BenchContext): Programs {
+async function findPrograms({ dir, print }: BenchContext): Promise<Programs> {
   const { NEWER_ETCDCTL: file } = process.env
   const theirs = file === undefined ? etcdctl : { ...etcdctl, argv: [file] }
   print(runProgram(theirs, ['version'], clientEnv(0)).split('\n')[0] ?? '')
-  const built = path.join(checkout, 'dist/bin/tsctl')
-  if (!existsSync(built)) {
-    print('executable: SKIPPED, `npm run build:binary` makes it')
-    return { ours: [tsctl], theirs }
-  }
-  // A fresh copy has the layout in the page cache that a user's has.
-  const copy = path.join(dir, 'tsctl')
-  copyFileSync(built, copy)
-  return { ours: [{ name: 'executable', argv: [copy] }, tsctl], theirs }
+  const [executable] = await copyExecutables([{ name: '', folder: checkout }], dir)
+  if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
+  return { ours: executable ? [executable, tsctl] : [tsctl], theirs }
 }
 
 async function compareEverydayCommands(

@@ -6,14 +6,15 @@
 // To profile a command, set BUN_OPTIONS=--cpu-prof-md for the executable, or run it with
 // `node --cpu-prof`.
 import { execFileSync } from 'node:child_process'
-import { copyFileSync, existsSync, mkdtempSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import path from 'node:path'
 import { checkout } from '../../test/support/program.js'
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { compareSamples, formatSamples, type Goal, pairedMedian } from '../harness/comparison.js'
+import { copyExecutables } from '../harness/executables.js'
 import { findLastRelease } from '../harness/last-release.js'
-import { type TimedCommand, timeCommandsMs } from '../harness/launcher.js'
+import { timeCommandsMs } from '../harness/launcher.js'
 import { bareNode, clientEnv, isInstalled, type Program, tsctl } from '../harness/processes.js'
 import { bundledServer, startServer, tlsFlags, withTls } from '../harness/servers.js'
 import { benchFloor } from './floor.js'
@@ -47,38 +48,9 @@ const plainCommands: Readonly<Record<string, readonly string[]>> = {
   'endpoint status -w table': ['endpoint', 'status', '-w', 'table'],
 }
 
-/** A program whose command line may differ between the rounds of a measurement. */
-interface Contender {
-  readonly name: string
+interface Contender extends Program {
   /** Returns the arguments for a row, if they are not `row.args`. */
   argsOf?(row: Row): readonly string[]
-  argv(round: number): readonly string[]
-}
-
-const contenderOf = ({ name, argv }: Program): Contender => ({ name, argv: () => argv })
-
-/**
- * Two copies of one executable can differ by 10%, depending on their layout in the page cache, so
- * the rounds use this many fresh copies. An odd number gives each of them both orders of a round.
- */
-const copyCount = 5
-
-/** Returns the programs of a built checkout. The executable exists only if it was built too. */
-function contendersOf(folder: string, { suffix, dir }: { suffix: string; dir: string }) {
-  const script = path.join(folder, 'bin/tsctl.js')
-  const onNode = contenderOf({ name: `Node${suffix}`, argv: [process.execPath, script] })
-  const built = path.join(folder, 'dist/bin/tsctl')
-  if (!existsSync(built)) return { onNode, executable: undefined }
-  const copies = Array.from({ length: copyCount }, () => {
-    const copy = path.join(mkdtempSync(path.join(dir, 'copy-')), 'tsctl')
-    copyFileSync(built, copy)
-    return copy
-  })
-  const executable: Contender = {
-    name: `executable${suffix}`,
-    argv: (round) => [copies[round % copyCount] ?? built],
-  }
-  return { onNode, executable }
 }
 
 interface Row {
@@ -103,23 +75,27 @@ export async function benchShortCommands(bench: BenchContext): Promise<void> {
   const theirs = [hasEtcd ? 'etcdctl' : undefined, process.env.NEWER_ETCDCTL]
     .filter((file) => file !== undefined)
     .map((file): Program => ({ name: versionOf(file, env), argv: [file] }))
-  const { executable, onNode } = contendersOf(checkout, { suffix: '', dir })
-  if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
   const release = findLastRelease()
   if (release === undefined) print('goals: SKIPPED, this clone lacks the last release')
-  const released = release && contendersOf(release.folder, { suffix: ` ${release.name}`, dir })
+  const builds = [{ name: '', folder: checkout }, ...(release ? [release] : [])]
+  const [executable, releasedExecutable] = await copyExecutables(builds, dir)
+  if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
+  const [onNode, releasedOnNode] = builds.map(({ name, folder }) => ({
+    name: `Node ${name}`.trim(),
+    argv: [process.execPath, path.join(folder, 'bin/tsctl.js')],
+  }))
   const etcdctls = theirs.map((program) => ({
-    ...contenderOf(program),
+    ...program,
     argsOf: (row: Row) => row.etcdctlArgs ?? row.args,
   }))
   // A program runs next to its release, because the speed of the machine changes within a second.
   const pairs: Pair[] = [
-    { subject: executable, baseline: released?.executable, goal: budgets.heldTime },
-    { subject: onNode, baseline: released?.onNode, goal: budgets.heldTime },
+    { subject: executable, baseline: releasedExecutable, goal: budgets.heldTime },
+    { subject: onNode, baseline: releasedOnNode, goal: budgets.heldTime },
     ...etcdctls.flatMap((baseline) =>
       [executable, onNode].map((subject) => ({ subject, baseline })),
     ),
-    { subject: onNode, baseline: { ...contenderOf(bareNode), argsOf: () => [] } },
+    { subject: onNode, baseline: { ...bareNode, argsOf: () => [] } },
   ]
 
   await using tlsServer = await startServer(withTls(bundledServer))
@@ -155,10 +131,7 @@ async function benchRow(
   const contenders = [
     ...new Set(pairs.flatMap(({ subject, baseline }) => [subject, baseline])),
   ].filter((contender) => contender !== undefined)
-  const commands = contenders.map(
-    ({ argv, argsOf }): TimedCommand =>
-      (round) => [...argv(round), ...(argsOf?.(row) ?? args)],
-  )
+  const commands = contenders.map(({ argv, argsOf }) => [...argv, ...(argsOf?.(row) ?? args)])
   const samples = await timeCommandsMs(commands, {
     env,
     dir,
@@ -183,9 +156,9 @@ async function benchAddedTime(
   [{ env }]: readonly [Row, Row],
 ): Promise<void> {
   // The variables of each run are set by `env`, which takes the same time in all of them.
-  const inSetting = (args: readonly string[], variables: NodeJS.ProcessEnv): TimedCommand => {
+  const inSetting = (args: readonly string[], variables: NodeJS.ProcessEnv): string[] => {
     const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`)
-    return (round) => ['env', ...assignments, ...executable.argv(round), ...args]
+    return ['env', ...assignments, ...executable.argv, ...args]
   }
   const commands = [getPrefix, get].flatMap((args) => [
     inSetting(args, env),

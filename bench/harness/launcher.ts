@@ -8,7 +8,7 @@ import { shellQuote } from '../../src/cli/framework/hints/shell-quote.js'
 import { runTimeoutMs } from './processes.js'
 
 /** The commands take turns, so that a change in the machine's speed affects all of them. */
-const rounds = 16
+const rounds = 12
 /** These follow one warm-up run, because hyperfine's first start of a process takes longer. */
 const runsPerRound = 3
 
@@ -23,25 +23,19 @@ export interface LaunchOptions {
   readonly endsAtFirstOutput?: boolean
 }
 
-/** A command line, or a function that chooses one for each round. */
-export type TimedCommand = readonly string[] | ((round: number) => readonly string[])
-
 /**
  * Returns the wall times of each command in milliseconds. Samples with the same index were taken
  * in the same round. Throws if a run fails.
  */
 export async function timeCommandsMs(
-  commands: readonly TimedCommand[],
+  commands: readonly (readonly string[])[],
   options: LaunchOptions,
 ): Promise<number[][]> {
   const samples = commands.map((): number[] => [])
   for (let round = 0; round < rounds; round++) {
     // A command runs faster or slower after certain others, so every second round is reversed.
     const inOrder = <T>(items: readonly T[]) => (round % 2 === 0 ? items : items.toReversed())
-    const lines = commands.map((command) =>
-      typeof command === 'function' ? command(round) : command,
-    )
-    const results = inOrder(await runHyperfine(inOrder(lines), options))
+    const results = inOrder(await runHyperfine(inOrder(commands), options))
     for (const [index, { times }] of results.entries())
       samples[index]?.push(...times.map((seconds) => seconds * 1000))
   }
