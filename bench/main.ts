@@ -5,9 +5,9 @@
 // The mixed loads take minutes and gigabytes, so they run only if they are named. --megabytes,
 // --seconds and --compact-every (in seconds) change their size.
 //
-// The baseline is the first etcd on the PATH. NEWER_ETCDCTL=FILE adds a second etcdctl.
-// TSCTL_CHECKOUT=FOLDER measures the build of another checkout. OTHER_TSCTL=FOLDER compares the
-// server with such a build instead of etcd, and the short commands instead of the last release.
+// The baselines are the last release and the first etcd on the PATH. NEWER_ETCDCTL=FILE adds a
+// second etcdctl. TSCTL_CHECKOUT=FOLDER measures the build of another checkout. OTHER_TSCTL=FOLDER
+// names such a build that replaces the last release, and leaves out etcd except in `get`.
 import '../test/support/aws-isolation.mjs'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
@@ -22,10 +22,8 @@ import { benchLatency } from './commands/latency.js'
 import { benchShortCommands } from './commands/short-commands.js'
 import {
   type BenchContext,
-  benchFollowerLoad,
   benchLargeGet,
   benchManyPuts,
-  benchServerLoad,
   benchServerStart,
   benchSnapshotSave,
   benchWatch,
@@ -40,8 +38,8 @@ import { loadDataset } from './harness/dataset.js'
 import { isInstalled } from './harness/processes.js'
 import { bundledServer, startServer } from './harness/servers.js'
 import type { MixedLoadOptions } from './load/mixed-load.js'
-import { benchCluster } from './server/cluster.js'
 import { benchEtcdTool } from './server/etcd-tool.js'
+import { benchCluster, benchFollowerLoad, benchServerLoad } from './server/loads.js'
 import { benchLogins } from './server/logins.js'
 import { benchMixedLoad, benchMixedLoadOnCluster } from './server/mixed.js'
 import { benchKeepAlives, benchLargePuts, benchWatchers } from './server/service-loads.js'

@@ -32,10 +32,14 @@ const latencyMs = 30
 /** Round trips are counted at a latency that dwarfs the work between them, even a login. */
 const countingLatencyMs = 300
 
+/** At that latency, some commands take longer than the default timeouts. */
+const longTimeouts = ['--dial-timeout=30s', '--command-timeout=30s']
+
 const everydayCommands: readonly { label: string; commandLine: string; goal: Goal }[] = [
   { label: 'get', commandLine: 'get /app/000000000', goal: budgets.latency.read },
   { label: 'get --prefix', commandLine: 'get /app/ --prefix', goal: budgets.latency.read },
   { label: 'put', commandLine: 'put /other value', goal: budgets.latency.write },
+  { label: 'put --prev-kv', commandLine: 'put /other v --prev-kv', goal: budgets.latency.write },
   { label: 'del', commandLine: 'del /absent', goal: budgets.latency.write },
   {
     label: 'member list -w table',
@@ -90,7 +94,7 @@ export async function benchLatency(bench: BenchContext): Promise<void> {
     const setting = {
       suffix: hasLogin ? ', a login' : '',
       timed: createRoute(proxy.port, { dir, hasLogin }),
-      counted: createRoute(counter.port, { dir, hasLogin }),
+      counted: createRoute(counter.port, { dir, hasLogin, moreFlags: longTimeouts }),
       counter,
     }
     // These come first, because `doctor` takes more samples of a member that has been busy.
@@ -189,10 +193,11 @@ const argsOf = ({ name }: Program, commandLine: string, { etcdctlFlags }: Route)
   ...(name === etcdctl.name ? etcdctlFlags : []),
 ]
 
-function createRoute(port: number, { dir, hasLogin }: { dir: string; hasLogin: boolean }): Route {
-  const flags = [`--endpoints=https://127.0.0.1:${port}`, ...tlsFlags]
-  // At the counting latency, some commands take longer than the default timeouts.
-  flags.push('--dial-timeout=30s', '--command-timeout=30s')
+function createRoute(
+  port: number,
+  { dir, hasLogin, moreFlags = [] }: { dir: string; hasLogin: boolean; moreFlags?: string[] },
+): Route {
+  const flags = [`--endpoints=https://127.0.0.1:${port}`, ...tlsFlags, ...moreFlags]
   if (hasLogin) flags.push(`--user=${login.user}`)
   const env = {
     ...clientEnv(port),

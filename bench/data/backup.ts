@@ -19,7 +19,7 @@ import { systemFiles as files } from '../../src/platform/files.js'
 import { KeyValue } from '../../src/protocol/etcd/gen/kv.js'
 import { type Change, KeyValueView } from '../../src/protocol/etcd/key-value-view.js'
 import { encodeRevision } from '../../src/storage/schema.js'
-import { type BenchContext, type LoadMetrics, runLoadGenerator } from '../core-benchmarks.js'
+import type { BenchContext } from '../core-benchmarks.js'
 import { compareSamples } from '../harness/comparison.js'
 import {
   clientEnv,
@@ -30,6 +30,7 @@ import {
   tsctl,
 } from '../harness/processes.js'
 import { bundledServer, etcd, startServer } from '../harness/servers.js'
+import { type LoadMetrics, runLoadGenerator } from '../server/loads.js'
 
 export async function benchBackup(bench: BenchContext): Promise<void> {
   for (const kind of bench.hasEtcd ? [etcd, bundledServer] : [bundledServer]) {
@@ -44,9 +45,10 @@ async function measureBackupAgent({ dir, print }: BenchContext, kind: typeof etc
   await using server = await startServer(kind)
   const folder = path.join(dir, `backup-${server.name}`)
   const runLoadRounds = async () => {
-    await runLoadGenerator(server, 'put')
+    await runLoadGenerator(server, { kind: 'put', inFlight: 128 })
     const results: LoadMetrics[] = []
-    for (let round = 0; round < rounds; round++) results.push(await runLoadGenerator(server, 'put'))
+    for (let round = 0; round < rounds; round++)
+      results.push(await runLoadGenerator(server, { kind: 'put', inFlight: 128 }))
     return results
   }
   const withoutAgent = await runLoadRounds()
@@ -54,7 +56,7 @@ async function measureBackupAgent({ dir, print }: BenchContext, kind: typeof etc
   const agent = startProgram(tsctl, ['backup', 'follow', folder], { env, stdout: 'ignore' })
   const pid = agent.pid ?? 0
   // Run one load first, so that the agent's startup cost is not measured.
-  await runLoadGenerator(server, 'put')
+  await runLoadGenerator(server, { kind: 'put', inFlight: 128 })
   const cpuSecondsBefore = cpuSeconds(pid)
   const withAgent = await runLoadRounds()
   const puts = withAgent.reduce((sum, { calls }) => sum + calls, 0)

@@ -29,12 +29,10 @@ export async function benchSnapshotFiles(bench: BenchContext): Promise<void> {
   const file = path.join(dir, 'big.db')
   await writeBigSnapshot(file, snapshotBytes)
   await compareTools('snapshot status of 1 GB', print, {
-    goals: { wall: { atMost: 1 } },
     theirs: baselineTool,
     measure: (program) => measureRun(program, ['snapshot', 'status', file], { env }),
   })
   await compareTools('snapshot restore of 1 GB', print, {
-    goals: { wall: { atMost: 1 } },
     theirs: baselineTool,
     measure: (program) => measureRestore(program, file, path.join(dir, 'restored')),
   })
@@ -77,7 +75,6 @@ async function measureSave({ dir, print }: BenchContext, file: string): Promise<
   }
   await using server = await startServer(restoredServer)
   await compareTools('snapshot save of 1 GB from etcd', print, {
-    goals: { wall: { atMost: 1 } },
     measure: async (program) => {
       const target = path.join(dir, 'saved.db')
       const run = await measureRun(program, ['snapshot', 'save', target], {

@@ -9,7 +9,6 @@ import path from 'node:path'
 import { PutRequest } from '../../src/protocol/etcd/gen/rpc.js'
 import { freePorts } from '../../test/support/free-ports.js'
 import { RawClient } from '../load/raw-client.js'
-import { RpcClient } from '../load/rpc-client.js'
 import { cpuSeconds, type Program, startProgram, tsctl } from './processes.js'
 
 /** A server or a cluster that a load is sent to. */
@@ -19,6 +18,8 @@ export interface LoadTarget extends AsyncDisposable {
   readonly loadTlsPort?: number
   /** Returns the processor time that all of its processes have used. */
   cpuSeconds(): number
+  /** Throws if the run that has just ended is invalid. */
+  check?(): Promise<void>
 }
 
 export interface MeasuredServer extends LoadTarget {
@@ -46,7 +47,7 @@ export const bundledServer: ServerKind = {
   ],
 }
 
-const tlsFixtures = path.join(import.meta.dirname, '../../fixtures/tls')
+export const tlsFixtures = path.join(import.meta.dirname, '../../fixtures/tls')
 
 /** The client's files for connecting to the `tlsPort` of a server. */
 export const tlsFiles = {
@@ -92,71 +93,9 @@ export const etcd: ServerKind = {
   ],
 }
 
-/**
- * Returns the baseline server: etcd or, to measure the cost of a change, the tsctl build in the
- * folder OTHER_TSCTL.
- */
-export function baselineServer(): ServerKind {
-  const { OTHER_TSCTL: folder } = process.env
-  if (folder === undefined) return etcd
-  const argv = [process.execPath, path.join(folder, 'bin/tsctl.js')]
-  return { ...bundledServer, program: { name: 'other tsctl', argv } }
-}
-
-/**
- * Starts three members with TLS for clients and between members, and returns a follower. Its
- * processor time is that of all three.
- */
-export async function startFollower(kind: ServerKind): Promise<LoadTarget> {
-  const { program, args } = withTls(kind)
-  const peerUrls = (await freePorts(3)).map((port) => `https://127.0.0.1:${port}`)
-  const memberFlags = (peerUrl: string, index: number) => [
-    `--name=m${index}`,
-    `--listen-peer-urls=${peerUrl}`,
-    `--initial-advertise-peer-urls=${peerUrl}`,
-    `--initial-cluster=${peerUrls.map((url, i) => `m${i}=${url}`).join(',')}`,
-    `--peer-cert-file=${path.join(tlsFixtures, 'server.crt')}`,
-    `--peer-key-file=${path.join(tlsFixtures, 'server.key')}`,
-    `--peer-trusted-ca-file=${tlsFiles.ca}`,
-    '--peer-client-cert-auth',
-  ]
-  // If a member fails to start, the others may never get a quorum.
-  const failure = new AbortController()
-  const starts = peerUrls.map((url, index) =>
-    startServer(
-      { program, args: (at) => [...args(at), ...memberFlags(url, index)] },
-      failure.signal,
-    ),
-  )
-  const stop = async () => {
-    failure.abort()
-    await Promise.allSettled(starts.map(async (start) => (await start)[Symbol.asyncDispose]()))
-  }
-  try {
-    const members = await Promise.all(starts)
-    const { port, tlsPort } = await findFollower(members)
-    return {
-      port,
-      loadTlsPort: tlsPort,
-      cpuSeconds: () => members.reduce((sum, member) => sum + member.cpuSeconds(), 0),
-      [Symbol.asyncDispose]: stop,
-    }
-  } catch (error) {
-    await stop()
-    throw error
-  }
-}
-
-async function findFollower(members: readonly MeasuredServer[]): Promise<MeasuredServer> {
-  for (const member of members) if (await isFollower(member)) return member
-  throw new Error('no member follows a leader')
-}
-
-export async function isFollower({ port }: LoadTarget): Promise<boolean> {
-  const client = new RpcClient(port)
-  const { header, leader } = await client.status({}).finally(() => client.close())
-  return leader !== '0' && leader !== header?.member_id
-}
+/** Returns the server that `program` runs, which is etcd or some build of tsctl. */
+export const serverOf = (program: Program): ServerKind =>
+  program === etcd.program ? etcd : { ...bundledServer, program }
 
 export async function startServer(
   { program, args }: ServerKind,

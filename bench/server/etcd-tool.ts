@@ -2,31 +2,38 @@
 // PATH; it is the Go package go.etcd.io/etcd/v3/tools/benchmark. On a small machine, the tool takes
 // much of the processor time and limits both rates, so the servers' processor time is compared too.
 //
-// Each load gets two new servers, which take turns. There is no warm-up, so the first run includes
-// V8's compilation, and its ratio is also printed separately.
+// Every round starts a new server and runs the load three times. There is no warm-up, so the first
+// run includes V8's compilation, and its rate is also printed separately. BENCH_LOADS=TEXT selects
+// the loads whose first label contains TEXT.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
+import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
-import { compareSamples, type Print } from '../harness/comparison.js'
+import type { Goal, Print } from '../harness/comparison.js'
 import { cpuSeconds, isInstalled, runTimeoutMs } from '../harness/processes.js'
 import {
-  baselineServer,
-  bundledServer,
+  etcd,
   type MeasuredServer,
+  serverOf,
   startServer,
   tlsFlags,
   withTls,
 } from '../harness/servers.js'
+import { findSides, takeTurns } from '../harness/turns.js'
 
 const run = promisify(execFile)
 const tool = 'benchmark'
-const rounds = 3
+const rounds = 2
+const runsPerServer = 3
 
 interface ToolLoad {
   /** One label for each rate that the tool prints. */
   readonly labels: readonly string[]
   readonly args: string
   readonly usesTls?: true
+  /** The goals for the rates and the processor time, if they are not held. */
+  readonly rate?: Goal
+  readonly cost?: Goal
 }
 
 interface ToolResult {
@@ -50,12 +57,20 @@ const loads: readonly ToolLoad[] = [
   { labels: ['reads'], args: reads },
   { labels: ['reads over TLS'], args: reads, usesTls: true },
   { labels: ['STM transactions'], args: '--conns 10 --clients 50 stm --total 5000 --keys 1000' },
+  {
+    labels: ['transactions of several puts'],
+    args:
+      '--conns 10 --clients 100 txn-put --txn-ops 8 --key-space-size 50000 ' +
+      '--total 15000 --val-size 256',
+    cost: budgets.severalPutsCost,
+  },
   { labels: ['lease keep-alives'], args: '--conns 10 --clients 100 lease-keepalive --total 30000' },
   {
     labels: ['watches created', 'events delivered'],
     args:
       '--conns 10 --clients 10 watch --streams 100 --watch-per-stream 100 ' +
       '--watched-key-total 1000 --key-space-size 1000 --put-total 2000 --put-rate 100000',
+    ...budgets.watches,
   },
   {
     labels: ['puts of 64 kB'],
@@ -70,31 +85,28 @@ export async function benchEtcdTool({ print }: BenchContext): Promise<void> {
     print(`etcd-tool: SKIPPED, etcd's ${tool} tool is not on the PATH`)
     return
   }
-  for (const load of loads) await compareServers(load, print)
+  const selected = loads.filter(({ labels }) => labels[0]?.includes(process.env.BENCH_LOADS ?? ''))
+  for (const load of selected) await compareServers(load, print)
 }
 
 async function compareServers(load: ToolLoad, print: Print): Promise<void> {
-  await using ours = await startServer(load.usesTls ? withTls(bundledServer) : bundledServer)
-  await using theirs = await startServer(
-    load.usesTls ? withTls(baselineServer()) : baselineServer(),
-  )
-  const results: { ours: ToolResult; theirs: ToolResult }[] = []
-  for (let round = 0; round < rounds; round++) {
-    results.push({ ours: await runTool(ours, load), theirs: await runTool(theirs, load) })
-  }
-  const sides = (metric: (result: ToolResult) => number, selected = results) =>
-    [
-      { name: ours.name, samples: selected.map((round) => metric(round.ours)) },
-      { name: theirs.name, samples: selected.map((round) => metric(round.theirs)) },
-    ] as const
+  const sides = findSides(etcd.program)
+  const printRow = await takeTurns({ rounds, sides, print }, async (program) => {
+    const kind = serverOf(program)
+    await using server = await startServer(load.usesTls ? withTls(kind) : kind)
+    const runs: ToolResult[] = []
+    for (let i = 0; i < runsPerServer; i++) runs.push(await runTool(server, load))
+    return runs
+  })
   for (const [index, label] of load.labels.entries()) {
-    const rateOf = ({ rates }: ToolResult) => rates[index] ?? Number.NaN
+    const ratesOf = (runs: ToolResult[]) => runs.flatMap(({ rates }) => rates[index] ?? [])
     const format = { digits: 0, unit: '/s' }
-    print(compareSamples(label, ...sides(rateOf), format))
-    print(compareSamples('  first run', ...sides(rateOf, results.slice(0, 1)), format))
+    printRow(label, ratesOf, { ...format, goal: load.rate ?? 'held' })
+    printRow('  first run', (runs) => ratesOf(runs.slice(0, 1)), format)
   }
-  const costs = sides((result) => result.cpuSeconds)
-  print(compareSamples('  processor time of the server', ...costs, { digits: 2, unit: 's' }))
+  const costsOf = (runs: ToolResult[]) => runs.map((it) => it.cpuSeconds)
+  const costFormat = { digits: 2, unit: 's', goal: load.cost ?? 'held' } as const
+  printRow('  processor time of the server', costsOf, costFormat)
 }
 
 async function runTool(server: MeasuredServer, load: ToolLoad): Promise<ToolResult> {

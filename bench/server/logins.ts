@@ -7,17 +7,12 @@ import { TokenClient } from '../../test/server/token-client.js'
 import { checkout } from '../../test/support/program.js'
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
-import { compareSamples, type Goal } from '../harness/comparison.js'
-import { cpuSeconds } from '../harness/processes.js'
-import {
-  baselineServer,
-  bundledServer,
-  type MeasuredServer,
-  type ServerKind,
-  startServer,
-} from '../harness/servers.js'
+import type { Goal } from '../harness/comparison.js'
+import { cpuSeconds, type Program } from '../harness/processes.js'
+import { etcd, type MeasuredServer, serverOf, startServer } from '../harness/servers.js'
+import { findSides, takeTurns } from '../harness/turns.js'
 
-const rounds = 3
+const rounds = 4
 const root = { name: 'root', password: 'secret' }
 
 interface LoginLoad {
@@ -38,38 +33,23 @@ interface LoadTimes {
 }
 
 export async function benchLogins({ print }: BenchContext): Promise<void> {
-  const withResults = (kind: ServerKind) => ({ kind, results: [] as LoadTimes[][] })
-  const ours = bundledServers().map(withResults)
-  const theirs = withResults(baselineServer())
-  const sides = [...ours, theirs]
-  for (let round = 0; round < rounds; round++) {
-    for (const { kind, results } of sides) results.push(await runLoads(kind))
-    sides.reverse()
-  }
-  for (const [index, { label, goal }] of loads.entries()) {
-    const series = ({ kind, results }: typeof theirs, metric: keyof LoadTimes) => ({
-      name: kind.program.name,
-      samples: results.map((result) => result[index]?.[metric] ?? Number.NaN),
-    })
-    const format = { digits: 0, unit: 'ms' }
-    for (const side of ours) {
-      const pair = (metric: keyof LoadTimes) =>
-        [series(side, metric), series(theirs, metric)] as const
-      print(compareSamples(label, ...pair('wallMs'), { ...format, goal }))
-      print(compareSamples('  processor time of the server', ...pair('cpuMs'), format))
+  const onNode = findSides(etcd.program)
+  const file = path.join(checkout, 'dist/bin/tsctl')
+  const asExecutable = { ours: { name: 'executable', argv: [file] }, theirs: etcd.program }
+  for (const sides of existsSync(file) ? [onNode, asExecutable] : [onNode]) {
+    const printRow = await takeTurns({ rounds, sides, print }, runLoads)
+    for (const [index, { label, goal }] of loads.entries()) {
+      const metric = (name: keyof LoadTimes) => (all: LoadTimes[]) => all[index]?.[name] ?? []
+      const format = { digits: 0, unit: 'ms' }
+      printRow(label, metric('wallMs'), { ...format, goal })
+      printRow('  processor time of the server', metric('cpuMs'), format)
     }
   }
 }
 
-function bundledServers(): ServerKind[] {
-  const file = path.join(checkout, 'dist/bin/tsctl')
-  const executable = { ...bundledServer, program: { name: 'executable', argv: [file] } }
-  return existsSync(file) ? [bundledServer, executable] : [bundledServer]
-}
-
 /** Starts a server with authentication, and returns the times of each of `loads`. */
-async function runLoads(kind: ServerKind): Promise<LoadTimes[]> {
-  await using server = await startServer(kind)
+async function runLoads(program: Program): Promise<LoadTimes[]> {
+  await using server = await startServer(serverOf(program))
   await using client = new TokenClient(server.port)
   await client.call('UserAdd', root)
   await client.call('RoleAdd', { name: 'root' })

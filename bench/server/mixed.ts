@@ -1,11 +1,10 @@
 // These benchmarks run the load of `mixed-load.ts`: on one member beside etcd, and on three tsctl
 // members, to check that no pause costs the leader its leadership.
 import { startProcessCluster, waitForLeader } from '../../test/support/cluster.js'
-import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
-import { compareSamples, type Goal } from '../harness/comparison.js'
 import { cpuSeconds, peakResidentBytes } from '../harness/processes.js'
-import { baselineServer, bundledServer, type ServerKind, startServer } from '../harness/servers.js'
+import { etcd, type ServerKind, serverOf, startServer } from '../harness/servers.js'
+import { findSides, takeTurns } from '../harness/turns.js'
 import { type MixedLoadOptions, runMixedLoad } from '../load/mixed-load.js'
 
 /** The largest quota that etcd recommends. The history of a minute is larger than the objects. */
@@ -19,23 +18,15 @@ const describe = ({ megabytes, seconds, compactionIntervalSeconds }: MixedLoadOp
 
 export async function benchMixedLoad({ print, mixedLoad }: BenchContext): Promise<void> {
   const options = { ...defaults, ...mixedLoad }
-  const ours = await measureServer(bundledServer, options)
-  const theirs = await measureServer(baselineServer(), options)
-  const printRow = (
-    label: string,
-    metric: Exclude<keyof typeof ours, 'name'>,
-    format: { digits: number; unit: string; goal?: Goal },
-  ) => {
-    const side = (result: typeof ours) => ({ name: result.name, samples: [result[metric]] })
-    print(compareSamples(`  ${label}`, side(ours), side(theirs), format))
-  }
+  const turns = { rounds: 1, sides: findSides(etcd.program), print }
+  const printRow = await takeTurns(turns, (program) => measureServer(serverOf(program), options))
   print(`mixed load: ${describe(options)}`)
-  printRow('calls', 'rate', { digits: 0, unit: '/s', goal: budgets.mixedLoad.rate })
-  printRow('latency, p99', 'p99Ms', { digits: 1, unit: 'ms', goal: budgets.mixedLoad.p99 })
-  printRow('latency, p99.9', 'p999Ms', { digits: 1, unit: 'ms' })
-  printRow('longest pause of writes', 'longestPauseMs', { digits: 0, unit: 'ms' })
-  printRow('processor time of the server', 'costUs', { digits: 0, unit: 'us' })
-  printRow('peak resident memory', 'peakMegabytes', { digits: 0, unit: 'MB' })
+  printRow('  calls', (it) => it.rate, { digits: 0, unit: '/s', goal: 'held' })
+  printRow('  latency, p99', (it) => it.p99Ms, { digits: 1, unit: 'ms', goal: 'held' })
+  printRow('  latency, p99.9', (it) => it.p999Ms, { digits: 1, unit: 'ms' })
+  printRow('  longest pause of writes', (it) => it.longestPauseMs, { digits: 0, unit: 'ms' })
+  printRow('  processor time of the server', (it) => it.costUs, { digits: 0, unit: 'us' })
+  printRow('  peak resident memory', (it) => it.peakMegabytes, { digits: 0, unit: 'MB' })
 }
 
 async function measureServer({ program, args }: ServerKind, options: MixedLoadOptions) {
@@ -46,7 +37,6 @@ async function measureServer({ program, args }: ServerKind, options: MixedLoadOp
   })
   return {
     ...result,
-    name: server.name,
     costUs: ((cpuSeconds(server.pid) - cpuSecondsBefore) * 1e6) / (result.rate * options.seconds),
     peakMegabytes: peakResidentBytes(server.pid) / 1e6,
   }

@@ -2,18 +2,13 @@
 // and requests that are customary for etcd's own `benchmark` tool. Every round starts new servers
 // and runs its load twice. Only the second run counts. V8 has then optimized most of tsctl's code,
 // but the watch loads are so short that it is still compiling.
-import { budgets } from '../budgets.js'
-import { type BenchContext, runLoadGenerator } from '../core-benchmarks.js'
-import { compareSamples, type Goal, type Print } from '../harness/comparison.js'
+import type { BenchContext } from '../core-benchmarks.js'
+import type { Print } from '../harness/comparison.js'
 import { cpuSeconds } from '../harness/processes.js'
-import {
-  baselineServer,
-  bundledServer,
-  type MeasuredServer,
-  startServer,
-} from '../harness/servers.js'
+import { etcd, type MeasuredServer, serverOf, startServer } from '../harness/servers.js'
+import { findSides, takeTurns } from '../harness/turns.js'
 import { EventCounter, RpcClients } from '../load/rpc-client.js'
-import { takeTurns } from './turns.js'
+import { runLoadGenerator } from './loads.js'
 
 const rounds = 4
 const connections = 10
@@ -26,16 +21,16 @@ interface Throughput {
 
 /** Measures keep-alives that each open a new stream, with 128 in flight. */
 export async function benchKeepAlives({ print }: BenchContext): Promise<void> {
-  const rows = [{ label: 'keep-alives on new streams', goal: budgets.keepAlives }]
-  await compareServers(print, rows, async (server) => [await runLoadGenerator(server, 'keepalive')])
+  await compareServers(print, ['keep-alives on new streams'], async (server) => [
+    await runLoadGenerator(server, { kind: 'keepalive', inFlight: 128 }),
+  ])
 }
 
 /** Measures 3,000 puts of 64 kB, with 50 in flight. */
 export async function benchLargePuts({ print }: BenchContext): Promise<void> {
   const value = Buffer.alloc(64 * 1024, 'v')
   const load = { total: 3_000, inFlight: 50 }
-  const rows = [{ label: 'puts of 64 kB', goal: budgets.largePuts }]
-  await compareServers(print, rows, async (server) => {
+  await compareServers(print, ['puts of 64 kB'], async (server) => {
     await using clients = new RpcClients([server.port], connections)
     const putAll = () => clients.repeat(load, (client, i) => client.put({ key: keyAt(i), value }))
     return [await measure(server, load.total, putAll)]
@@ -51,11 +46,7 @@ export async function benchWatchers({ print }: BenchContext): Promise<void> {
   const watcherCount = streamCount * watchersPerStream
   const puts = { total: 2_000, inFlight: 10 }
   const eventCount = (puts.total * watcherCount) / keyCount
-  const rows = [
-    { label: 'watchers created', goal: budgets.watchers.created },
-    { label: 'events delivered', goal: budgets.watchers.events },
-  ]
-  await compareServers(print, rows, async (server) => {
+  await compareServers(print, ['watchers created', 'events delivered'], async (server) => {
     await using clients = new RpcClients([server.port], connections)
     const events = new EventCounter()
     const streams = Array.from({ length: streamCount }, (_, i) =>
@@ -96,31 +87,22 @@ async function measure(
   }
 }
 
-/** Runs a load on both servers and prints `rows`. The load returns one result for each row. */
+/** Runs a load on each server and prints the rows. The load returns one result for each label. */
 async function compareServers(
   print: Print,
-  rows: readonly { label: string; goal: Goal }[],
+  labels: readonly string[],
   runLoad: (server: MeasuredServer) => Promise<Throughput[]>,
 ): Promise<void> {
-  const kinds = { ours: bundledServer, theirs: baselineServer() }
-  const results = await takeTurns(rounds, kinds, async (kind) => {
-    await using server = await startServer(kind)
+  const sides = findSides(etcd.program)
+  const printRow = await takeTurns({ rounds, sides, print }, async (program) => {
+    await using server = await startServer(serverOf(program))
     await runLoad(server)
     return await runLoad(server)
   })
-  for (const [index, { label, goal }] of rows.entries()) {
-    const side = (name: keyof typeof kinds, metric: keyof Throughput) => ({
-      name: kinds[name].program.name,
-      samples: results[name].map((result) => result[index]?.[metric] ?? Number.NaN),
-    })
-    const sides = (metric: keyof Throughput) =>
-      [side('ours', metric), side('theirs', metric)] as const
-    print(compareSamples(label, ...sides('rate'), { digits: 0, unit: '/s', goal }))
-    print(
-      compareSamples('  processor time of the server', ...sides('costUs'), {
-        digits: 1,
-        unit: 'us',
-      }),
-    )
+  for (const [index, label] of labels.entries()) {
+    const metric = (name: keyof Throughput) => (all: Throughput[]) => all[index]?.[name] ?? []
+    printRow(label, metric('rate'), { digits: 0, unit: '/s', goal: 'held' })
+    const cost = { digits: 1, unit: 'us', goal: 'held' } as const
+    printRow('  processor time of the server', metric('costUs'), cost)
   }
 }

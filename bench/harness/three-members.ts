@@ -1,0 +1,82 @@
+// This module starts a cluster of three members, and makes one of them the target of a load.
+import path from 'node:path'
+import { freePorts } from '../../test/support/free-ports.js'
+import { RpcClient } from '../load/rpc-client.js'
+import {
+  type LoadTarget,
+  type MeasuredServer,
+  type ServerKind,
+  startServer,
+  tlsFiles,
+  tlsFixtures,
+  withTls,
+} from './servers.js'
+
+type Role = 'leader' | 'follower'
+
+const peerTlsFlags = [
+  `--peer-cert-file=${path.join(tlsFixtures, 'server.crt')}`,
+  `--peer-key-file=${path.join(tlsFixtures, 'server.key')}`,
+  `--peer-trusted-ca-file=${tlsFiles.ca}`,
+  '--peer-client-cert-auth',
+]
+
+/**
+ * Returns a member that has `role`. Its processor time is that of all three. `usesTls` applies to
+ * the load and between members.
+ */
+export async function startThreeMembers(
+  kind: ServerKind,
+  { role, usesTls }: { role: Role; usesTls: boolean },
+): Promise<LoadTarget> {
+  const { program, args } = usesTls ? withTls(kind) : kind
+  const scheme = usesTls ? 'https' : 'http'
+  const peerUrls = (await freePorts(3)).map((port) => `${scheme}://127.0.0.1:${port}`)
+  const memberFlags = (peerUrl: string, index: number) => [
+    `--name=m${index}`,
+    `--listen-peer-urls=${peerUrl}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+    `--initial-cluster=${peerUrls.map((url, i) => `m${i}=${url}`).join(',')}`,
+    ...(usesTls ? peerTlsFlags : []),
+  ]
+  // If a member fails to start, the others may never get a quorum.
+  const failure = new AbortController()
+  const starts = peerUrls.map((url, index) =>
+    startServer(
+      { program, args: (at) => [...args(at), ...memberFlags(url, index)] },
+      failure.signal,
+    ),
+  )
+  const stop = async () => {
+    failure.abort()
+    await Promise.allSettled(starts.map(async (start) => (await start)[Symbol.asyncDispose]()))
+  }
+  try {
+    const members = await Promise.all(starts)
+    const { port, tlsPort } = await findMember(members, role)
+    return {
+      port,
+      ...(usesTls && { loadTlsPort: tlsPort }),
+      async check() {
+        if ((await roleOf(port)) !== role) throw new Error(`the member is no longer a ${role}`)
+      },
+      cpuSeconds: () => members.reduce((sum, member) => sum + member.cpuSeconds(), 0),
+      [Symbol.asyncDispose]: stop,
+    }
+  } catch (error) {
+    await stop()
+    throw error
+  }
+}
+
+async function findMember(members: readonly MeasuredServer[], role: Role): Promise<MeasuredServer> {
+  for (const member of members) if ((await roleOf(member.port)) === role) return member
+  throw new Error(`no member is a ${role}`)
+}
+
+async function roleOf(port: number): Promise<Role | undefined> {
+  const client = new RpcClient(port)
+  const { header, leader } = await client.status({}).finally(() => client.close())
+  if (leader === '0') return undefined
+  return leader === header?.member_id ? 'leader' : 'follower'
+}
