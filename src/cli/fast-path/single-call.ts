@@ -51,8 +51,8 @@ export interface SingleRequest extends Target {
 }
 
 /**
- * After this time, a read or an unsent write is left to the full CLI, which can try other
- * endpoints.
+ * If one round trip takes longer, a read or an unsent write is left to the full CLI, which can try
+ * other endpoints. A limit for the whole call would run every command twice on a slow network.
  */
 const fallbackAfterMs = 300
 
@@ -121,7 +121,7 @@ class SingleCall {
   readonly #splitter: FrameSplitter
   /** The ID of the request's stream. If it is the second one, the first is a probe. */
   readonly #streamId: number
-  #timer: Timer
+  #timer: Timer | undefined
   #state: 'connecting' | 'connected' | 'probing' | 'sent' | 'ended' = 'connecting'
   /**
    * The data that arrived before the TLS certificate was verified, such as the server's SETTINGS.
@@ -147,10 +147,11 @@ class SingleCall {
       },
     })
     const { secureSocket, clock } = deps
-    this.#timer = clock.after(fallbackAfterMs, () => this.#fail({ kind: 'timeout' }))
+    this.#restartTimer(fallbackAfterMs)
     const socket = secureSocket?.socket ?? dial(request.address)
     this.#socket = socket
     socket.setNoDelay(true)
+    if (secureSocket !== undefined) socket.once('connect', () => this.#onTcpConnect())
     socket.once(secureSocket === undefined ? 'connect' : 'secureConnect', () => {
       if (secureSocket?.verifyServer(clock.wall()) === undefined) this.#onConnect()
       else this.#end({ kind: 'abandoned' })
@@ -161,9 +162,19 @@ class SingleCall {
     socket.once('close', () => this.#onLost('closed by the server'))
   }
 
+  #restartTimer(delayMs: number): void {
+    this.#timer?.cancel()
+    this.#timer = this.#deps.clock.after(delayMs, () => this.#fail({ kind: 'timeout' }))
+  }
+
+  #onTcpConnect(): void {
+    if (this.#state === 'connecting') this.#restartTimer(fallbackAfterMs)
+  }
+
   #onConnect(): void {
     if (this.#state !== 'connecting') return
     this.#state = 'connected'
+    this.#restartTimer(fallbackAfterMs)
     const frames = new FrameWriter()
     frames.writeBytes(connectionPreface)
     if (this.#streamId === secondStreamId) {
@@ -204,10 +215,7 @@ class SingleCall {
     this.#writeCall(frames, this.#streamId, this.#request)
     this.#state = 'sent'
     this.#sentAtMs = this.#deps.clock.now()
-    if (!isRead) {
-      this.#timer.cancel()
-      this.#timer = this.#deps.clock.after(timeoutMs, () => this.#fail({ kind: 'timeout' }))
-    }
+    if (!isRead) this.#restartTimer(timeoutMs)
     this.#write(frames)
   }
 
@@ -311,7 +319,7 @@ class SingleCall {
   #end(end: CallEnd): void {
     if (this.#state === 'ended') return
     this.#state = 'ended'
-    this.#timer.cancel()
+    this.#timer?.cancel()
     this.#socket.destroy()
     this.#deps.onEnd(end)
   }

@@ -143,6 +143,24 @@ describe('with a failing or unusual server', () => {
     },
   )
 
+  test('a read is not repeated if connecting and the response each take 200 ms', async () => {
+    const manual = createManualClock()
+    let connectMs = 200
+    const after = (delayMs, callback) => {
+      const timer = manual.after(delayMs, callback)
+      manual.advance(connectMs)
+      connectMs = 0
+      return timer
+    }
+    const { port } = await bareServer((stream) => {
+      manual.advance(200)
+      sendResponse(stream, '')
+    })
+    const args = ['get', 'k', `--endpoints=127.0.0.1:${port}`]
+    const result = await runWithFastPath(args, { clock: { ...manual, after } })
+    expect(result).toMatchObject({ code: 0, usedFullCli: false })
+  })
+
   test.each([
     ['REFUSED_STREAM', constants.NGHTTP2_REFUSED_STREAM, { code: 0, count: 2 }],
     ['INTERNAL_ERROR', constants.NGHTTP2_INTERNAL_ERROR, { code: 1, count: 1 }],
