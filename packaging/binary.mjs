@@ -26,12 +26,14 @@ export const getHeapSpaceStatistics = () => []`
 
 /** The rolldown plugins that substitute bun-specific versions of some modules. */
 const bunVariants = [
-  // commander's `Command` extends EventEmitter only for its own parser, which tsctl does not run.
+  // commander's `Command` extends EventEmitter only for its own parser, which tsctl does not run,
+  // and bun has no limit on the listeners of a signal.
   replacedImport({
-    name: 'commander-events',
+    name: 'unused-events',
     filter: /^node:events$/,
-    importer: /commander.lib.command\.js$/,
-    source: 'exports.EventEmitter = class { on() { return this } }',
+    importer: /(commander.lib.command\.js|framework.command-run\.ts)$/,
+    source: `export class EventEmitter { on() { return this } }
+      export function setMaxListeners() {}`,
   }),
   replacedImport({ name: 'process', filter: /^node:process$/, source: 'module.exports = process' }),
   // bun has no heap limit and reports ten times the current usage as one, so use the machine's

@@ -58,6 +58,8 @@ export interface ClientConnectionOptions {
 
 export class ClientConnection implements Http2Endpoint, StreamPolicy {
   readonly buffersWhilePaused = false
+  /** A promise is used, because Bun loads code for the first `process.nextTick()`. */
+  readonly deferFlush = (flush: () => void): void => void Promise.resolve().then(flush)
   readonly #options: ClientConnectionOptions
   readonly #transport: Transport
   readonly #scheduler: SendScheduler

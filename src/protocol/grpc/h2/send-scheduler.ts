@@ -10,9 +10,6 @@ import { defaultWindowBytes, flag, frameType, maxFramePayloadBytes, maxUint31 } 
 import { HpackEncoder } from './hpack-encoder.js'
 import { grpcResponseHeaders, type HeaderFields, okTrailers, type Stream } from './stream.js'
 
-// It is captured at load time, so that the fake timers of a test affect only the test's own code.
-const { nextTick: afterTurn } = process
-
 /** The destination of outgoing frames. */
 export interface FrameSink {
   /** The number of bytes that have been written but not yet sent. */
@@ -35,14 +32,17 @@ const pingAckDelayMs = 5
 
 const emptyPayload = Buffer.alloc(0)
 
-interface SendSchedulerOptions {
+export interface SendSchedulerOptions {
   readonly sink: FrameSink
+  /** Runs `flush` before the event loop continues. Frames share a write until then. */
+  deferFlush(flush: () => void): void
   /** Called when END_STREAM has been sent, which closes the local side of the stream. */
   onEnded(stream: Stream): void
 }
 
 export class SendScheduler {
   readonly #sink: FrameSink
+  readonly #deferFlush: (flush: () => void) => void
   readonly #onEnded: (stream: Stream) => void
   readonly #writer = new FrameWriter()
   readonly #encoder = new HpackEncoder()
@@ -56,8 +56,9 @@ export class SendScheduler {
   #pingAckTimer: Timer | undefined
   #isClosed = false
 
-  constructor({ sink, onEnded }: SendSchedulerOptions) {
+  constructor({ sink, deferFlush, onEnded }: SendSchedulerOptions) {
     this.#sink = sink
+    this.#deferFlush = deferFlush
     this.#onEnded = onEnded
   }
 
@@ -317,7 +318,7 @@ export class SendScheduler {
   #scheduleFlush(): void {
     if (this.#isFlushScheduled) return
     this.#isFlushScheduled = true
-    afterTurn(this.#flushNow)
+    this.#deferFlush(this.#flushNow)
   }
 
   readonly #flushNow = (): void => {

@@ -24,6 +24,9 @@ import type { LocalSettings } from './settings.js'
 import type { Stream } from './stream.js'
 import { type StreamPolicy, StreamTable } from './stream-table.js'
 
+// It is captured at load time, so that the fake timers of a test affect only the test's own code.
+const { nextTick } = process
+
 /** The amount of unsent output above which the server stops reading from the client. */
 const maxPendingBytes = 1024 * 1024
 
@@ -72,6 +75,8 @@ type Phase =
 
 export class ServerConnection implements Http2Endpoint, StreamPolicy {
   readonly buffersWhilePaused = true
+  /** A tick follows the pending promise callbacks, so responses and events share a write. */
+  readonly deferFlush = nextTick
   readonly #options: ServerConnectionOptions
   readonly #transport: Transport
   readonly #scheduler: SendScheduler

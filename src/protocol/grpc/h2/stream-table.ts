@@ -19,7 +19,7 @@ import {
   withoutPadding,
 } from './frames.js'
 import type { HeaderBlock } from './header-blocks.js'
-import { type FrameSink, SendScheduler } from './send-scheduler.js'
+import { type FrameSink, SendScheduler, type SendSchedulerOptions } from './send-scheduler.js'
 import { type HeaderFields, ReceiveWindow, Stream, type StreamHost } from './stream.js'
 
 export interface StreamPolicy {
@@ -29,6 +29,7 @@ export interface StreamPolicy {
    * not, so that one unread response cannot block the others.
    */
   readonly buffersWhilePaused: boolean
+  readonly deferFlush: SendSchedulerOptions['deferFlush']
   /**
    * Returns whether frames may refer to a stream that is not in the table, because it was open
    * earlier or the peer may believe that it is.
@@ -67,6 +68,7 @@ export class StreamTable implements StreamHost {
     this.#streamWindowBytes = options.streamWindowBytes
     this.scheduler = new SendScheduler({
       sink,
+      deferFlush: policy.deferFlush,
       onEnded: (stream) => this.#closeIfBothEnded(stream),
     })
     this.#receiveWindow = new ReceiveWindow(options.connectionWindowBytes)
