@@ -10,6 +10,7 @@
 
 import { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { splitVersion } from '../../protocol/etcd/version-numbers.js'
 import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
 import type { CallOptions, Calls } from '../calls.js'
 import { isCanceledByCaller, isTransientFailure } from '../failure-rules.js'
@@ -37,9 +38,7 @@ export interface ServerBugs {
 
 /** Returns the bugs of a version. A text that is no version is assumed to have all of them. */
 export function bugsOfVersion(version: string): ServerBugs {
-  const [major = 0, minor = 0, patch = 0] = version
-    .split('.')
-    .map((part) => Number.parseInt(part, 10) || 0)
+  const { major, minor, patch } = splitVersion(version)
   const isBefore = (fixedIn: Readonly<Record<number, number>>): boolean =>
     major === 3 ? minor < 6 && patch < (fixedIn[minor] ?? Infinity) : major < 3
   return {

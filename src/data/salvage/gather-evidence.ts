@@ -1,6 +1,7 @@
 // This module reads a database and its WAL once, and collects the `Evidence` that they hold.
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
+import { splitVersion } from '../../protocol/etcd/version-numbers.js'
 import { metaKey } from '../../storage/schema.js'
 import { findCommits, findValue } from './database/commits.js'
 import { compareLeaves } from './database/key-leaf.js'
@@ -41,6 +42,6 @@ function isRecent({ commits, survey }: Pick<Evidence, 'commits' | 'survey'>): bo
     .slice(0, 1)
     .map((it) => `${findValue(it.metaItems, metaKey.storageVersion)}`)
   const logged = survey.events.flatMap((event) => (event.kind === 'version' ? [event.version] : []))
-  const minors = [...stored, ...logged].map((it) => Number(it.split('.')[1])).filter((it) => it > 0)
+  const minors = [...stored, ...logged].map((it) => splitVersion(it).minor).filter((it) => it > 0)
   return minors.length > 0 && minors.every((minor) => minor >= 7)
 }

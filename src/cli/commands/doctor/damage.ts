@@ -8,6 +8,7 @@ import type {
   WalInfo,
 } from '../../../data/snapshot/checks/examine.js'
 import { formatCount } from '../../../platform/plural.js'
+import { splitVersion } from '../../../protocol/etcd/version-numbers.js'
 import { displayText } from '../../output/display-text.js'
 import { humanSize } from '../../output/numbers.js'
 import { formatRanges } from '../snapshot/revision-ranges.js'
@@ -37,7 +38,7 @@ export function replaysOntoOlderDatabase({ database, wal }: SnapshotInspection):
 
 /** etcd 3.7 and later do not read .snap files. */
 const readsSnapFiles = (database: DatabaseInfo | undefined): boolean =>
-  Number(database?.storageVersion?.split('.')[1] ?? 0) < 7
+  splitVersion(database?.storageVersion ?? '').minor < 7
 
 const failure = (step: FileFinding['step'], problem: string, seen: string): FileFinding => ({
   step,

@@ -9,6 +9,7 @@ import type { MembershipFacts } from '../../../data/examination/membership.js'
 import type { DatabaseInfo, WalInfo } from '../../../data/snapshot/checks/examine.js'
 import { formatCount } from '../../../platform/plural.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
+import { splitVersion } from '../../../protocol/etcd/version-numbers.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import type { V2Data } from '../../../storage/snap-file.js'
 import { isMemberRequest } from '../../../storage/v2-request.js'
@@ -40,7 +41,7 @@ export function* checkMemberUpgrade(
   if (finding.result !== 'ok' || v2Findings.length === 0) yield finding
 }
 
-const minorVersion = (version: string | undefined): number => Number(version?.split('.')[1] ?? 0)
+const minorVersion = (version = ''): number => splitVersion(version).minor
 
 /** The newest minor version of etcd that this build was tested with. */
 const newestMinor = 8
