@@ -1,5 +1,5 @@
-// `readChain` is the only function that determines what a backup can restore. Every command, the
-// metrics and the backup agent use its result:
+// `toChain` is the only function that determines what a backup can restore. Every command, the
+// metrics and the backup agent use its result, most of them through `readChain`:
 //
 //     store ──► Inventory ──► runs ──► histories and their ranges
 //               inventory.ts  runs.ts  ranges.ts
