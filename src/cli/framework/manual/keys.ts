@@ -135,7 +135,8 @@ ETCD_WATCH_VALUE and ETCD_WATCH_REVISION set. As in etcdctl, the first three inc
 
 With --state, the watch resumes where its previous run stopped; give each watch its own file. After
 a kill, the last events may be repeated. If the changes since the previous run are compacted, it
-exits with 1, or with --initial continues and warns that it may miss deletions.
+exits with 1, or with --initial continues and warns that it may miss deletions. Delete the file
+if the cluster is restored or emptied: a later run notices that only while the revision is lower.
 
 With -i, each line of standard input is \`progress\` or \`watch KEY\`. A line takes only --prefix,
 --rev, --prev-kv and --progress-notify. --decode and --where go on the command line.
