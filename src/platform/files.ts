@@ -59,8 +59,8 @@ export interface Files {
   /** Removes a file or a directory tree. A missing path is not an error. */
   remove(file: string): Promise<void>
   /**
-   * Makes the renames and removals inside `dir` durable. It does nothing on Windows and on file
-   * systems that cannot sync a directory, such as some SMB mounts.
+   * Makes the renames and removals inside `dir` durable. It does nothing on Windows, on file
+   * systems that cannot sync a directory, such as some SMB mounts, and if `dir` is not readable.
    */
   syncDir(dir: string): Promise<void>
   /**
@@ -132,7 +132,8 @@ export const systemFiles: Files = {
     if (process.platform === 'win32') return
     const { syncDirectory } = await import('./file-handle.js')
     await syncDirectory(dir).catch((error: NodeJS.ErrnoException) => {
-      if (!['EINVAL', 'ENOTSUP', 'ENOSYS'].includes(error.code ?? '')) rethrowWithPath(dir)(error)
+      const isImpossible = ['EINVAL', 'ENOTSUP', 'ENOSYS', 'EACCES'].includes(error.code ?? '')
+      if (!isImpossible) rethrowWithPath(dir)(error)
     })
   },
   async copyOwner(from, to) {

@@ -73,6 +73,7 @@ test.each([
   ['win32', 'EPERM', undefined],
   ['linux', 'EINVAL', undefined],
   ['linux', 'ENOTSUP', undefined],
+  ['linux', 'EACCES', undefined],
   ['linux', 'EIO', 'EIO'],
 ] as const)(
   'on %s, a directory sync that gets %s fails with %s',
