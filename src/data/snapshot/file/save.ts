@@ -1,10 +1,10 @@
 // This module saves a snapshot stream as a file. The stream is written to FILE.part, checked
 // against the digest at its end, synced and renamed, so that FILE is always a complete snapshot.
-import path from 'node:path'
 import type { FileHandle, Files } from '../../../platform/files.js'
 import { formatSystemError, originalError } from '../../../platform/system-error.js'
 import { SnapshotError } from '../errors.js'
 import { digestMismatchMessage, StreamingDigest } from './digest.js'
+import { wrapErrors, writeThroughPartFile } from './part-file.js'
 
 /** The fields of a Maintenance.Snapshot response that are used here. */
 export interface SnapshotBlob {
@@ -51,47 +51,19 @@ export async function saveSnapshot(
   options: SaveOptions,
 ): Promise<SavedSnapshot> {
   if (typeof target !== 'string') return receiveSnapshot(blobs, target, options)
-  const { files } = options
-  const partFile = `${target}.part`
-  const handle = await openPartFile(files, partFile)
-  try {
-    const result = await receiveToFile(handle, partFile, blobs, options)
-    await wrapErrors(files.rename(partFile, target), (error) => {
-      const reason = formatSystemError('rename', `${partFile} ${target}`, error)
-      return `could not rename ${partFile} to ${target} (${reason})`
-    })
-    await files.syncDir(path.dirname(target))
-    return result
-  } catch (error) {
-    await files.remove(partFile)
+  return writeThroughPartFile(target, options.files, (handle, partFile) =>
+    receiveToFile(handle, partFile, blobs, options),
+  ).catch((error: unknown) => {
     throw originalError(error)
-  }
-}
-
-/**
- * Creates the partial file. One that already exists is replaced instead of truncated, because it
- * may be a link to another file, or be readable by others.
- */
-async function openPartFile(files: Files, partFile: string): Promise<FileHandle> {
-  const opened = files.open(partFile, 'create').catch(async (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EEXIST') throw error
-    if ((await files.stat(partFile))?.isDirectory) throw Object.assign(error, { code: 'EISDIR' })
-    await files.remove(partFile)
-    return files.open(partFile, 'create')
   })
-  return wrapErrors(
-    opened,
-    (error) => `could not open ${partFile} (${formatSystemError('open', partFile, error)})`,
-  )
 }
 
 async function receiveToFile(
-  opened: FileHandle,
+  handle: FileHandle,
   partFile: string,
   blobs: AsyncIterable<SnapshotBlob>,
   options: SaveOptions,
 ): Promise<SavedSnapshot> {
-  await using handle = opened
   const writer = new BatchWriter(handle, partFile)
   try {
     const result = await receiveSnapshot(blobs, writer, options)
@@ -174,16 +146,5 @@ class BatchWriter implements SnapshotTarget {
       `could not write snapshot: ${formatSystemError('write', this.#file, error)}`
     this.#writing = wrapErrors(this.#handle.write([batch], position), formatError)
     this.#writing.catch(() => {}) // The rejection is handled by the next await of `#writing`.
-  }
-}
-
-async function wrapErrors<T>(
-  operation: Promise<T>,
-  message: (error: unknown) => string,
-): Promise<T> {
-  try {
-    return await operation
-  } catch (error) {
-    throw new SnapshotError(message(error), { cause: error })
   }
 }

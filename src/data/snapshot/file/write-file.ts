@@ -1,9 +1,9 @@
 // This module writes buckets as a snapshot file: a database, followed by its digest.
 import type { Files } from '../../../platform/files.js'
-import { replaceFile } from '../../../platform/replace-file.js'
-import { type Bucket, type BucketStream, createDatabase } from '../../../storage/bbolt/writer.js'
+import { type Bucket, type BucketStream, writeDatabase } from '../../../storage/bbolt/writer.js'
 import { awaitBoth } from '../await-both.js'
 import { readDigest } from './digest.js'
+import { writeThroughPartFile } from './part-file.js'
 
 interface WriteDeps {
   readonly files: Files
@@ -17,17 +17,11 @@ export async function writeSnapshotFile(
   buckets: readonly (Bucket | BucketStream)[],
   { files, checkSource }: WriteDeps,
 ): Promise<void> {
-  const tempFile = `${target}.part`
-  await replaceFile(target, { files, tempFile }, async () => {
+  await writeThroughPartFile(target, files, async (handle) => {
     const checking = checkSource?.() ?? Promise.resolve()
-    await awaitBoth(checking, createDatabase(tempFile, buckets, { files }))
-    await appendDigest(tempFile, files)
+    await awaitBoth(checking, writeDatabase(handle, buckets, {}))
+    const { computed, contentBytes } = await readDigest(handle)
+    await handle.write([computed], contentBytes)
+    await handle.sync()
   })
-}
-
-async function appendDigest(file: string, files: Files): Promise<void> {
-  await using handle = await files.open(file, 'write')
-  const { computed, contentBytes } = await readDigest(handle)
-  await handle.write([computed], contentBytes)
-  await handle.sync()
 }

@@ -50,6 +50,34 @@ test('overwrites a .part file left by an interrupted run', async () => {
   expect(await readdir(tempDir.dir)).toEqual(['s.db'])
 })
 
+test('of two overlapping runs, the earlier one leaves the file of the later one alone', async () => {
+  await using tempDir = await temporaryDir()
+  const file = tempDir.file('s.db')
+  await writeFile(file, 'older')
+  const startPaused = async () => {
+    let onOpen = () => {}
+    let resume = () => {}
+    const opened = new Promise<void>((resolve) => (onOpen = resolve))
+    const resumed = new Promise<void>((resolve) => (resume = resolve))
+    async function* blobs() {
+      onOpen()
+      await resumed
+      yield* blobsOf(snapshot)
+    }
+    const saved = saveSnapshot(blobs(), file, { files })
+    await opened
+    return { saved, resume }
+  }
+  const [earlier, later] = [await startPaused(), await startPaused()]
+  earlier.resume()
+  await expect(earlier.saved).rejects.toThrow('nothing was saved: another process has replaced')
+  expect(await readFile(file, 'utf8')).toBe('older')
+  later.resume()
+  await later.saved
+  expect((await readFile(file)).equals(snapshot)).toBe(true)
+  expect(await readdir(tempDir.dir)).toEqual(['s.db'])
+})
+
 test('does not write through a .part file that is a link', async ({ skip }) => {
   await using tempDir = await temporaryDir()
   await writeFile(tempDir.file('precious'), 'kept')
