@@ -73,6 +73,8 @@ interface StreamOptions {
   needsLeader?: boolean
   /** Fails the stream if a message is larger than this. */
   receiveMaxBytes?: number
+  /** Called whenever data arrives, also within a message. */
+  onData?: () => void
   /** Buffers that the transport may reuse for incoming messages. */
   spare?: Buffer[]
 }

@@ -72,7 +72,7 @@ export interface PastSpan {
 }
 
 export interface PastOptions {
-  /** The longest time to wait for the next response from the server. */
+  /** The longest time to wait for more data from the server. */
   deadlineMs?: number | undefined
   signal?: AbortSignal | undefined
 }
@@ -151,10 +151,14 @@ async function* readSpan(
   const { clock } = calls
   const tracker = new SpanTracker(span, probeTargets.get(calls))
   const mergeGuard = new MergeGuard()
-  let lastResponseAt = clock.now()
+  let lastDataAt = clock.now()
+  // On a slow link, one response can take longer than `deadlineMs` to arrive.
+  const onData = (): void => {
+    lastDataAt = clock.now()
+  }
   const throwIfEnded = (cause?: unknown): void => {
     if (signal.aborted) throw new ContextError('canceled', { cause })
-    const isTimedOut = clock.now() - lastResponseAt > deadlineMs
+    const isTimedOut = clock.now() - lastDataAt > deadlineMs
     if (isTimedOut) throw new ContextError('deadlineExceeded', { cause })
   }
   const callOptions = { signal, deadlineMs: Number.isFinite(deadlineMs) ? deadlineMs : undefined }
@@ -167,10 +171,10 @@ async function* readSpan(
     fragment &&
     eventCount >= stallEventsMin &&
     tracker.completeRevision > tooLargeAfter &&
-    clock.now() - lastResponseAt > stallMs
+    clock.now() - lastDataAt > stallMs
   while (!tracker.isDone) {
     const limit = fragment ? {} : { receiveMaxBytes: maxResponseBytes }
-    const streamOptions = { signal, needsLeader: true, ...limit }
+    const streamOptions = { signal, needsLeader: true, onData, ...limit }
     let stream: CallStream | undefined
     try {
       stream = await calls.stream('/etcdserverpb.Watch/Watch', streamOptions)
@@ -194,7 +198,7 @@ async function* readSpan(
           throwIfEnded()
           if (isFragmentStalled()) {
             fragment = false
-            // On a slow link every fragment stalls, and each new watch costs the server a scan.
+            // On a slow server every fragment stalls, and each new watch costs the server a scan.
             stallMs *= 2
             break
           }
@@ -228,7 +232,7 @@ async function* readSpan(
         eventCount += changes.length
         if (changes.length > 0) yield changes
         // The time spent in the consumer does not count against the server.
-        lastResponseAt = clock.now()
+        lastDataAt = clock.now()
         if (hasEvents && bugs?.isGrpcProxy) {
           const revision = Number(response.rest.header?.revision)
           const batch = { from: completeRevision + 1, last: tracker.completeRevision, revision }

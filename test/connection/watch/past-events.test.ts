@@ -230,6 +230,31 @@ test('sends no extra requests to a slow server if the last event is known', asyn
   expect([received, requestCount]).toEqual([[50], 1])
 })
 
+test('a response that keeps arriving does not time out', async () => {
+  const responses = new MessageQueue({ pause() {}, resume() {}, onReturn() {} })
+  const respond = (message: DeepPartial<WatchResponse>): void =>
+    responses.push(Buffer.from(WatchResponse.encode(WatchResponse.fromPartial(message)).finish()))
+  let onData = () => {}
+  const stream: Calls['stream'] = (_path, options) => {
+    onData = options.onData ?? onData
+    const write = async () => respond({ created: true })
+    return opening({ write, cancel() {}, [Symbol.asyncIterator]: () => responses })()
+  }
+  let seconds = 0
+  const clock = {
+    now: () => seconds * 1000,
+    after(_ms: number, callback: () => void) {
+      if (++seconds === 20) respond({ events: [{ kv: { key, mod_revision: '50' } }] })
+      onData()
+      return systemClock.after(0, callback)
+    },
+  } as Clock
+  const span = { range: singleKey, from: 1, to: 50, isLastKnown: true }
+  const read = pastEvents({ ...fakeOldEtcd([]), clock, stream }, span, { deadlineMs: 5000 })
+  expect((await read.next()).value).toMatchObject([{ revision: 50 }])
+  await read.return()
+})
+
 test('time that the consumer spends does not count toward the deadline', async () => {
   let readingMs = 0
   const clock = {

@@ -65,6 +65,8 @@ export interface CallOptions {
    * responds.
    */
   readonly onPeer?: (name: string) => void
+  /** Called whenever response data arrives, also if it does not complete a message. */
+  readonly onData?: () => void
   /**
    * A limit on the size of a response message that replaces the channel's limit for this call. A
    * larger message is rejected before any of it is buffered.
@@ -279,6 +281,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
 
   onData(chunk: Buffer): void {
     if (this.#isDone) return
+    this.#options.onData?.()
     const error = this.#reader?.push(chunk)
     if (error === undefined) return
     const { code, details, cause } = error
