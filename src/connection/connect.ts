@@ -245,7 +245,7 @@ function createCallable(calls: Calls, seenRevision: SeenRevision | undefined): I
       return decoded
     },
     withConnection() {
-      throw new Error('internal error: only watch(), keepAlive() and snapshot() open streams')
+      throw new TypeError('this method opens a stream; use watch(), lease() or saveSnapshot()')
     },
     markFailed() {},
     callOptionsFactory: undefined,

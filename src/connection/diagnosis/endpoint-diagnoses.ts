@@ -223,7 +223,7 @@ export const endpointDiagnoses = {
     silent: transient(
       '{where} accepts connections but never responds',
       'check the port; if other members are down, start them, because etcd waits for a quorum; ' +
-        'if the server hangs, restart it',
+        'on a slow link, raise the timeout; if the server hangs, restart it',
     ),
     hungUp: transient(
       '{where} closes the connection without a response',

@@ -58,7 +58,7 @@ const ignoredLinePatterns = [
   // These are the hints for interactive users that precede an error.
   ...explanationPatterns.map(({ source }) => new RegExp(source.replaceAll('tsctl', 'etcdctl'))),
   /^The request may have been applied if it was the one that filled the database/,
-  /; if the range is large, add --stream; /,
+  /; if the range is large, add --stream and a longer timeout; /,
   /^unknown format /,
   /^txn, line \d+: /,
   /^nothing was sent: the input needs three sections/,

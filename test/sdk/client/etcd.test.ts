@@ -28,6 +28,11 @@ onBothServers((on) => {
     },
   )
 
+  test('a streaming method of services() names its replacements', async () => {
+    const { lease } = await on.etcd.services()
+    await expect(async () => lease.leaseKeepAlive()).rejects.toThrow('use watch(), lease() or')
+  })
+
   test('transact() writes a key that the user may not read', async () => {
     await using server = await on.start()
     await using admin = new Etcd({ endpoints: server.endpoint, timeout: '60s' })

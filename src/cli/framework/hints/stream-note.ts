@@ -42,7 +42,7 @@ export function withStreamNote(
   if (!(error instanceof Error && streamableFailures.has(error))) return observation
   const versions = members.flatMap(({ result }) => result?.status.version ?? [])
   if (versions.length === 0 || !versions.every(hasRangeStream)) return observation
-  const note = 'if the range is large, add --stream'
+  const note = 'if the range is large, add --stream and a longer timeout'
   return { ...observation, facts: { ...observation.facts, note } }
 }
 
