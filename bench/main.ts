@@ -133,7 +133,9 @@ async function main(args: string[]): Promise<void> {
     }
     const bench: BenchContext = { hasEtcd, dir, server, ensureLargeKeys, mixedLoad, print }
     print(`Node ${process.version}, ${cpus().length} processors, data in ${tmpdir()}`)
-    print('Values are medians (min-max); x is the first divided by the second.')
+    print(
+      'Values are medians (min-max); x is the ratio of the first to the second over all rounds.',
+    )
     for (const name of names) {
       const benchmark = benchmarks[name]
       if (benchmark === undefined) continue

@@ -37,6 +37,10 @@ export type PrintRow<Result> = (
   format: RowFormat,
 ) => void
 
+/** In a ratio of these means, unlike one of medians, the speed of each round cancels out. */
+const geometricMean = (samples: readonly number[]): number =>
+  Math.exp(samples.reduce((sum, sample) => sum + Math.log(sample), 0) / samples.length)
+
 /**
  * Measures each side `rounds` times. The order is reversed after every round, so with an even
  * number of rounds, no side gains from a machine that gets slower or faster.
@@ -57,8 +61,11 @@ export async function takeTurns<Result>(
       name: program.name,
       samples: (results.get(program) ?? []).flatMap(select),
     })
-    const compareWith = (baseline: Program, goal: Goal | undefined) =>
-      print(compareSamples(label, seriesOf(ours), seriesOf(baseline), { digits, unit, goal }))
+    const compareWith = (baseline: Program, goal: Goal | undefined) => {
+      const [own, other] = [seriesOf(ours), seriesOf(baseline)]
+      const ratio = geometricMean(own.samples) / geometricMean(other.samples)
+      print({ ...compareSamples(label, own, other, { digits, unit, goal }), ratio })
+    }
     const held = unit === '/s' ? budgets.heldRate : budgets.heldTime
     if (theirs) compareWith(theirs, goal === 'held' ? undefined : goal)
     if (release) compareWith(release, goal === 'held' ? held : undefined)

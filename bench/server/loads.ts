@@ -19,10 +19,9 @@ import type { LoadKind, LoadResult } from '../load/load.js'
 
 const run = promisify(execFile)
 
-const loadSeconds = 2
 const connectionsMax = 8
-/** The measured runs of each load on each server, which follow one run as a warm-up. */
-const runsPerServer = 2
+/** The speed of a shared machine changes within seconds, so many short rounds are more exact. */
+const loadSeconds = 1
 
 export interface Load {
   readonly kind: LoadKind
@@ -34,14 +33,14 @@ export interface Load {
 const basicLoads = (['put', 'range', 'txn'] as const).map((kind) => ({ kind, inFlight: 128 }))
 
 export const benchServerLoad = ({ print }: BenchContext): Promise<void> =>
-  compareLoads(basicLoads, { print, rounds: 6, start: startServer })
+  compareLoads(basicLoads, { print, rounds: 20, start: startServer })
 
 export async function benchFollowerLoad({ print }: BenchContext): Promise<void> {
   const keepAlives: Load = { kind: 'keepalive', inFlight: 128, rate: budgets.followerKeepAlives }
   print('through a follower of three members with TLS; the processor time is that of all three')
   await compareLoads([...basicLoads, keepAlives], {
     print,
-    rounds: 2,
+    rounds: 6,
     start: (kind) => startThreeMembers(kind, { role: 'follower', usesTls: true }),
   })
 }
@@ -51,7 +50,7 @@ export async function benchCluster({ print }: BenchContext): Promise<void> {
   print('to the leader of three members; the processor time is that of all three')
   await compareLoads(loads, {
     print,
-    rounds: 4,
+    rounds: 6,
     start: (kind) => startThreeMembers(kind, { role: 'leader', usesTls: false }),
   })
 }
@@ -77,11 +76,9 @@ async function compareLoads(
     await using target = await start(serverOf(program))
     const runs: (LoadMetrics & { load: Load })[] = []
     for (const load of loads) {
-      await runLoadGenerator(target, load)
-      for (let i = 0; i < runsPerServer; i++) {
-        runs.push({ load, ...(await runLoadGenerator(target, load)) })
-        await target.check?.()
-      }
+      await runLoadGenerator(target, load, loadSeconds) // warm-up
+      runs.push({ load, ...(await runLoadGenerator(target, load, loadSeconds)) })
+      await target.check?.()
     }
     return runs
   })
@@ -108,10 +105,11 @@ export interface LoadMetrics extends LoadResult {
 export async function runLoadGenerator(
   target: LoadTarget,
   { kind, inFlight }: Load,
+  seconds = 2,
 ): Promise<LoadMetrics> {
   const generator = path.join(import.meta.dirname, '../load/load.ts')
   const connections = Math.min(inFlight, connectionsMax)
-  const args = [target.port, kind, loadSeconds, inFlight, connections].map(String)
+  const args = [target.port, kind, seconds, inFlight, connections].map(String)
   if (target.loadTlsPort !== undefined) args.push(String(target.loadTlsPort))
   const cpuSecondsBefore = target.cpuSeconds()
   const { stdout } = await run(process.execPath, ['--import', 'tsx', generator, ...args])
