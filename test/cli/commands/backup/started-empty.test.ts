@@ -17,7 +17,10 @@ const loss = 'the cluster has lost its data and started empty'
 const reported = (code: number) => ({ code, text: expect.stringContaining(loss) })
 const notReported = (code: number) => ({ code, text: expect.not.stringContaining(loss) })
 
-/** Backs up a cluster with 20 keys, and stops it. */
+/**
+ * Backs up a cluster with 60 keys, and stops it. On a busy machine, `doctor` adds about 30 entries
+ * to the Raft log. With fewer keys, the log would then be too long to show a restore.
+ */
 async function backUpCluster() {
   const dir = await mkdtemp(path.join(tmpdir(), 'started-empty-'))
   onTestFinished(() => rm(dir, { recursive: true }))
@@ -52,7 +55,7 @@ async function backUpCluster() {
   const doctor = () => tsctl('doctor', '--timeout=1m')
   const checkLag = (...folder: string[]) => tsctl('backup', 'status', ...folder, '--max-lag=1h')
   await using server = await startCluster('real')
-  for (let index = 0; index < 20; index++) await tsctl('put', `/a/${index}`, 'real')
+  for (let index = 0; index < 60; index++) await tsctl('put', `/a/${index}`, 'real')
   expect(await runAgent(server.endpoint)).toBe(false)
   return { dir, backup, tsctl, startCluster, runAgent, doctor, checkLag, timing }
 }
@@ -63,7 +66,7 @@ test('a cluster that started empty is reported until it is restored', async () =
     await using server = await startCluster('empty')
     expect(await tsctl('backup', 'verify', backup, '--live')).toEqual({
       code: 1,
-      text: expect.stringContaining('the cluster is at revision 1, but the backup has reached 21'),
+      text: expect.stringContaining('the cluster is at revision 1, but the backup has reached 61'),
     })
     expect((await checkLag()).text).toContain('`doctor` prints the remedy')
     for (const hasAgentRun of [false, true]) {
@@ -94,8 +97,8 @@ test('a cluster that started empty is reported until it is restored', async () =
 test('the loss is reported after new keys have passed the backup, and were compacted', async () => {
   const { backup, tsctl, startCluster, runAgent, doctor, checkLag, timing } = await backUpCluster()
   await using server = await startCluster('empty')
-  for (let index = 0; index < 30; index++) await tsctl('put', `/new/${index}`, 'new')
-  await tsctl('compaction', '30')
+  for (let index = 0; index < 70; index++) await tsctl('put', `/new/${index}`, 'new')
+  await tsctl('compaction', '70')
   timing.aheadMs = 60_000
   expect(await doctor()).toEqual(reported(1))
   expect(await runAgent(server.endpoint)).toBe(true)
