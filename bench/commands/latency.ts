@@ -39,7 +39,11 @@ const everydayCommands: readonly { label: string; commandLine: string; goal: Goa
   { label: 'get', commandLine: 'get /app/000000000', goal: budgets.latency.read },
   { label: 'get --prefix', commandLine: 'get /app/ --prefix', goal: budgets.latency.read },
   { label: 'put', commandLine: 'put /other value', goal: budgets.latency.write },
-  { label: 'put --prev-kv', commandLine: 'put /other v --prev-kv', goal: budgets.latency.write },
+  {
+    label: 'put --prev-kv',
+    commandLine: 'put /other v --prev-kv',
+    goal: budgets.latency.fullCliWrite,
+  },
   { label: 'del', commandLine: 'del /absent', goal: budgets.latency.write },
   {
     label: 'member list -w table',
@@ -67,6 +71,7 @@ interface Route {
 }
 
 interface Setting {
+  readonly hasLogin: boolean
   readonly suffix: string
   readonly timed: Route
   /** The route through `counter`. */
@@ -92,6 +97,7 @@ export async function benchLatency(bench: BenchContext): Promise<void> {
     using proxy = await startDelayingProxy(server.tlsPort, latencyMs)
     using counter = await startRoundTripCounter(server.tlsPort)
     const setting = {
+      hasLogin,
       suffix: hasLogin ? ', a login' : '',
       timed: createRoute(proxy.port, { dir, hasLogin }),
       counted: createRoute(counter.port, { dir, hasLogin, moreFlags: longTimeouts }),
@@ -121,8 +127,9 @@ async function compareEverydayCommands(
   setting: Setting,
 ): Promise<void> {
   const { timed } = setting
-  for (const { label: name, commandLine, goal } of everydayCommands) {
+  for (const { label: name, commandLine, goal: goalWithoutLogin } of everydayCommands) {
     const label = name + setting.suffix
+    const goal = setting.hasLogin ? budgets.latency.withLogin : goalWithoutLogin
     const commands = [theirs, ...ours].map((it) => [...it.argv, ...argsOf(it, commandLine, timed)])
     const [theirMs = [], ...ourMs] = await timeCommandsMs(commands, { env: timed.env, dir })
     const theirCount = await countRoundTrips(theirs, commandLine, setting)

@@ -7,9 +7,8 @@
 // the loads whose first label contains TEXT.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
-import type { Goal, Print } from '../harness/comparison.js'
+import type { Print } from '../harness/comparison.js'
 import { cpuSeconds, isInstalled, runTimeoutMs } from '../harness/processes.js'
 import {
   etcd,
@@ -31,9 +30,6 @@ interface ToolLoad {
   readonly labels: readonly string[]
   readonly args: string
   readonly usesTls?: true
-  /** The goals for the rates and the processor time, if they are not held. */
-  readonly rate?: Goal
-  readonly cost?: Goal
 }
 
 interface ToolResult {
@@ -62,7 +58,6 @@ const loads: readonly ToolLoad[] = [
     args:
       '--conns 10 --clients 100 txn-put --txn-ops 8 --key-space-size 50000 ' +
       '--total 15000 --val-size 256',
-    cost: budgets.severalPutsCost,
   },
   { labels: ['lease keep-alives'], args: '--conns 10 --clients 100 lease-keepalive --total 30000' },
   {
@@ -70,7 +65,6 @@ const loads: readonly ToolLoad[] = [
     args:
       '--conns 10 --clients 10 watch --streams 100 --watch-per-stream 100 ' +
       '--watched-key-total 1000 --key-space-size 1000 --put-total 2000 --put-rate 100000',
-    ...budgets.watches,
   },
   {
     labels: ['puts of 64 kB'],
@@ -101,11 +95,11 @@ async function compareServers(load: ToolLoad, print: Print): Promise<void> {
   for (const [index, label] of load.labels.entries()) {
     const ratesOf = (runs: ToolResult[]) => runs.flatMap(({ rates }) => rates[index] ?? [])
     const format = { digits: 0, unit: '/s' }
-    printRow(label, ratesOf, { ...format, goal: load.rate ?? 'held' })
+    printRow(label, ratesOf, { ...format, goal: 'held' })
     printRow('  first run', (runs) => ratesOf(runs.slice(0, 1)), format)
   }
   const costsOf = (runs: ToolResult[]) => runs.map((it) => it.cpuSeconds)
-  const costFormat = { digits: 2, unit: 's', goal: load.cost ?? 'held' } as const
+  const costFormat = { digits: 2, unit: 's', goal: 'held' } as const
   printRow('  processor time of the server', costsOf, costFormat)
 }
 

@@ -20,8 +20,11 @@ import type { LoadKind, LoadResult } from '../load/load.js'
 const run = promisify(execFile)
 
 const connectionsMax = 8
+
 /** The speed of a shared machine changes within seconds, so many short rounds are more exact. */
-const loadSeconds = 1
+const oneMemberSchedule = { rounds: 20, warmUpSeconds: 1, runSeconds: 1 }
+/** Three members share the cores with their compiler threads, so they warm up slowly. */
+const threeMemberSchedule = { rounds: 4, warmUpSeconds: 5, runSeconds: 2 }
 
 export interface Load {
   readonly kind: LoadKind
@@ -33,14 +36,14 @@ export interface Load {
 const basicLoads = (['put', 'range', 'txn'] as const).map((kind) => ({ kind, inFlight: 128 }))
 
 export const benchServerLoad = ({ print }: BenchContext): Promise<void> =>
-  compareLoads(basicLoads, { print, rounds: 20, start: startServer })
+  compareLoads(basicLoads, { print, ...oneMemberSchedule, start: startServer })
 
 export async function benchFollowerLoad({ print }: BenchContext): Promise<void> {
   const keepAlives: Load = { kind: 'keepalive', inFlight: 128, rate: budgets.followerKeepAlives }
   print('through a follower of three members with TLS; the processor time is that of all three')
   await compareLoads([...basicLoads, keepAlives], {
     print,
-    rounds: 6,
+    ...threeMemberSchedule,
     start: (kind) => startThreeMembers(kind, { role: 'follower', usesTls: true }),
   })
 }
@@ -50,7 +53,7 @@ export async function benchCluster({ print }: BenchContext): Promise<void> {
   print('to the leader of three members; the processor time is that of all three')
   await compareLoads(loads, {
     print,
-    rounds: 6,
+    ...threeMemberSchedule,
     start: (kind) => startThreeMembers(kind, { role: 'leader', usesTls: false }),
   })
 }
@@ -58,6 +61,8 @@ export async function benchCluster({ print }: BenchContext): Promise<void> {
 interface LoadProcedure {
   print: Print
   rounds: number
+  warmUpSeconds: number
+  runSeconds: number
   start(kind: ServerKind): Promise<LoadTarget>
 }
 
@@ -69,15 +74,15 @@ interface LoadProcedure {
  */
 async function compareLoads(
   loads: readonly Load[],
-  { print, rounds, start }: LoadProcedure,
+  { print, rounds, warmUpSeconds, runSeconds, start }: LoadProcedure,
 ): Promise<void> {
   const sides = findSides(etcd.program)
   const printRow = await takeTurns({ rounds, sides, print }, async (program) => {
     await using target = await start(serverOf(program))
     const runs: (LoadMetrics & { load: Load })[] = []
     for (const load of loads) {
-      await runLoadGenerator(target, load, loadSeconds) // warm-up
-      runs.push({ load, ...(await runLoadGenerator(target, load, loadSeconds)) })
+      await runLoadGenerator(target, load, warmUpSeconds)
+      runs.push({ load, ...(await runLoadGenerator(target, load, runSeconds)) })
       await target.check?.()
     }
     return runs
