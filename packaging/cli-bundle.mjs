@@ -27,6 +27,7 @@ const commonModules = [
   'src/cli/output/terminal.ts',
   'src/connection/watch/merge-guard.ts',
   'src/protocol/etcd/range-summary.ts',
+  'src/protocol/etcd/version-numbers.ts',
 ]
 
 /** A chunk that holds `modules` and those of their static imports that no earlier group has. */

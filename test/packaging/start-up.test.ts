@@ -34,7 +34,7 @@ const budgets: readonly [command: string, kilobytes: number, files: number][] = 
   ['lease grant 60', 320, 7],
   ['role list', 335, 8],
   ['endpoint health', 325, 8],
-  ['member list -w table', 395, 12],
+  ['member list -w table', 400, 12],
   ['endpoint status -w table', 380, 11],
   ['ls', 345, 17],
 ]
