@@ -20,7 +20,8 @@ const markPattern = new RegExp(
     hexBytes.join(String.raw`(?:| |%|\\x)`),
     bytes.join(String.raw`[,\s]+`),
     // The tokens that the server issues cannot be marked, but they have this form.
-    String.raw`\b[a-z]{16}\.\d+\b`,
+    // A part of a random bcrypt hash may have it too.
+    String.raw`\b[a-z]{16}\.\d+\b(?<!\$2a\$\d\d\$[./\w]{1,53})`,
   ].join('|'),
   'i',
 )
