@@ -1,7 +1,7 @@
 // This benchmark measures the least time that any executable made with bun can take, compared with
 // etcdctl's `get`. One program exits at once. The others send the bytes of a prepared `get`, with
 // and without TLS, and exit when the status OK arrives. They are compiled as tsctl is.
-import { copyFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { compile } from '../../packaging/bun.mjs'
 import { hostTarget } from '../../packaging/targets.mjs'
@@ -40,7 +40,8 @@ export async function benchFloor({ dir, print, ports, etcdctl }: FloorOptions): 
   for (const [index, { label, source, theirs, endpoint }] of rows.entries()) {
     const program = compileProgram(source, path.join(dir, `floor-${index}`))
     const env = { ...clientEnv(ports.plain), ...(endpoint && { ETCDCTL_ENDPOINTS: endpoint }) }
-    const [samples = [], baseline = []] = await timeCommandsMs([[program], theirs], { env, dir })
+    const options = { env, dir, executables: [program] }
+    const [samples = [], baseline = []] = await timeCommandsMs([[program], theirs], options)
     const sides = [
       { name: 'executable', samples },
       { name: etcdctl.name, samples: baseline },
@@ -49,11 +50,9 @@ export async function benchFloor({ dir, print, ports, etcdctl }: FloorOptions): 
   }
 }
 
-/** Returns a copy of the compiled file, for the reason that `copyExecutable` gives. */
 function compileProgram(source: string, file: string): string {
   writeFileSync(`${file}.mjs`, source)
-  compile(hostTarget(), { entryPoint: `${file}.mjs`, outfile: `${file}-compiled` })
-  copyFileSync(`${file}-compiled`, file)
+  compile(hostTarget(), { entryPoint: `${file}.mjs`, outfile: file })
   return file
 }
 

@@ -15,7 +15,7 @@ import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { compareSamples, type Goal } from '../harness/comparison.js'
 import { loadDataset } from '../harness/dataset.js'
-import { copyExecutables } from '../harness/executables.js'
+import { findExecutable } from '../harness/last-release.js'
 import { timeCommandsMs } from '../harness/launcher.js'
 import {
   clientEnv,
@@ -87,7 +87,7 @@ interface Programs {
 export async function benchLatency(bench: BenchContext): Promise<void> {
   const { dir, print } = bench
   if (!isInstalled('hyperfine')) return print('latency: SKIPPED, hyperfine is not installed')
-  const programs = await findPrograms(bench)
+  const programs = findPrograms(bench)
   print(`${latencyMs} ms of latency, a context and TLS; round trips include the TLS handshake`)
   for (const hasLogin of [false, true]) {
     await using server = await startServer(withTls(bundledServer))
@@ -112,11 +112,11 @@ export async function benchLatency(bench: BenchContext): Promise<void> {
   }
 }
 
-async function findPrograms({ dir, print }: BenchContext): Promise<Programs> {
+function findPrograms({ print }: BenchContext): Programs {
   const { NEWER_ETCDCTL: file } = process.env
   const theirs = file === undefined ? etcdctl : { ...etcdctl, argv: [file] }
   print(runProgram(theirs, ['version'], clientEnv(0)).split('\n')[0] ?? '')
-  const [executable] = await copyExecutables([{ name: '', folder: checkout }], dir)
+  const executable = findExecutable({ name: '', folder: checkout })
   if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
   return { ours: executable ? [executable, tsctl] : [tsctl], theirs }
 }
@@ -127,11 +127,13 @@ async function compareEverydayCommands(
   setting: Setting,
 ): Promise<void> {
   const { timed } = setting
+  const executables = ours.flatMap((program) => (program === tsctl ? [] : program.argv))
+  const options = { env: timed.env, dir, executables }
   for (const { label: name, commandLine, goal: goalWithoutLogin } of everydayCommands) {
     const label = name + setting.suffix
     const goal = setting.hasLogin ? budgets.latency.withLogin : goalWithoutLogin
     const commands = [theirs, ...ours].map((it) => [...it.argv, ...argsOf(it, commandLine, timed)])
-    const [theirMs = [], ...ourMs] = await timeCommandsMs(commands, { env: timed.env, dir })
+    const [theirMs = [], ...ourMs] = await timeCommandsMs(commands, options)
     const theirCount = await countRoundTrips(theirs, commandLine, setting)
     for (const [index, program] of ours.entries()) {
       const compare = (own: number[], other: number[], format: { unit: string; goal?: Goal }) =>

@@ -11,9 +11,14 @@ import path from 'node:path'
 import { checkout } from '../../test/support/program.js'
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
-import { compareSamples, formatSamples, type Goal, pairedMedian } from '../harness/comparison.js'
-import { copyExecutables } from '../harness/executables.js'
-import { findLastRelease } from '../harness/last-release.js'
+import {
+  compareSamples,
+  formatSamples,
+  isClearOfLimit,
+  median,
+  pairedRatios,
+} from '../harness/comparison.js'
+import { findExecutable, findLastRelease } from '../harness/last-release.js'
 import { timeCommandsMs } from '../harness/launcher.js'
 import { bareNode, clientEnv, isInstalled, type Program, tsctl } from '../harness/processes.js'
 import { bundledServer, startServer, tlsFlags, withTls } from '../harness/servers.js'
@@ -61,12 +66,22 @@ interface Row {
   readonly env: NodeJS.ProcessEnv
 }
 
-/** Two programs to compare. The pair is left out if one of them is missing. */
-interface Pair {
-  readonly subject: Contender | undefined
-  readonly baseline: Contender | undefined
-  readonly goal?: Goal
+type Pair = readonly [subject: Contender, baseline: Contender]
+
+interface Lineup {
+  /** A build of tsctl and its last release. */
+  readonly held: readonly Pair[]
+  /** These comparisons have no goal. */
+  readonly others: readonly Pair[]
+  readonly executables: readonly string[]
 }
+
+/** A pair whose ratio is near its limit gets more rounds, up to this number. */
+const roundsMax = 320
+
+/** Returns the pair as a list, which is empty if one of its programs is missing. */
+const pairOf = (subject: Contender | undefined, baseline: Contender | undefined): Pair[] =>
+  subject && baseline ? [[subject, baseline]] : []
 
 export async function benchShortCommands(bench: BenchContext): Promise<void> {
   const { dir, server, hasEtcd, print } = bench
@@ -78,7 +93,7 @@ export async function benchShortCommands(bench: BenchContext): Promise<void> {
   const release = findLastRelease()
   if (release === undefined) print('goals: SKIPPED, this clone lacks the last release')
   const builds = [{ name: '', folder: checkout }, ...(release ? [release] : [])]
-  const [executable, releasedExecutable] = await copyExecutables(builds, dir)
+  const [executable, releasedExecutable] = builds.map(findExecutable)
   if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
   const [onNode, releasedOnNode] = builds.map(({ name, folder }) => ({
     name: `Node ${name}`.trim(),
@@ -88,15 +103,17 @@ export async function benchShortCommands(bench: BenchContext): Promise<void> {
     ...program,
     argsOf: (row: Row) => row.etcdctlArgs ?? row.args,
   }))
-  // A program runs next to its release, because the speed of the machine changes within a second.
-  const pairs: Pair[] = [
-    { subject: executable, baseline: releasedExecutable, goal: budgets.heldTime },
-    { subject: onNode, baseline: releasedOnNode, goal: budgets.heldTime },
-    ...etcdctls.flatMap((baseline) =>
-      [executable, onNode].map((subject) => ({ subject, baseline })),
-    ),
-    { subject: onNode, baseline: { ...bareNode, argsOf: () => [] } },
-  ]
+  const lineup: Lineup = {
+    held: [...pairOf(executable, releasedExecutable), ...pairOf(onNode, releasedOnNode)],
+    others: [
+      ...etcdctls.flatMap((etcdctl) => [
+        ...pairOf(executable, etcdctl),
+        ...pairOf(onNode, etcdctl),
+      ]),
+      ...pairOf(onNode, { ...bareNode, argsOf: () => [] }),
+    ],
+    executables: [executable, releasedExecutable].flatMap((program) => program?.argv ?? []),
+  }
 
   await using tlsServer = await startServer(withTls(bundledServer))
   await using authServer = await startServer(bundledServer)
@@ -118,36 +135,45 @@ export async function benchShortCommands(bench: BenchContext): Promise<void> {
     const ports = { plain: server.port, tls: tlsServer.tlsPort }
     await benchFloor({ dir, print, ports, etcdctl: theirs[0] })
   }
-  for (const row of rows) await benchRow(bench, row, pairs)
+  for (const row of rows) await benchRow(bench, row, lineup)
   if (executable !== undefined) await benchAddedTime(bench, executable, productionRows)
 }
 
 async function benchRow(
   { dir, print }: BenchContext,
   row: Row,
-  pairs: readonly Pair[],
+  { held, others, executables }: Lineup,
 ): Promise<void> {
   const { label, args, env } = row
-  const contenders = [
-    ...new Set(pairs.flatMap(({ subject, baseline }) => [subject, baseline])),
-  ].filter((contender) => contender !== undefined)
-  const commands = contenders.map(({ argv, argsOf }) => [...argv, ...(argsOf?.(row) ?? args)])
-  const samples = await timeCommandsMs(commands, {
-    env,
-    dir,
-    endsAtFirstOutput: args[0] === 'watch',
-  })
-  const sideOf = (contender: Contender) => ({
-    name: contender.name,
-    samples: samples[contenders.indexOf(contender)] ?? [],
-  })
-  for (const { subject, baseline, goal } of pairs) {
-    if (subject === undefined || baseline === undefined) continue
-    const [ours, theirs] = [sideOf(subject), sideOf(baseline)]
-    const ratio = pairedMedian(ours.samples, theirs.samples, (a, b) => a / b)
-    print({ ...compareSamples(label, ours, theirs, { digits: 1, unit: 'ms', goal }), ratio })
+  const options = { env, dir, executables, endsAtFirstOutput: args[0] === 'watch' }
+  const commandOf = ({ argv, argsOf }: Contender) => [...argv, ...(argsOf?.(row) ?? args)]
+  const compare = (
+    [subject, baseline]: Pair,
+    [ours = [], theirs = []]: (number[] | undefined)[],
+  ) => {
+    const sides = [
+      { name: subject.name, samples: ours },
+      { name: baseline.name, samples: theirs },
+    ] as const
+    const ratio = median(pairedRatios([ours, theirs]))
+    return { ...compareSamples(label, ...sides, { digits: 1, unit: 'ms' }), ratio }
   }
+  const goal = budgets.heldTime
+  for (const pair of held) {
+    const samples = await timeCommandsMs(pair.map(commandOf), {
+      ...options,
+      needsMore: (samples) => isUndecided(pairedRatios(samples), goal.atMost),
+    })
+    print({ ...compare(pair, samples), goal })
+  }
+  const contenders = [...new Set(others.flat())]
+  const samples = await timeCommandsMs(contenders.map(commandOf), options)
+  const samplesOf = (contender: Contender) => samples[contenders.indexOf(contender)]
+  for (const pair of others) print(compare(pair, pair.map(samplesOf)))
 }
+
+const isUndecided = (ratios: readonly number[], limit: number): boolean =>
+  ratios.length < roundsMax && !isClearOfLimit(ratios, limit)
 
 /** Compares what the setting of `rows` adds to `get --prefix` with what it adds to `get`. */
 async function benchAddedTime(
@@ -164,13 +190,18 @@ async function benchAddedTime(
     inSetting(args, env),
     inSetting(args, clientEnv(server.port)),
   ])
+  // A ratio of two differences varies much more than one of two times, so it gets all rounds.
   const [full = [], plainFull = [], fast = [], plainFast = []] = await timeCommandsMs(commands, {
     env: { PATH: process.env.PATH },
     dir,
+    executables: executable.argv,
+    needsMore: ([samples = []]) => samples.length < roundsMax,
   })
+  const addedMs = (samples: readonly number[], plain: readonly number[]): number =>
+    median(samples.map((ms, index) => ms - (plain[index] ?? Number.NaN)))
   const sides = [
-    { name: 'full CLI', samples: [pairedMedian(full, plainFull, (a, b) => a - b)] },
-    { name: 'fast path', samples: [pairedMedian(fast, plainFast, (a, b) => a - b)] },
+    { name: 'full CLI', samples: [addedMs(full, plainFull)] },
+    { name: 'fast path', samples: [addedMs(fast, plainFast)] },
   ] as const
   const format = { digits: 1, unit: 'ms', goal: budgets.contextAndTls }
   print(compareSamples('what a context and TLS add', ...sides, format))

@@ -49,14 +49,20 @@ export function compareSamples(
 }
 
 /**
- * Returns the median of `combine` over samples that were taken at the same time. Unlike a ratio of
- * medians, it is not affected by changes in the speed of the machine.
+ * Divides the samples that were taken at the same time. Unlike a ratio of medians, the median of
+ * these is not affected by changes in the speed of the machine.
  */
-export const pairedMedian = (
-  first: readonly number[],
-  second: readonly number[],
-  combine: (first: number, second: number) => number,
-): number => median(first.map((sample, index) => combine(sample, second[index] ?? Number.NaN)))
+export const pairedRatios = ([first = [], second = []]: readonly (readonly number[])[]): number[] =>
+  first.map((sample, index) => sample / (second[index] ?? Number.NaN))
+
+/**
+ * Returns whether the median of `ratios` is on one side of `limit` by more than chance. This is a
+ * sign test at three standard deviations, so it favors neither side.
+ */
+export function isClearOfLimit(ratios: readonly number[], limit: number): boolean {
+  const aboveCount = ratios.filter((ratio) => ratio > limit).length
+  return Math.abs(2 * aboveCount - ratios.length) > 3 * Math.sqrt(ratios.length)
+}
 
 export const meetsGoal = (ratio: number, goal: Goal): boolean =>
   'atMost' in goal ? ratio <= goal.atMost : ratio >= goal.atLeast

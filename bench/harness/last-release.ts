@@ -3,6 +3,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'
+import type { Program } from './processes.js'
 
 const lastRelease = '05159c47'
 const root = path.join(import.meta.dirname, '../..')
@@ -24,6 +25,12 @@ export function findLastRelease(): OtherBuild | undefined {
     buildRelease(folder)
   }
   return { name: lastRelease, folder }
+}
+
+/** Returns the single executable of a build, or undefined if it was not built. */
+export function findExecutable({ name, folder }: OtherBuild): Program | undefined {
+  const file = path.join(folder, 'dist/bin/tsctl')
+  return existsSync(file) ? { name: `executable ${name}`.trim(), argv: [file] } : undefined
 }
 
 /** Builds under another name first, so that an interrupted build is not taken for a whole one. */

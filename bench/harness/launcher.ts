@@ -2,15 +2,14 @@
 // milliseconds, which would be added to both sides of a comparison and pull its ratio toward 1.
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { closeSync, copyFileSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { shellQuote } from '../../src/cli/framework/hints/shell-quote.js'
 import { runTimeoutMs } from './processes.js'
 
-/** The commands take turns, so that a change in the machine's speed affects all of them. */
-const rounds = 12
-/** These follow one warm-up run, because hyperfine's first start of a process takes longer. */
-const runsPerRound = 3
+/** A round runs each command once, because the speed of a shared machine changes within a second. */
+const roundsPerBatch = 8
+const roundsMin = 32
 
 export interface LaunchOptions {
   readonly env: NodeJS.ProcessEnv
@@ -21,6 +20,13 @@ export interface LaunchOptions {
    * reader. Otherwise it is /dev/null, as in a plain run of hyperfine.
    */
   readonly endsAtFirstOutput?: boolean
+  /**
+   * The single executables in the commands. Each batch runs new copies of them, because the layout
+   * of a file in the page cache changes a short command's time by up to a fifth.
+   */
+  readonly executables?: readonly string[]
+  /** Returns whether the samples so far are too few. It is called after the minimum of rounds. */
+  needsMore?(samples: readonly (readonly number[])[]): boolean
 }
 
 /**
@@ -31,15 +37,39 @@ export async function timeCommandsMs(
   commands: readonly (readonly string[])[],
   options: LaunchOptions,
 ): Promise<number[][]> {
-  const samples = commands.map((): number[] => [])
-  for (let round = 0; round < rounds; round++) {
-    // A command runs faster or slower after certain others, so every second round is reversed.
-    const inOrder = <T>(items: readonly T[]) => (round % 2 === 0 ? items : items.toReversed())
-    const results = inOrder(await runHyperfine(inOrder(commands), options))
-    for (const [index, { times }] of results.entries())
-      samples[index]?.push(...times.map((seconds) => seconds * 1000))
-  }
+  const sides = commands.map((argv): Side => ({ argv, samples: [] }))
+  const samples = sides.map((side) => side.samples)
+  const order = [...sides]
+  for (let done = 0; done < roundsMin || options.needsMore?.(samples); done += roundsPerBatch)
+    await runBatch(order.reverse(), options)
   return samples
+}
+
+interface Side {
+  readonly argv: readonly string[]
+  readonly samples: number[]
+}
+
+/** Runs a warm-up round, and then adds `roundsPerBatch` samples to each side. */
+async function runBatch(sides: readonly Side[], options: LaunchOptions): Promise<void> {
+  const folder = mkdtempSync(path.join(options.dir, 'batch-'))
+  const copies = new Map<string, string>()
+  for (const file of new Set(sides.flatMap(({ argv }) => argv))) {
+    if (!options.executables?.includes(file)) continue
+    const copy = path.join(mkdtempSync(path.join(folder, 'copy-')), path.basename(file))
+    copyFileSync(file, copy)
+    copies.set(file, copy)
+  }
+  // A command runs faster or slower after certain others, so every second round is reversed.
+  const runs = Array.from({ length: 1 + roundsPerBatch }, (_, round) =>
+    round % 2 === 0 ? sides : sides.toReversed(),
+  ).flat()
+  const commands = runs.map(({ argv }) => argv.map((arg) => copies.get(arg) ?? arg))
+  const results = await runHyperfine(commands, { ...options, dir: folder })
+  for (const [index, { times }] of results.entries()) {
+    if (index >= sides.length) runs[index]?.samples.push(...times.map((seconds) => seconds * 1000))
+  }
+  rmSync(folder, { recursive: true })
 }
 
 interface HyperfineResult {
@@ -57,11 +87,10 @@ async function runHyperfine(
 ): Promise<readonly HyperfineResult[]> {
   const report = path.join(dir, 'hyperfine.json')
   const output = path.join(dir, 'output')
-  rmSync(output, { force: true })
   const stdout = endsAtFirstOutput ? openPipeWithoutReader(output) : openSync('/dev/null', 'w')
   const args = [
     ...['--shell=none', '--style=none', '--output=inherit', '--ignore-failure'],
-    ...['--warmup=1', `--runs=${runsPerRound}`, `--export-json=${report}`],
+    ...['--runs=1', `--export-json=${report}`],
     ...commands.map((argv) => argv.map((arg) => shellQuote(arg)).join(' ')),
   ]
   const child = spawn('hyperfine', args, {
