@@ -21,8 +21,9 @@ export async function dialTls(
   const [ca = '', cert, key] = await Promise.all(
     [files.cacert, files.cert, files.key].map(readPemFile),
   )
-  const dialer = new SecureDialer({ ca, ...(cert && { cert }), ...(key && { key }) })
-  return dialer.connect(address, clock.wall())
+  // If `ca` has only an intermediate CA and the handshake fails, the full CLI takes over.
+  const options = { ca, mayRequireRoot: true, ...(cert && { cert }), ...(key && { key }) }
+  return new SecureDialer(options).connect(address, clock.wall())
 }
 
 /** Rejects a file that can be read only once, such as a pipe, because the full CLI may need it. */

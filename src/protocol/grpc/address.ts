@@ -19,6 +19,8 @@ export interface TlsOptions {
   readonly serverName?: string
   /** Accepts any server certificate without verifying it. */
   readonly insecureSkipVerify?: boolean
+  /** Allows the handshake to fail if the chain ends at a certificate in `ca` that is no root. */
+  readonly mayRequireRoot?: boolean
 }
 
 /**

@@ -32,7 +32,9 @@ export function dialSecureNatively(
     // Bun would close the connection if its own check of the name fails, whose rules differ from
     // Go's. It still verifies the chain, and `verifyServer` acts on the result.
     rejectUnauthorized: false,
-    allowPartialTrustChain: true,
+    // This option makes Bun load the system's CAs even if `ca` replaces them, which takes a tenth
+    // of a short command's time.
+    ...(!options.mayRequireRoot && { allowPartialTrustChain: true }),
     ...(ca && { ca }),
     ...(cert !== undefined && { cert }),
     ...(key !== undefined && { key }),
