@@ -1,11 +1,13 @@
 // These tests check that no request is sent over TLS to a server whose certificate is not trusted.
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+import net from 'node:net'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { serve } from '../../protocol/grpc/harness.js'
+import { rawServer, serve } from '../../protocol/grpc/harness.js'
+import { createManualClock } from '../../support/manual-clock.js'
 import { programArgv } from '../../support/program.js'
 import { repetitions } from '../../support/repetitions.js'
 import { runWithFastPath } from './run.js'
@@ -109,6 +111,28 @@ test.each<[flags: string[], env: Record<string, string>]>([
   for (const host of ['127.0.0.1', 'localhost']) {
     expect(await get([`--endpoints=https://${host}:${port}`, ...flags], env)).toMatchObject(success)
   }
+})
+
+test('does not fall back if connecting and the TLS handshake each take 200 ms', async () => {
+  const { port } = await startTlsServer(readPem(path.join(tls, 'server.crt')), {
+    key: readPem(path.join(tls, 'server.key')),
+  })
+  const manual = createManualClock()
+  let connectMs = 200
+  const after = (delayMs, callback) => {
+    const timer = manual.after(delayMs, callback)
+    manual.advance(connectMs)
+    connectMs = 0
+    return timer
+  }
+  const slowPort = await rawServer((client) => {
+    const upstream = net.connect(port, '127.0.0.1').on('error', () => client.destroy())
+    client.once('data', () => manual.advance(200)).on('close', () => upstream.destroy())
+    client.pipe(upstream).pipe(client)
+  })
+  const args = ['get', 'k', `--endpoints=https://127.0.0.1:${slowPort}`, `--cacert=${caFile}`]
+  const result = await runWithFastPath(args, { clock: { ...manual, after, wall: Date.now } })
+  expect(result).toEqual({ ...success, usedFullCli: false })
 })
 
 test('reads a CA certificate from a pipe only once', async () => {

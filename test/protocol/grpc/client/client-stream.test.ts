@@ -1,10 +1,13 @@
 // Tests that a client stream delivers requests that are blocked by flow control, written before
-// there is a connection, or written while the call is being retried.
+// there is a connection, or written while the call is being retried, and that it reports the
+// progress of a response.
 import type net from 'node:net'
 import { expect, test } from 'vitest'
+import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
 import type { Handler } from '../../../../src/protocol/grpc/server/server.js'
 import { frameBytes, literals, preface, readFrames, settingsBytes } from '../h2/raw-peer.js'
 import { collect, gate, open, rawServer, serve } from '../harness.js'
+import { bareServer } from '../http2-server.js'
 
 const count: Handler = {
   kind: 'stream',
@@ -32,6 +35,23 @@ test('any number of requests may be written before there is a connection', async
   for (let i = 0; i < messages; i++) void stream.write(message)
   stream.end()
   expect(await collect(stream)).toEqual([`${messages}`])
+})
+
+test('`onData` reports a part of a message before the rest is sent', async () => {
+  const hasPart = gate()
+  const message = frameMessage(Buffer.from('hello'))
+  const { address } = await bareServer((stream) => {
+    stream.respond(
+      { ':status': 200, 'content-type': 'application/grpc' },
+      { waitForTrailers: true },
+    )
+    stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }))
+    stream.write(message.subarray(0, 7))
+    void hasPart.opened.then(() => stream.end(message.subarray(7)))
+  })
+  const stream = open(address).stream('/t.S/M', { onData: hasPart.open })
+  stream.end()
+  expect(await collect(stream)).toEqual(['hello'])
 })
 
 const [data, headers, reset, ping, windowUpdate] = [0, 1, 3, 6, 8]
