@@ -13,7 +13,7 @@ import { createManualClock } from '../../support/manual-clock.js'
 import { needsLinux } from '../../support/skipping.js'
 import { ignoreStalls } from '../../support/stalls.js'
 import { run } from '../framework/run.js'
-import { runWithFastPath } from './run.js'
+import { createSlowConnectClock, runWithFastPath } from './run.js'
 
 ignoreStalls()
 
@@ -144,20 +144,13 @@ describe('with a failing or unusual server', () => {
   )
 
   test('a read is not repeated if connecting and the response each take 200 ms', async () => {
-    const manual = createManualClock()
-    let connectMs = 200
-    const after = (delayMs, callback) => {
-      const timer = manual.after(delayMs, callback)
-      manual.advance(connectMs)
-      connectMs = 0
-      return timer
-    }
+    const clock = createSlowConnectClock(200)
     const { port } = await bareServer((stream) => {
-      manual.advance(200)
+      clock.advance(200)
       sendResponse(stream, '')
     })
     const args = ['get', 'k', `--endpoints=127.0.0.1:${port}`]
-    const result = await runWithFastPath(args, { clock: { ...manual, after } })
+    const result = await runWithFastPath(args, { clock })
     expect(result).toMatchObject({ code: 0, usedFullCli: false })
   })
 

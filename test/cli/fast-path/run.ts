@@ -5,6 +5,7 @@ import { Writable } from 'node:stream'
 import { tryFastPath } from '../../../src/cli/fast-path/start.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import type { OutputStream } from '../../../src/platform/descriptor-output.js'
+import { createManualClock } from '../../support/manual-clock.js'
 import { run } from '../framework/run.js'
 
 export interface FastPathRun {
@@ -27,6 +28,19 @@ export interface FastPathRunOptions {
 const clockWithoutTimeouts: Clock = {
   ...systemClock,
   after: (_delayMs, callback) => systemClock.after(300_000, callback),
+}
+
+/** Returns a manual clock on which `connectMs` pass as soon as the first timer is set. */
+export function createSlowConnectClock(connectMs: number) {
+  const manual = createManualClock()
+  let pendingMs = connectMs
+  const after: Clock['after'] = (delayMs, callback) => {
+    const timer = manual.after(delayMs, callback)
+    manual.advance(pendingMs)
+    pendingMs = 0
+    return timer
+  }
+  return { ...manual, after, wall: systemClock.wall }
 }
 
 export async function runWithFastPath(

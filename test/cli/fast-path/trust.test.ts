@@ -7,10 +7,9 @@ import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { rawServer, serve } from '../../protocol/grpc/harness.js'
-import { createManualClock } from '../../support/manual-clock.js'
 import { programArgv } from '../../support/program.js'
 import { repetitions } from '../../support/repetitions.js'
-import { runWithFastPath } from './run.js'
+import { createSlowConnectClock, runWithFastPath } from './run.js'
 
 const tls = path.join(import.meta.dirname, '../../../fixtures/tls')
 const chainFile = (name: string): string => path.join(tls, 'chain', `${name}.crt`)
@@ -117,21 +116,14 @@ test('does not fall back if connecting and the TLS handshake each take 200 ms', 
   const { port } = await startTlsServer(readPem(path.join(tls, 'server.crt')), {
     key: readPem(path.join(tls, 'server.key')),
   })
-  const manual = createManualClock()
-  let connectMs = 200
-  const after = (delayMs, callback) => {
-    const timer = manual.after(delayMs, callback)
-    manual.advance(connectMs)
-    connectMs = 0
-    return timer
-  }
+  const clock = createSlowConnectClock(200)
   const slowPort = await rawServer((client) => {
     const upstream = net.connect(port, '127.0.0.1').on('error', () => client.destroy())
-    client.once('data', () => manual.advance(200)).on('close', () => upstream.destroy())
+    client.once('data', () => clock.advance(200)).on('close', () => upstream.destroy())
     client.pipe(upstream).pipe(client)
   })
   const args = ['get', 'k', `--endpoints=https://127.0.0.1:${slowPort}`, `--cacert=${caFile}`]
-  const result = await runWithFastPath(args, { clock: { ...manual, after, wall: Date.now } })
+  const result = await runWithFastPath(args, { clock })
   expect(result).toEqual({ ...success, usedFullCli: false })
 })
 
