@@ -39,10 +39,15 @@ import { isInstalled } from './harness/processes.js'
 import { bundledServer, startServer } from './harness/servers.js'
 import type { MixedLoadOptions } from './load/mixed-load.js'
 import { benchEtcdTool } from './server/etcd-tool.js'
-import { benchCluster, benchFollowerLoad, benchServerLoad } from './server/loads.js'
+import {
+  benchCluster,
+  benchFollowerLoad,
+  benchKeepAlives,
+  benchServerLoad,
+} from './server/loads.js'
 import { benchLogins } from './server/logins.js'
 import { benchMixedLoad, benchMixedLoadOnCluster } from './server/mixed.js'
-import { benchKeepAlives, benchLargePuts, benchWatchers } from './server/service-loads.js'
+import { benchLargePuts, benchWatchers } from './server/service-loads.js'
 import { benchTerminalUi } from './ui/terminal-ui.js'
 import { benchWebUi } from './ui/web-ui.js'
 
@@ -134,7 +139,7 @@ async function main(args: string[]): Promise<void> {
     const bench: BenchContext = { hasEtcd, dir, server, ensureLargeKeys, mixedLoad, print }
     print(`Node ${process.version}, ${cpus().length} processors, data in ${tmpdir()}`)
     print(
-      'Values are medians (min-max); x is the ratio of the first to the second over all rounds.',
+      'Values are medians (min-max); x is the median ratio of the first to the second in a round.',
     )
     for (const name of names) {
       const benchmark = benchmarks[name]

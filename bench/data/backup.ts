@@ -30,7 +30,7 @@ import {
   tsctl,
 } from '../harness/processes.js'
 import { bundledServer, etcd, startServer } from '../harness/servers.js'
-import { type LoadMetrics, runLoadGenerator } from '../server/loads.js'
+import { LoadGenerator, type LoadMetrics } from '../load/load.js'
 
 export async function benchBackup(bench: BenchContext): Promise<void> {
   for (const kind of bench.hasEtcd ? [etcd, bundledServer] : [bundledServer]) {
@@ -44,11 +44,15 @@ const rounds = 3
 async function measureBackupAgent({ dir, print }: BenchContext, kind: typeof etcd): Promise<void> {
   await using server = await startServer(kind)
   const folder = path.join(dir, `backup-${server.name}`)
+  using generator = await LoadGenerator.open(server, { kind: 'put', inFlight: 128 })
+  const runLoad = async () => {
+    await generator.run(2)
+    return generator.takeMetrics()
+  }
   const runLoadRounds = async () => {
-    await runLoadGenerator(server, { kind: 'put', inFlight: 128 })
+    await runLoad()
     const results: LoadMetrics[] = []
-    for (let round = 0; round < rounds; round++)
-      results.push(await runLoadGenerator(server, { kind: 'put', inFlight: 128 }))
+    for (let round = 0; round < rounds; round++) results.push(await runLoad())
     return results
   }
   const withoutAgent = await runLoadRounds()
@@ -56,7 +60,7 @@ async function measureBackupAgent({ dir, print }: BenchContext, kind: typeof etc
   const agent = startProgram(tsctl, ['backup', 'follow', folder], { env, stdout: 'ignore' })
   const pid = agent.pid ?? 0
   // Run one load first, so that the agent's startup cost is not measured.
-  await runLoadGenerator(server, { kind: 'put', inFlight: 128 })
+  await runLoad()
   const cpuSecondsBefore = cpuSeconds(pid)
   const withAgent = await runLoadRounds()
   const puts = withAgent.reduce((sum, { calls }) => sum + calls, 0)

@@ -10,6 +10,8 @@ export interface Comparison {
   /** Our result divided by the baseline's. */
   ratio: number
   goal: Goal | undefined
+  /** The factor by which `ratio` may be too high or too low by chance, if that is known. */
+  noise?: number
 }
 
 /** Prints a comparison or a line of plain text. */
@@ -67,10 +69,19 @@ export function isClearOfLimit(ratios: readonly number[], limit: number): boolea
 export const meetsGoal = (ratio: number, goal: Goal): boolean =>
   'atMost' in goal ? ratio <= goal.atMost : ratio >= goal.atLeast
 
-export function formatComparison({ label, ours, theirs, ratio, goal }: Comparison): string {
+export function formatComparison({
+  label,
+  ours,
+  theirs,
+  ratio,
+  goal,
+  noise = 1,
+}: Comparison): string {
   const columns = [ours, theirs].map(({ name, text }) => `${name} ${text}`.padEnd(34))
   const line = `${label.padEnd(40)} ${columns.join(' ')} ${ratio.toFixed(2).padStart(6)} x`
   if (goal === undefined) return line
   const bound = 'atMost' in goal ? `at most ${goal.atMost}` : `at least ${goal.atLeast}`
-  return `${line}   goal ${bound} x: ${meetsGoal(ratio, goal) ? 'met' : 'MISSED'}`
+  const mayMeet = [ratio * noise, ratio / noise].some((each) => meetsGoal(each, goal))
+  const miss = mayMeet ? `undecided, the noise is ${((noise - 1) * 100).toFixed(0)}%` : 'MISSED'
+  return `${line}   goal ${bound} x: ${meetsGoal(ratio, goal) ? 'met' : miss}`
 }

@@ -2,7 +2,7 @@
 // compares with each of the two.
 import path from 'node:path'
 import { budgets } from '../budgets.js'
-import { compareSamples, type Goal, type Print } from './comparison.js'
+import { compareSamples, type Goal, median, type Print, pairedRatios } from './comparison.js'
 import { findLastRelease } from './last-release.js'
 import { type Program, tsctl } from './processes.js'
 
@@ -37,23 +37,49 @@ export type PrintRow<Result> = (
   format: RowFormat,
 ) => void
 
-/** In a ratio of these means, unlike one of medians, the speed of each round cancels out. */
-const geometricMean = (samples: readonly number[]): number =>
-  Math.exp(samples.reduce((sum, sample) => sum + Math.log(sample), 0) / samples.length)
+const meanOf = (values: readonly number[]): number =>
+  values.reduce((sum, value) => sum + value, 0) / values.length
+
+/** Returns two standard errors of the median of `ratios`, as a factor. */
+function noiseOf(ratios: readonly number[]): number {
+  const logs = ratios.map(Math.log)
+  const mean = meanOf(logs)
+  const errorOfMean = Math.sqrt(meanOf(logs.map((log) => (log - mean) ** 2)) / (logs.length - 1))
+  // The error of a median is about a quarter larger than that of a mean.
+  return Math.exp(2 * 1.25 * errorOfMean)
+}
+
+interface Rounds {
+  readonly rounds: number
+  readonly sides: Sides
+  readonly print: Print
+}
+
+/** Measures one side after the other in each round. */
+export const takeTurns = <Result>(
+  rounds: Rounds,
+  measure: (program: Program) => Promise<Result>,
+): Promise<PrintRow<Result>> =>
+  compareRounds(rounds, async (programs) => {
+    const results: Result[] = []
+    for (const program of programs) results.push(await measure(program))
+    return results
+  })
 
 /**
- * Measures each side `rounds` times. The order is reversed after every round, so with an even
- * number of rounds, no side gains from a machine that gets slower or faster.
+ * Runs `measureRound`, which returns a result for each program, `rounds` times. The order is
+ * reversed after every round, so with an even number of rounds, no side gains from its position.
  */
-export async function takeTurns<Result>(
-  { rounds, sides, print }: { rounds: number; sides: Sides; print: Print },
-  measure: (program: Program) => Promise<Result>,
+export async function compareRounds<Result>(
+  { rounds, sides, print }: Rounds,
+  measureRound: (programs: readonly Program[]) => Promise<readonly Result[]>,
 ): Promise<PrintRow<Result>> {
   const { release, ours, theirs } = sides
   const order = [release, ours, theirs].filter((side) => side !== undefined)
   const results = new Map(order.map((program) => [program, [] as Result[]]))
   for (let round = 0; round < rounds; round++) {
-    for (const program of order) results.get(program)?.push(await measure(program))
+    for (const [index, result] of (await measureRound(order)).entries())
+      results.get(order[index] as Program)?.push(result)
     order.reverse()
   }
   return (label, select, { goal, digits, unit }) => {
@@ -61,10 +87,13 @@ export async function takeTurns<Result>(
       name: program.name,
       samples: (results.get(program) ?? []).flatMap(select),
     })
+    const mediansOfRounds = (program: Program) =>
+      (results.get(program) ?? []).map((result) => median([select(result)].flat()))
     const compareWith = (baseline: Program, goal: Goal | undefined) => {
       const [own, other] = [seriesOf(ours), seriesOf(baseline)]
-      const ratio = geometricMean(own.samples) / geometricMean(other.samples)
-      print({ ...compareSamples(label, own, other, { digits, unit, goal }), ratio })
+      const ratios = pairedRatios([ours, baseline].map(mediansOfRounds))
+      const comparison = compareSamples(label, own, other, { digits, unit, goal })
+      print({ ...comparison, ratio: median(ratios), noise: noiseOf(ratios) })
     }
     const held = unit === '/s' ? budgets.heldRate : budgets.heldTime
     if (theirs) compareWith(theirs, goal === 'held' ? undefined : goal)

@@ -1,14 +1,8 @@
-// This script is the load generator, which runs as a separate process. It keeps a fixed number of
-// requests in flight for some seconds and prints the results as one line of JSON. Requests are
-// encoded before timing starts.
-//
-//     load.ts PORT KIND SECONDS IN_FLIGHT CONNECTIONS [TLS_PORT]
-//
-// With TLS_PORT, the load goes there, and PORT only serves to prepare it.
-import { once } from 'node:events'
+// `LoadGenerator` keeps a fixed number of requests in flight on one server. It can pause between
+// intervals, so that several servers can take turns. Requests are encoded before timing starts.
 import { readFileSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
-import { createSecureContext } from 'node:tls'
+import { createSecureContext, type SecureContext } from 'node:tls'
 import {
   Compare_CompareResult,
   Compare_CompareTarget,
@@ -17,20 +11,29 @@ import {
   RangeRequest,
   TxnRequest,
 } from '../../src/protocol/etcd/gen/rpc.js'
-import { tlsFiles } from '../harness/servers.js'
+import { type LoadTarget, tlsFiles } from '../harness/servers.js'
 import { RawClient } from './raw-client.js'
 import { RpcClients } from './rpc-client.js'
 
 export type LoadKind = 'put' | 'range' | 'txn' | 'keepalive'
 
-export interface LoadResult {
+export interface Load {
+  readonly kind: LoadKind
+  readonly inFlight: number
+}
+
+export interface LoadMetrics {
   calls: number
-  seconds: number
+  rate: number
   p50Ms: number
   p99Ms: number
-  /** The CPU time that the generator itself used. */
-  cpuSeconds: number
+  /** The server's CPU time per request, in microseconds. It includes work during pauses. */
+  costUs: number
+  /** The share of the time in which the generator was busy. */
+  generatorPercent: number
 }
+
+const connectionsMax = 8
 
 /**
  * All kinds of load reuse the same keys, so a put overwrites an existing key, as it usually does in
@@ -84,75 +87,111 @@ async function createRequests(kind: LoadKind, port: number): Promise<Uint8Array[
   return requests
 }
 
-async function main(args: readonly string[]) {
-  const [portText, kindText, seconds, inFlight, connections, tlsPort] = args
-  const port = Number(portText)
-  const kind = kindText as LoadKind
-  const requests = await createRequests(kind, port)
-  const { ca, cert, key } = tlsFiles
-  const secureContext =
-    tlsPort === undefined
-      ? undefined
-      : createSecureContext({
-          ca: readFileSync(ca),
-          cert: readFileSync(cert),
-          key: readFileSync(key),
-        })
-  const clients = Array.from(
-    { length: Number(connections) },
-    () => new RawClient(Number(tlsPort ?? port), methods[kind], fail, secureContext),
-  )
-  const result = await runLoad(clients, requests, {
-    seconds: Number(seconds),
-    inFlight: Number(inFlight),
-  })
-  for (const client of clients) client.close()
-  process.stdout.write(`${JSON.stringify(result)}\n`)
+/** The totals of the intervals since the last `takeMetrics()`. */
+interface Totals {
+  readonly latenciesMs: number[]
+  /** The server's CPU time before the first interval. */
+  readonly serverCpuSeconds: number
+  wallMs: number
+  generatorMs: number
 }
 
-async function runLoad(
-  clients: readonly RawClient[],
-  requests: readonly Uint8Array[],
-  { seconds, inFlight }: { seconds: number; inFlight: number },
-): Promise<LoadResult> {
-  const latencies: number[] = []
-  const cpuBefore = process.cpuUsage()
-  const startMs = performance.now()
-  const endMs = startMs + seconds * 1000
-  const completion = new EventTarget()
-  let nextIndex = 0
-  let activeCount = inFlight
-  const sendNext = (client: RawClient): void => {
+export class LoadGenerator implements Disposable {
+  readonly #target: LoadTarget
+  readonly #inFlight: number
+  readonly #requests: readonly Uint8Array[]
+  readonly #clients: readonly RawClient[]
+  readonly #failure = new AbortController()
+  #sentCount = 0
+  #totals: Totals
+
+  static async open(target: LoadTarget, load: Load): Promise<LoadGenerator> {
+    return new LoadGenerator(target, load, await createRequests(load.kind, target.port))
+  }
+
+  private constructor(target: LoadTarget, load: Load, requests: readonly Uint8Array[]) {
+    const { port, loadTlsPort } = target
+    const secureContext = loadTlsPort === undefined ? undefined : createClientContext()
+    const fail = (error: Error) => this.#failure.abort(error)
+    this.#target = target
+    this.#inFlight = load.inFlight
+    this.#requests = requests
+    this.#clients = Array.from(
+      { length: Math.min(load.inFlight, connectionsMax) },
+      () => new RawClient(loadTlsPort ?? port, methods[load.kind], fail, secureContext),
+    )
+    this.#totals = this.#newTotals()
+  }
+
+  /** The duration of the intervals since the last `takeMetrics()`. */
+  get elapsedSeconds(): number {
+    return this.#totals.wallMs / 1000
+  }
+
+  /** Sends requests for `seconds`, and waits for their responses. Rejects if one fails. */
+  async run(seconds: number): Promise<void> {
+    const { signal } = this.#failure
+    signal.throwIfAborted()
+    const [startMs, cpuBefore] = [performance.now(), process.cpuUsage()]
+    await new Promise<void>((resolve, reject) => {
+      signal.onabort = () => reject(signal.reason)
+      let activeCount = this.#inFlight
+      const onEnd = () => --activeCount === 0 && resolve()
+      for (let i = 0; i < this.#inFlight; i++)
+        this.#sendUntil(
+          startMs + seconds * 1000,
+          this.#clients[i % connectionsMax] as RawClient,
+          onEnd,
+        )
+    })
+    const { user, system } = process.cpuUsage(cpuBefore)
+    this.#totals.wallMs += performance.now() - startMs
+    this.#totals.generatorMs += (user + system) / 1000
+  }
+
+  /** Returns the metrics of the intervals since the last call. */
+  takeMetrics(): LoadMetrics {
+    const { latenciesMs, serverCpuSeconds, wallMs, generatorMs } = this.#totals
+    this.#totals = this.#newTotals()
+    const sorted = Float64Array.from(latenciesMs).sort()
+    const calls = sorted.length
+    const quantile = (fraction: number) => sorted[Math.floor(fraction * (calls - 1))] ?? 0
+    return {
+      calls,
+      rate: (calls * 1000) / wallMs,
+      p50Ms: quantile(0.5),
+      p99Ms: quantile(0.99),
+      costUs: ((this.#totals.serverCpuSeconds - serverCpuSeconds) * 1e6) / calls,
+      generatorPercent: (100 * generatorMs) / wallMs,
+    }
+  }
+
+  [Symbol.dispose](): void {
+    for (const client of this.#clients) client.close()
+  }
+
+  #newTotals(): Totals {
+    const serverCpuSeconds = this.#target.cpuSeconds()
+    return { latenciesMs: [], serverCpuSeconds, wallMs: 0, generatorMs: 0 }
+  }
+
+  #sendUntil(endMs: number, client: RawClient, onEnd: () => void): void {
     const sentAtMs = performance.now()
-    // Step through the keys with a stride, so that consecutive requests do not hit neighboring
-    // keys.
-    const request = requests[(nextIndex++ * 4099) % requests.length] as Uint8Array
+    // The stride keeps consecutive requests from hitting neighboring keys.
+    const request = this.#requests[(this.#sentCount++ * 4099) % this.#requests.length] as Uint8Array
     client.call(request, (isOk) => {
+      if (!isOk) return this.#failure.abort(new Error('the server rejected a request'))
       const now = performance.now()
-      if (!isOk) fail(new Error('the server rejected a request'))
-      latencies.push(now - sentAtMs)
-      if (now < endMs) sendNext(client)
-      else if (--activeCount === 0) completion.dispatchEvent(new Event('over'))
+      this.#totals.latenciesMs.push(now - sentAtMs)
+      if (now < endMs) this.#sendUntil(endMs, client, onEnd)
+      else onEnd()
     })
   }
-  for (let i = 0; i < inFlight; i++) sendNext(clients[i % clients.length] as RawClient)
-  await once(completion, 'over')
-  const wallSeconds = (performance.now() - startMs) / 1000
-  const { user, system } = process.cpuUsage(cpuBefore)
-  const sorted = Float64Array.from(latencies).sort()
-  const quantile = (fraction: number) => sorted[Math.floor(fraction * (sorted.length - 1))] ?? 0
-  return {
-    calls: latencies.length,
-    seconds: wallSeconds,
-    p50Ms: quantile(0.5),
-    p99Ms: quantile(0.99),
-    cpuSeconds: (user + system) / 1e6,
-  }
 }
 
-function fail(error: Error): never {
-  console.error(`load: ${error.message}`)
-  process.exit(1)
+function createClientContext(): SecureContext {
+  const [ca, cert, key] = [tlsFiles.ca, tlsFiles.cert, tlsFiles.key].map((file) =>
+    readFileSync(file),
+  )
+  return createSecureContext({ ca, cert, key })
 }
-
-await main(process.argv.slice(2))

@@ -1,29 +1,21 @@
-// These benchmarks measure lease keep-alives, watches and large puts, with the numbers of clients
-// and requests that are customary for etcd's own `benchmark` tool. Every round starts new servers
-// and runs its load twice. Only the second run counts. V8 has then optimized most of tsctl's code,
-// but the watch loads are so short that it is still compiling.
+// These benchmarks measure watches and large puts, with the numbers of clients and requests that
+// are customary for etcd's own `benchmark` tool. Every round starts new servers and runs its load
+// twice. Only the second run counts. V8 has then optimized most of tsctl's code, but the watch
+// loads are so short that it is still compiling.
 import type { BenchContext } from '../core-benchmarks.js'
 import type { Print } from '../harness/comparison.js'
 import { cpuSeconds } from '../harness/processes.js'
 import { etcd, type MeasuredServer, serverOf, startServer } from '../harness/servers.js'
 import { findSides, takeTurns } from '../harness/turns.js'
 import { EventCounter, RpcClients } from '../load/rpc-client.js'
-import { runLoadGenerator } from './loads.js'
 
-const rounds = 4
+const rounds = 10
 const connections = 10
 
 /** The operations per second, and the server's CPU time for each in microseconds. */
 interface Throughput {
   rate: number
   costUs: number
-}
-
-/** Measures keep-alives that each open a new stream, with 128 in flight. */
-export async function benchKeepAlives({ print }: BenchContext): Promise<void> {
-  await compareServers(print, ['keep-alives on new streams'], async (server) => [
-    await runLoadGenerator(server, { kind: 'keepalive', inFlight: 128 }),
-  ])
 }
 
 /** Measures 3,000 puts of 64 kB, with 50 in flight. */
