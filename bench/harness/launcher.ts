@@ -7,7 +7,7 @@ import path from 'node:path'
 import { shellQuote } from '../../src/cli/framework/hints/shell-quote.js'
 import { runTimeoutMs } from './processes.js'
 
-/** A round runs each command once, because the speed of a shared machine changes within a second. */
+/** A round runs each command once, because a shared machine changes speed within a second. */
 const roundsPerBatch = 8
 const roundsMin = 32
 
