@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import type { Program } from './processes.js'
 
-const lastRelease = '05159c47'
+const lastRelease = 'f40b07dd'
 const root = path.join(import.meta.dirname, '../..')
 
 export interface OtherBuild {
