@@ -3,27 +3,17 @@
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
-import spawn from 'cross-spawn'
+import { downloadPackage } from './download-package.mjs'
 import { root } from './options.mjs'
 import { bunPackages, hostTarget } from './targets.mjs'
 
 export const bunVersion = '1.4.5'
 
-/**
- * Returns the folder of a package, installing the package first if necessary. npm verifies its
- * integrity.
- */
+/** Returns the folder of a package from the registry, which it downloads if necessary. */
 export function ensurePackage(name, packageVersion) {
-  const cache = path.join(root, '.cache', `bun-${bunVersion}`)
-  const folder = path.join(cache, 'node_modules', name)
-  if (!fs.existsSync(folder)) {
-    fs.mkdirSync(cache, { recursive: true })
-    // Without --force, npm would reject a package that is built for another platform.
-    const options = ['--force', '--no-audit', '--no-fund', '--loglevel=error', `--prefix=${cache}`]
-    const args = ['install', ...options, `${name}@${packageVersion}`]
-    const { error, status } = spawn.sync('npm', args, { stdio: ['ignore', 2, 2] })
-    if (status !== 0) throw new Error(`npm could not install ${name}`, { cause: error })
-  }
+  const folder = path.join(root, '.cache', 'packages', `${name}@${packageVersion}`)
+  if (!fs.existsSync(folder))
+    downloadPackage(`${name}@${packageVersion}`, { folder, projectDir: root })
   return folder
 }
 
