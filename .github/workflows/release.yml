@@ -17,6 +17,9 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
+  scheduled:
+    uses: ./.github/workflows/scheduled.yml
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
@@ -89,7 +92,7 @@ jobs:
 
   publish:
     if: github.event_name == 'push'
-    needs: [ci, build, test, image]
+    needs: [ci, scheduled, build, test, image]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

@@ -1,11 +1,13 @@
 # This workflow runs the checks that take too long for every change: each step of
-# `npm run test:scheduled` in a job of its own. The log of a job names its seed.
+# `npm run test:scheduled` in a job of its own. The log of a job names its seed. release.yml calls it
+# for a tag.
 name: Scheduled
 
 on:
   schedule:
     - cron: "23 3 * * 1"
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read

@@ -6,8 +6,8 @@ import { parse } from 'yaml'
 import { manifest } from '../../packaging/options.mjs'
 import { allTargets } from '../../packaging/targets.mjs'
 
-const files = ['ci', 'release'].map((name) => `.github/workflows/${name}.yml`)
-const [ci, release] = files.map((file) => parse(readFileSync(file, 'utf8')))
+const files = ['ci', 'release', 'scheduled'].map((name) => `.github/workflows/${name}.yml`)
+const [ci, release, scheduled] = files.map((file) => parse(readFileSync(file, 'utf8')))
 
 test('actionlint accepts them', ({ skip }) => {
   const { error, status, stdout } = spawnSync('actionlint', files, { encoding: 'utf8' })
@@ -21,7 +21,7 @@ test('the smoke test runs on the oldest Node that the package accepts', () => {
 })
 
 test('every job first sets up Node with the action that pins npm', () => {
-  const jobs = [ci, release].flatMap((workflow) => Object.values(workflow.jobs))
+  const jobs = [ci, release, scheduled].flatMap((workflow) => Object.values(workflow.jobs))
   const setups = jobs
     .filter(({ steps }) => steps !== undefined)
     .map(({ steps }) => steps.find(({ uses }) => uses?.includes('setup-node'))?.uses)
@@ -37,6 +37,17 @@ test('a release needs no stored secret', () => {
 test('a release tests the package and every executable', () => {
   const subjects = release.jobs.test.strategy.matrix.include.map(({ subject }) => subject)
   expect(subjects).toEqual(['package', ...allTargets])
+})
+
+test('a release waits for CI and for every step of the scheduled run on its own commit', () => {
+  // A local path calls the workflow of the same commit.
+  const called = release.jobs.publish.needs.flatMap((job) => release.jobs[job].uses ?? [])
+  expect(called).toEqual(['./.github/workflows/ci.yml', './.github/workflows/scheduled.yml'])
+  for (const workflow of [ci, scheduled]) {
+    expect(workflow.on).toHaveProperty('workflow_call')
+    expect(JSON.stringify(workflow)).not.toContain('continue-on-error')
+  }
+  expect(release.jobs.publish.if).toBe("github.event_name == 'push'")
 })
 
 test('only the last job may write, and it needs all others', () => {
