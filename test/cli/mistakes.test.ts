@@ -208,7 +208,8 @@ describe.each(outputs)('%s', (_name, output) => {
       expect(code).toBe(1)
       flags.push(`${/\t(--\w+)\n/.exec(stderr)?.[1]}=${tlsFixture(file)}`)
     }
-    expect(await outputOf(`${flags.join(' ')} put a 1`)).toBe('OK\n')
+    const result = await contexts.run([...flags, 'put', 'a', '1'], { connection: 'real' })
+    expect([result.code, `${result.stdout}`, result.stderr]).toEqual([0, 'OK\n', ''])
   })
 
   test.each([

@@ -131,8 +131,8 @@ test('reads a CA certificate from a pipe only once', async () => {
   const { port } = await startTlsServer(readPem(path.join(tls, 'server.crt')), {
     key: readPem(path.join(tls, 'server.key')),
   })
-  const script = `"$@" get k --endpoints=https://127.0.0.1:${port} --cacert=<(cat ${caFile})`
-  const env = { PATH: process.env.PATH }
+  const script = `"$@" get k --endpoints=https://127.0.0.1:${port} --cacert=<(cat "$CA_FILE")`
+  const env = { PATH: process.env.PATH, CA_FILE: caFile }
   const { stdout } = await run('bash', ['-c', script, 'bash', ...programArgv()], { env })
   expect(stdout).toBe('k\nv\n')
 })

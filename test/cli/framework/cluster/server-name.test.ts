@@ -6,6 +6,7 @@ import tls from 'node:tls'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseFastCommand } from '../../../../src/cli/fast-path/commands.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { splitWithShell } from '../../../support/split-with-shell.js'
 import { ignoreStalls } from '../../../support/stalls.js'
 import { tlsFixture } from '../../../support/tls-fixture.js'
 import { withContexts } from '../contexts/with-contexts.js'
@@ -26,8 +27,8 @@ let tunneled: Awaited<ReturnType<typeof startServer>>
 let direct: typeof tunneled
 const urlOf = ({ port }: { port: number }): string => `https://127.0.0.1:${port}`
 
-const tsctl = (line: string, { env, ...options }: RunOptions = {}) =>
-  run(line.split(' '), {
+const tsctl = (line: string | string[], { env, ...options }: RunOptions = {}) =>
+  run(typeof line === 'string' ? line.split(' ') : line, {
     ...options,
     env: { ETCDCTL_ENDPOINTS: urlOf(tunneled), ETCDCTL_CACERT: cacert, ...env },
     connection: 'real',
@@ -73,7 +74,9 @@ test('a context stores the name, and a second cluster uses only its own', async 
   using contexts = await withContexts()
   const env = { ...contexts.env, ETCDCTL_TLS_SERVER_NAME: name }
   await tsctl('context set tunneled', { env })
-  await tsctl(`context set direct --endpoints ${urlOf(direct)} --cacert ${cacert}`, { env })
+  await tsctl(['context', 'set', 'direct', '--endpoints', urlOf(direct), '--cacert', cacert], {
+    env,
+  })
   expect(contexts.text().match(/tlsServerName: .*/g)).toEqual([`tlsServerName: ${name}`])
   expect((await tsctl('get /a/k --context direct', { env })).code).toBe(0)
   expect((await tsctl('get /a/k --from direct', { env })).code).toBe(0)
@@ -90,7 +93,7 @@ test.each([
   const copy = await tsctl(`copy /a ${target()} --yes`, { env, terminal: { columns: 400 } })
   const [, undo = ''] = /undo: tsctl (.*)/.exec(copy.shown) ?? []
   expect(undo, copy.shown).toContain(flag)
-  expect(await tsctl(`${undo} --yes`, { env })).toMatchObject({ code: 0 })
+  expect(await tsctl(splitWithShell(`tsctl ${undo} --yes`), { env })).toMatchObject({ code: 0 })
 })
 
 test('the fast path leaves the name to the full CLI', async () => {

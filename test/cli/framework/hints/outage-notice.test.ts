@@ -90,13 +90,13 @@ test('`watch` names the cause while it cannot reconnect, and continues afterward
 })
 
 test('`snapshot save` names the cause while it waits, and saves afterwards', async () => {
-  await using server = await startEmbedded({ storage: 'memory' })
-  await using proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port: server.port } })
-  proxy.refuse()
-  const args = ['snapshot', 'save', '-', `--endpoints=127.0.0.1:${proxy.port}`]
+  // A port that resets connections would be diagnosed, and the server could start in between.
+  const [port] = await freePorts(1)
+  const args = ['snapshot', 'save', '-', `--endpoints=127.0.0.1:${port}`]
   const run = liveRun(args, { ETCDCTL_COMMAND_TIMEOUT: '' }, { clock: fastClock })
   await run.waitForOutput(/^the cluster is unavailable, retrying: .+\n/)
-  proxy.resume()
+  const config = { listenClientUrls: [`http://127.0.0.1:${port}`] }
+  await using _server = await startEmbedded({ storage: 'memory', config })
   expect(await run.code).toBe(0)
   expect(run.stderr()).toContain('Snapshot saved at -')
 })

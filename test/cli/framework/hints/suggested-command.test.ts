@@ -13,6 +13,7 @@ import { secondClusterSettings } from '../../../../src/cli/framework/cluster/oth
 import type { SecondCluster } from '../../../../src/cli/framework/command.js'
 import { loadCurrentContext } from '../../../../src/cli/framework/contexts/current.js'
 import { resolveSettings } from '../../../../src/cli/framework/flags/settings.js'
+import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
 import {
   formatCommandAtEndpoint,
   formatSuggestedCommand,
@@ -20,6 +21,7 @@ import {
   settingsAsUser,
 } from '../../../../src/cli/framework/hints/suggested-command.js'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
+import { splitWithShell } from '../../../support/split-with-shell.js'
 import { withContexts } from '../contexts/with-contexts.js'
 
 const contexts = await withContexts(`current: dev
@@ -47,12 +49,6 @@ async function printedCommandFor(
   const other = otherCluster && (await secondClusterSettings(otherCluster, { parsed, env }))
   return formatSuggestedCommand(['get', 'k'], { settings: other ?? settings, env })
 }
-
-/** Splits `line` into the arguments that a shell would pass to tsctl. */
-const splitWithShell = (line: string): string[] =>
-  execFileSync('sh', ['-c', `tsctl() { printf '%s\\0' "$@"; }; ${line}`], { encoding: 'utf8' })
-    .split('\0')
-    .slice(0, -1)
 
 async function connectOptionsFor(args: string[], env: Record<string, string>) {
   const connection = () => ({ rangeRaw: async () => Buffer.of() })
@@ -85,8 +81,8 @@ const cases: [string[], Record<string, string>, string][] = [
   [
     ['--endpoints=x:1', '--cert=c.pem', '--key=k.pem', '--insecure-skip-tls-verify'],
     {},
-    `--endpoints x:1 --insecure-skip-tls-verify --cert ${process.cwd()}/c.pem ` +
-      `--key ${process.cwd()}/k.pem`,
+    `--endpoints x:1 --insecure-skip-tls-verify --cert ${shellQuote(path.resolve('c.pem'))} ` +
+      `--key ${shellQuote(path.resolve('k.pem'))}`,
   ],
 ]
 
