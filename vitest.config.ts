@@ -2,57 +2,19 @@ import { availableParallelism, totalmem } from 'node:os'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { compiledSource } from './test/support/compiled-source.js'
-import { isFullSuite } from './test/support/repetitions.js'
 import { SummaryReporter } from './test/support/summary-reporter.js'
-import { listTier } from './test/support/tiers.js'
+import { listTestFiles, suffixes, suffixOf } from './test/support/tiers.js'
 
 /**
- * The test files that take longest, although some are short; vitest orders the other files by size.
- * These start first, so that no worker is still running one after the others have finished.
+ * Starts the files that take longest first, so that no worker is still running one after the others
+ * have finished. vitest orders the files of one suffix by their size.
  */
-const slowestFiles = [
-  '.scheduled.test.ts',
-  'conformance/golden.test.ts',
-  'conformance/golden-etcdctl.test.ts',
-  'diagnosis/endpoint-failures.test.ts',
-  'diagnosis/cluster-failures.test.ts',
-  'conformance/mixed-cluster.test.ts',
-  'web/page.test.ts',
-  'released/backup.test.ts',
-  'released/data.test.ts',
-  'conformance/cluster.test.ts',
-  'conformance/cluster-auth.test.ts',
-  'conformance/cluster-full-disk.test.ts',
-  'conformance/data-directory.test.ts',
-  'mixed-state/same-state.test.ts',
-  'mixed-state/late-reader.test.ts',
-  'secrets/commands.test.ts',
-  'simulation/simulation.test.ts',
-  'simulation/backup/simulation.test.ts',
-  'simulation/backup/relative-times.test.ts',
-  'simulation/mirror/simulation.test.ts',
-  'simulation/salvage/simulation.test.ts',
-  'commands/situations.test.ts',
-  'docs/commands.test.ts',
-  'docs/pages.test.ts',
-  'docs/samples.test.ts',
-]
-
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number => {
-      const at = slowestFiles.findIndex((name) => moduleId.endsWith(name))
-      return at < 0 ? slowestFiles.length : at
-    }
+    const rank = ({ moduleId }: TestSpecification): number => suffixes.indexOf(suffixOf(moduleId))
     return (await super.sort(files)).sort((a, b) => rank(a) - rank(b))
   }
 }
-
-/**
- * The timeout only ends a test that hangs; it does not measure speed. A busy CI machine can stretch
- * seconds into a minute. Slow test files raise the limit with allowSlowTests().
- */
-const timeoutMs = process.env.CI ? 300_000 : 30_000
 
 // With this variable, Node parses all CA certificates at every start, which triples its duration.
 // The tests provide their own CAs.
@@ -93,12 +55,18 @@ function countWorkers({ perCore }: { perCore: number }): number {
 const isSingleRun =
   process.argv.includes('run') && !process.argv.some((arg) => /^(-w|--watch)$/.test(arg))
 
-/** The mode can name a tier of test/support/tiers.ts. */
+/**
+ * The timeout only ends a test that hangs; it does not measure speed. A busy machine can stretch
+ * seconds into minutes. In watch mode, a developer is waiting for the result.
+ */
+const timeoutMs = isSingleRun ? 300_000 : 30_000
+
+/** The mode names a tier of test/support/tiers.ts. */
 export default defineConfig(({ mode }) => ({
   plugins: isSingleRun ? [compiledSource] : [],
   test: {
-    include: listTier(mode)?.map((name) => `test/${name}`) ?? ['test/**/*.test.ts'],
-    exclude: isFullSuite ? [] : ['**/*.scheduled.test.ts'],
+    include: listTestFiles({ mode, using: process.env.USING }).map((name) => `test/${name}`),
+    env: { TEST_TIER: mode },
     setupFiles: ['test/support/aws-isolation.mjs', 'test/support/setup.ts'],
     pool: 'forks',
     // Without isolation, a worker reuses the modules that it has loaded. Each test must close what

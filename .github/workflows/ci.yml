@@ -18,7 +18,7 @@ jobs:
       matrix:
         node: ["20.19.0", "26"]
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
     # The suite needs Debian 12's etcd 3.4, and mounts file systems. The init process reaps the
     # processes that tests leave without a parent.
     container:
@@ -30,6 +30,8 @@ jobs:
       - uses: ./.github/actions/setup-node
         with:
           node-version: ${{ matrix.node }}
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with: { go-version: stable, cache: false }
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: { init-shell: none }
       - name: Give the checkout and the home folder to the container's user

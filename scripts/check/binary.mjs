@@ -100,15 +100,16 @@ export function checkBinary() {
     'cli/framework/process/supervisor',
     'data/s3/credential-sources',
   ]
-  // A filter without the extension also selects the file's part of the scheduled run.
+  // A filter without the extension selects the files of that name in every tier.
   const files = tests.map((name) => `test/${name}.`)
   const titlePrefixes = [
     ...['the tutorial: tsctl with', 'tsctl with bundled', 'a cluster of etcd and tsctl'],
     ...['kill -9', 'a machine with', 'a server that shows', 'the built program'],
   ]
   const titles = ['--testNamePattern', `^(${titlePrefixes.join('|')})`]
-  const env = { ...process.env, SUITE: 'full', TSCTL_BINARY: path.join(root, 'dist/bin/tsctl') }
-  execFileSync('npx', ['vitest', 'run', '--reporter=dot', ...titles, ...files], { ...options, env })
+  const env = { ...process.env, TSCTL_BINARY: path.join(root, 'dist/bin/tsctl') }
+  const args = ['vitest', 'run', '--mode=scheduled', '--reporter=dot', ...titles, ...files]
+  execFileSync('npx', args, { ...options, env })
 }
 
 if (process.argv[1] === import.meta.filename) checkBinary()

@@ -1,10 +1,12 @@
-// This module builds the releases of etcd and kine that the scheduled run tests against.
+// This module builds the releases of etcd and kine that CI and the scheduled run test against.
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 
 export const etcdReleases = { 3.5: '3.5.37', 3.6: '3.6.18', 3.7: '3.7.5' }
 const kineRelease = '0.17.6'
+
+export class MissingGoError extends Error {}
 
 /**
  * `go install` refuses etcd's modules because of their `replace` directives, so a generated module
@@ -41,7 +43,7 @@ export function ensureKine(serversDir) {
 /** Builds beside `dir` and then renames, so that an interrupted build is not taken as complete. */
 function ensureFolder(dir, build) {
   if (existsSync(dir)) return dir
-  console.log(`building ${dir} ...`)
+  console.error(`building ${dir} ...`)
   mkdirSync(path.dirname(dir), { recursive: true })
   const workDir = mkdtempSync(`${dir}-build-`)
   try {
@@ -63,6 +65,8 @@ function runGo(args, { cwd, env }) {
     encoding: 'utf8',
   })
   if (error?.code === 'ENOENT')
-    throw new Error('Go is not installed; install it, or name built servers with --servers')
+    throw new MissingGoError(
+      'Go is not installed; install it, or name built servers with --servers',
+    )
   if (status !== 0) throw new Error(`go ${args.join(' ')} failed:\n${error?.message ?? stderr}`)
 }

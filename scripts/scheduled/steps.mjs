@@ -5,10 +5,10 @@ import { ensureEtcd, ensureKine, etcdReleases } from './servers.mjs'
 
 const npmRun = (script, ...args) => ['npm', 'run', '--silent', script, '--', ...args.map(String)]
 
-/** Runs files or a tier of the full suite, with the timeouts for a busy machine. */
-const vitest = (args, env) => ({
-  argv: ['npx', 'vitest', 'run', ...args],
-  env: { CI: 'true', SUITE: 'full', ...env },
+/** Runs the scheduled tier, or those of its files that `args` or the variable USING select. */
+const vitest = (args, env = {}) => ({
+  argv: ['npx', 'vitest', 'run', '--mode=scheduled', ...args],
+  env,
 })
 
 /** The seeds of each simulation, in a short and in a full run. */
@@ -54,14 +54,15 @@ export function defineSteps({ seed, isShort, serversDir }) {
       name: `etcd-${minor}`,
       prepare: () =>
         withEtcd(minor, [
-          vitest(['--mode', 'etcd', ...sized(['test/conformance/', 'test/simulation/'], [])]),
+          vitest(sized(['test/conformance/', 'test/simulation/'], []), { USING: 'etcd' }),
         ]),
     })),
     {
       name: 'executable',
       prepare: () => [
         { argv: npmRun('build:binary') },
-        vitest(['--mode', 'program', ...sized(['test/conformance/runtimes/'], [])], {
+        vitest(sized(['test/conformance/runtimes/'], []), {
+          USING: 'program',
           TSCTL_BINARY: builtExecutable(hostTarget()),
         }),
       ],
@@ -69,7 +70,7 @@ export function defineSteps({ seed, isShort, serversDir }) {
     {
       name: 'kine',
       prepare: () => [
-        vitest(['--mode', 'kine'], { KINE: process.env.KINE ?? ensureKine(serversDir) }),
+        vitest([], { USING: 'kine', KINE: process.env.KINE ?? ensureKine(serversDir) }),
       ],
     },
     { name: 'drills', prepare: () => sized([newest], minors).flatMap(drills) },

@@ -4,9 +4,6 @@ import { expect, test } from 'vitest'
 import { runChaos } from '../support/chaos.js'
 import { startProcessCluster } from '../support/cluster.js'
 import { seededRandom } from '../support/cutting-proxy.js'
-import { allowSlowTests } from '../support/timeouts.js'
-
-allowSlowTests()
 
 test('responses stay linearizable while members and clients are killed, suspended and lose disks', async () => {
   const flags = ['--heartbeat-interval=50', '--election-timeout=500', '--snapshot-count=100']

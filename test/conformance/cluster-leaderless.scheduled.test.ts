@@ -10,9 +10,7 @@ import { connected } from '../connection/connecting.js'
 import { type ClusterMember, type Program, startProcessCluster } from '../support/cluster.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
 import { ignoreStalls } from '../support/stalls.js'
-import { allowSlowTests } from '../support/timeouts.js'
 
-allowSlowTests()
 ignoreStalls()
 
 const flags = ['--heartbeat-interval=50', '--election-timeout=500']

@@ -1,5 +1,5 @@
 // A command line for every command that uses a server, with its outcome on kine.
-// kine-commands.test.ts checks that none is missing.
+// kine-commands.costly.test.ts checks that none is missing.
 
 /**
  * In a line, SELF is the URL of the server under test, OTHER that of a second, bundled server, and

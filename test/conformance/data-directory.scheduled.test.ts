@@ -8,11 +8,8 @@ import { connected } from '../connection/connecting.js'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { startServerProcess } from '../support/server-process.js'
-import { allowSlowTests } from '../support/timeouts.js'
 import { asRoot, changeMore, stateOf } from './moved-data.js'
 import { fillEverything } from './whole-state.js'
-
-allowSlowTests()
 
 /** A WAL segment holds 64 MB, so this needs a second one. */
 const writtenBytes = 70_000_000

@@ -5,9 +5,6 @@ import { checkFault } from '../support/health/check-fault.js'
 import { assessUnderChurn } from '../support/health/churn.js'
 import { faults } from '../support/health/faults.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
-import { allowSlowTests } from '../support/timeouts.js'
-
-allowSlowTests()
 
 const seed = Number(process.env.SEED ?? 1)
 

@@ -1,6 +1,6 @@
 // These tests run clusters that mix etcd members with members of the bundled server. This checks
 // the peer protocol, the file formats and the determinism of the state together. All members must
-// end with the same hash. The members hold real elections; mixed-cluster.test.ts needs none.
+// end with the same hash. The members hold real elections; mixed-cluster.costly.test.ts needs none.
 import { rm } from 'node:fs/promises'
 import { afterEach, expect, test } from 'vitest'
 import {
@@ -21,10 +21,7 @@ import {
   readValue,
 } from '../support/cluster-calls.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
-import { allowSlowTests } from '../support/timeouts.js'
 import { checkVoterWorks } from './voter-check.js'
-
-allowSlowTests()
 
 /** etcd 3.4 cannot join a cluster that has agreed on a newer version. */
 const bundledFlags = ['--max-cluster-version=3.4']

@@ -49,7 +49,7 @@ const omitted: Readonly<Record<string, string>> = {
   'auth token': 'it has its own test below',
   ui: 'it has its own test below',
   browse: 'it needs a terminal, and makes the same calls as ui',
-  'member replace': 'test/cli/commands/member/replace.test.ts runs it on an etcd cluster',
+  'member replace': 'test/cli/commands/member/replace.slow.test.ts runs it on an etcd cluster',
   context: 'it contacts no server',
   server: 'it is a server',
   run: 'it starts its own server',

@@ -3,9 +3,6 @@
 import { expect, test } from 'vitest'
 import { startProcessCluster } from '../support/cluster.js'
 import { runRollingRestarts } from '../support/rolling-restarts.js'
-import { allowSlowTests } from '../support/timeouts.js'
-
-allowSlowTests()
 
 test('a rolling restart fails no write and applies none twice', async () => {
   const programs = ['tsctl', 'tsctl', 'tsctl'] as const

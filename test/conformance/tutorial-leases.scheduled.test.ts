@@ -1,11 +1,8 @@
 // These tests follow the tutorial's steps in which a lease expires, in real time.
 import { test } from 'vitest'
 import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
-import { allowSlowTests } from '../support/timeouts.js'
 import { etcdctl } from './tools.js'
 import { combinations, ok, realEtcd } from './tutorial-servers.js'
-
-allowSlowTests()
 
 // These tests wait for real leases, so they run at the same time. The TTLs outlast a stall of the
 // machine, and the lease that is kept alive would otherwise be the first to expire.

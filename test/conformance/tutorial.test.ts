@@ -1,4 +1,4 @@
-// These tests follow the tutorial with tsctl and the bundled server, and in the full suite also
+// These tests follow the tutorial with tsctl and the bundled server, and in the scheduled tier also
 // with a real etcd and with etcdctl. They compare the full output with what the tutorial shows.
 // Each step runs twice, with flags and with ETCDCTL_* variables.
 import { mkdtemp, readFile, rm } from 'node:fs/promises'

@@ -55,7 +55,7 @@ test('a failure to connect names the files that could not be reloaded', async ()
   await rm(cacert)
   connection.kv.range({ key: Buffer.from('k') }).catch(() => {})
   await expect
-    .poll(() => connection.lastConnectError?.message, { timeout: 20_000 })
+    .poll(() => connection.lastConnectError?.message)
     .toMatch(/refused \(the previous TLS files are in use, because .*removed.crt cannot be/)
 })
 

@@ -37,13 +37,11 @@ interface DocumentedCommand {
 
 /**
  * Returns the current text of the page. An example is kept from `previousText` if it differs only
- * in IDs or times. If `only` is given, the sections of all other commands are also kept. If
- * `runsExamples` rejects the index of a command, its examples run only if the page lacks one.
+ * in IDs or times. If `only` is given, the sections of all other commands are also kept.
  */
 export async function commandsPage(
   previousText: string,
   only?: readonly string[],
-  runsExamples: (index: number) => boolean = () => true,
 ): Promise<string> {
   const commands = (await Promise.all(table.map(loadCommands))).flat()
   const sharedRows = findSharedRows(commands.flatMap(({ options }) => options))
@@ -67,10 +65,7 @@ export async function commandsPage(
       }
       for (const command of commands.filter(({ path }) => path[0] === entry.name)) {
         const examples = selectExamples(command.path.join(' '), command.page)
-        const isRun = runsExamples(commands.indexOf(command))
-        const blocks =
-          (isRun ? undefined : findPreviousBlocks(command, examples, previousText)) ??
-          (await recordBlocks(examples, previousBlocks))
+        const blocks = await recordBlocks(examples, previousBlocks)
         sections.push(section(command, sharedRows, formatExamples(examples, blocks)))
       }
     }
@@ -155,23 +150,6 @@ async function recordBlocks(examples: readonly Example[], previous: Blocks): Pro
     const text = printed[2 * run.indexOf(example) + 1] ?? commandText
     return previous.get(maskVariableParts(text)) ?? text
   })
-}
-
-/** Returns the blocks of a command's section, if they show exactly the lines of its examples. */
-function findPreviousBlocks(
-  { path }: DocumentedCommand,
-  examples: readonly Example[],
-  previousText: string,
-): string[] | undefined {
-  const heading = `##${'#'.repeat(path.length)} ${path.join(' ')}\n`
-  const text = previousText.split(/\n(?=##+ )/).find((part) => part.startsWith(heading))
-  const blocks = consoleBlocks(text ?? '')
-  const isCurrent = examples.every(({ commands }, at) => {
-    const lines = blocks[at]?.split('\n') ?? []
-    const typed = lines.filter((line) => line.startsWith('$ ') || commands.includes(line))
-    return typed.map((line) => line.replace(/^\$ /, '')).join('\n') === commands.join('\n')
-  })
-  return isCurrent ? blocks : undefined
 }
 
 function formatExamples(examples: readonly Example[], blocks: readonly string[]): string[] {

@@ -7,11 +7,8 @@ import { test } from 'vitest'
 import { run } from '../cli/framework/run.js'
 import { startProcessCluster } from '../support/cluster.js'
 import { startSyntheticBackup } from '../support/synthetic-backup.js'
-import { allowSlowTests } from '../support/timeouts.js'
 import { compareOrUpdate, inputsOf, pagesWithProd } from './page-examples.js'
 import { recordTranscripts } from './transcript.js'
-
-allowSlowTests()
 
 // `prod` has three members, of which m3 is dead, and a backup that recorded the deletion of its
 // orders at 14:05.

@@ -12,9 +12,6 @@ import {
   waitForLeader,
 } from '../support/cluster.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
-import { allowSlowTests } from '../support/timeouts.js'
-
-allowSlowTests()
 
 let programs: string[]
 

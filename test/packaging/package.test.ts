@@ -1,5 +1,5 @@
 // These tests load the built library through the `exports` of package.json, which a script in the
-// checkout can do by the package's own name. package.scheduled.test.ts tests the packed tarball.
+// checkout can do by the package's own name. package.costly.test.ts tests the packed tarball.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { checkout } from '../support/program.js'

@@ -12,7 +12,7 @@ const recorded = releases
 let current: TypeGraph
 beforeAll(() => {
   current = currentTypeGraph()
-}, 120_000)
+})
 
 test.each(recorded)('the public types of $name keep all their names', ({ file }) => {
   expect(missingNames(JSON.parse(readFileSync(file, 'utf8')), current)).toEqual([])

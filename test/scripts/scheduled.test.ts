@@ -1,9 +1,12 @@
 // Tests how the scheduled run handles its steps, and that its workflow runs all of them.
 import { spawnSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
 import { formatResults, runSteps } from '../../scripts/scheduled/run-steps.mjs'
+import { etcdReleases } from '../../scripts/scheduled/servers.mjs'
 import { defineSteps } from '../../scripts/scheduled/steps.mjs'
 
 const workflowFile = '.github/workflows/scheduled.yml'
@@ -51,8 +54,15 @@ test('the workflow has a job for each step', () => {
   expect(matrix.step).toEqual(steps.map(({ name }) => name))
 })
 
-test('actionlint accepts the workflow', ({ skip }) => {
-  const { error, status, stdout } = spawnSync('actionlint', [workflowFile], { encoding: 'utf8' })
-  skip(error !== undefined, 'actionlint is not installed')
-  expect([status, stdout]).toEqual([0, ''])
+test('without Go, the newest etcd is used if it is built, and otherwise reported as missing', () => {
+  const dir = mkdtempSync(path.join(tmpdir(), 'servers-'))
+  onTestFinished(() => rmSync(dir, { recursive: true }))
+  const findEtcd = () => {
+    const argv = ['scripts/scheduled/newest-etcd.mjs', dir]
+    return spawnSync(process.execPath, argv, { encoding: 'utf8', env: { PATH: dir } })
+  }
+  expect(findEtcd()).toMatchObject({ status: 3, stdout: '' })
+  const built = path.join(dir, etcdReleases['3.7'])
+  mkdirSync(built)
+  expect(findEtcd()).toMatchObject({ status: 0, stdout: `${built}\n` })
 })

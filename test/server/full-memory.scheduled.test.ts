@@ -15,10 +15,7 @@ import { createMemoryGroup } from '../support/control-group.js'
 import { binary } from '../support/program.js'
 import { type ProcessLimits, startServerProcess } from '../support/server-process.js'
 import { skipWhen } from '../support/skipping.js'
-import { allowSlowTests } from '../support/timeouts.js'
 import { TokenClient } from './token-client.js'
-
-allowSlowTests()
 
 const allKeys = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
 

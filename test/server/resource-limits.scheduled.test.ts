@@ -4,9 +4,6 @@ import { startWithTooSmallHeap } from '../support/limit-scenarios.js'
 import { binary } from '../support/program.js'
 import { runLimitCase } from '../support/resource-limits.js'
 import { canMountSmallDisk } from '../support/small-disk.js'
-import { allowSlowTests } from '../support/timeouts.js'
-
-allowSlowTests()
 
 test('a server whose heap is full of leases restarts, serves reads and recovers', async ({
   skip,

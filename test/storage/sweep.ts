@@ -1,5 +1,5 @@
 // This module selects the offsets at which a test damages a file, or interrupts a series of steps.
-import { isFullSuite } from '../support/repetitions.js'
+import { isScheduledTier } from '../support/repetitions.js'
 
 interface Sweep {
   from?: number
@@ -11,11 +11,11 @@ interface Sweep {
 }
 
 /**
- * Returns every offset in [from, end) in the full suite. Otherwise it returns the first and the
+ * Returns every offset in [from, end) in the scheduled tier. Otherwise it returns the first and the
  * last offset, the boundaries, and one offset in each stride.
  */
 export function sweepOffsets({ from = 0, end, stride, isBoundary }: Sweep): number[] {
   const all = Array.from({ length: end - from }, (_, index) => from + index)
-  if (isFullSuite) return all
+  if (isScheduledTier) return all
   return all.filter((at) => (at - from) % stride === 0 || at === end - 1 || isBoundary?.(at))
 }

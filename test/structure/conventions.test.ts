@@ -180,7 +180,7 @@ function untestedFolders(files: readonly SourceFile[]): string[] {
   const tests = files.map(({ name }) => name).filter((name) => name.endsWith('.test.ts'))
   return [...folders].filter((folder) => {
     const mirror = folder.replace(/^src/, 'test')
-    return !tests.some((name) => name.startsWith(`${mirror}/`) || name === `${mirror}.test.ts`)
+    return !tests.some((name) => name.startsWith(`${mirror}/`) || name.startsWith(`${mirror}.`))
   })
 }
 

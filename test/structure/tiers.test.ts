@@ -1,29 +1,55 @@
-// These tests check which files `npm run test:unit` and the scheduled run select.
+// These tests check which files each tier selects, and that options of `npm test` keep its tier.
 import { expect, test } from 'vitest'
-import { costlyFiles, exhaustiveFiles, listTier } from '../support/tiers.js'
-import { listFiles } from './source-files.js'
+import { planTestRun } from '../support/test-arguments.mjs'
+import { listTestFiles, suffixes, suffixOf } from '../support/tiers.js'
 
-test('the unit tier has the tests that stay in their process, and no others', () => {
-  const files = listTier('unit')
-  expect(files).toContain('cli/output/box.test.ts')
-  expect(files).toContain('cli/main.test.ts')
-  // These start a process directly, start a server through a helper, and read the build.
-  expect(files).not.toContain('packaging/start-up.test.ts')
-  expect(files).not.toContain('server/rpc/kv.test.ts')
-  expect(files).not.toContain('cli/output/golden.test.ts')
+const modes = ['unit', 'core', 'costly', 'test', 'scheduled']
+const filesByMode = new Map(modes.map((mode) => [mode, listTestFiles({ mode })]))
+
+test.each([
+  ['cli/output/box.test.ts', 'unit core test scheduled'],
+  ['storage/wal/crash.slow.test.ts', 'core test scheduled'],
+  // These start a process directly, start a server through a support module, and read the build.
+  ['scripts/scheduled.test.ts', 'core test scheduled'],
+  ['server/rpc/kv.test.ts', 'core test scheduled'],
+  ['cli/output/golden.test.ts', 'core test scheduled'],
+  ['cli/ui/web/page.costly.test.ts', 'costly test scheduled'],
+  ['server/load.scheduled.test.ts', 'scheduled'],
+])('%s runs in the modes: %s', (file, expected) => {
+  expect(modes.filter((mode) => filesByMode.get(mode).includes(file)).join(' ')).toBe(expected)
 })
 
-test('the files that a tier selects by name exist', () => {
-  const names = [...exhaustiveFiles, ...costlyFiles].map((name) => `test/${name}`)
-  expect(listFiles('test')).toEqual(expect.arrayContaining(names))
+test('no file has a misspelled suffix, with which only the scheduled tier would run it', () => {
+  const files = filesByMode.get('scheduled')
+  expect(files.filter((name) => !suffixes.includes(suffixOf(name)))).toEqual([])
 })
 
 test.each([
-  ['costly', 'cli/ui/web/page.test.ts'],
-  ['etcd', 'conformance/golden.test.ts'],
-  ['kine', 'conformance/kine-commands.test.ts'],
-])('the tier %s has %s', (tier, file) => {
-  const files = listTier(tier)
+  ['etcd', 'conformance/cluster-failover.costly.test.ts'],
+  ['kine', 'conformance/kine-commands.costly.test.ts'],
+  ['program', 'cli/commands/watch/killed.costly.test.ts'],
+])('USING=%s selects %s', (using, file) => {
+  const files = listTestFiles({ mode: 'costly', using })
   expect(files).toContain(file)
-  expect(files).not.toContain('cli/output/box.test.ts')
+  expect(files).not.toContain('cli/commands/doctor/recovery.costly.test.ts')
 })
+
+test('an unknown tier or program is refused', () => {
+  expect(() => listTestFiles({ mode: 'full' })).toThrow('--mode must be one of unit, core, ')
+  expect(() => listTestFiles({ mode: 'core', using: 'go' })).toThrow('USING must be one of etcd, ')
+})
+
+test.each([[[]], [['--reporter=verbose']], [['--reporter', 'verbose']], [['--bail', '1']]])(
+  'npm test -- %j checks the source and runs the core tier',
+  (args) => {
+    const vitestArgs = ['run', '--mode=core', ...args]
+    expect(planTestRun(args)).toEqual({ checksSource: true, vitestArgs })
+  },
+)
+
+test.each([[['test/server']], [['--reporter=dot', 'test/server']], [['--mode', 'costly']]])(
+  'npm test -- %j runs what it selects',
+  (args) => {
+    expect(planTestRun(args)).toEqual({ checksSource: false, vitestArgs: ['run', ...args] })
+  },
+)

@@ -1,12 +1,12 @@
-// This module divides the tests between `npm test` and the full suite, which the scheduled run
-// selects with SUITE=full. The full suite adds the files named `*.scheduled.test.ts`, and the
-// further repetitions of other tests, such as more seeds or the rest of a matrix.
+// This module lets a test do more in the scheduled tier than in the others, such as further seeds
+// or the rest of a matrix.
 
-export const isFullSuite = process.env.SUITE === 'full'
+/** vitest.config.ts sets the variable from `--mode`. */
+export const isScheduledTier = process.env.TEST_TIER === 'scheduled'
 
 /** Returns the count or the list that applies to this run. `always` has every kind of case. */
 export function repetitions<T>({ always, all }: { always: T; all: T }): T {
-  return isFullSuite ? all : always
+  return isScheduledTier ? all : always
 }
 
 /** Returns `count` consecutive seeds, beginning with 1. */

@@ -37,7 +37,7 @@ export function checkNpm(...tools) {
   const clone = projectWith(...tools)
   clone.run(`git clone --quiet ${repository().bare} checkout; cd checkout; npm ci; npm run build`)
   const tests = 'test/packaging/release/publish test/packaging/audit'
-  clone.run(`cd checkout; SUITE=full npm test -- ${tests}`)
+  clone.run(`cd checkout; npm test -- ${tests}`)
   // Many people have this setting, with which `npm pack` would not build.
   const withoutScripts = 'rm -r dist; export npm_config_ignore_scripts=true'
   clone.run(`cd checkout; ${withoutScripts}; ${guideLine(/npm pack --silent/)}`)

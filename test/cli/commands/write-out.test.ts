@@ -1,5 +1,5 @@
-// These tests run every command that etcdctl lacks with the --write-out formats, and the full suite
-// tries every pair. Each format must be printed or refused, unless the command is listed as an
+// These tests run every command that etcdctl lacks with the --write-out formats, and the scheduled
+// tier tries every pair. Each format must be printed or refused, unless the command is listed as an
 // exception. A new command fails the first test until it is added to one of the lists.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

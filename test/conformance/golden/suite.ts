@@ -4,9 +4,6 @@
 //
 // A group spends most of its time waiting for deadlines, so several groups run concurrently and
 // each test awaits the result of its case.
-//
-// tsctl with the bundled server always replays every group. Outside the full suite, the other pairs
-// replay a sample, which SEED selects.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -14,7 +11,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { needsEtcdBefore } from '../../support/etcd-version.js'
 import { binary } from '../../support/program.js'
 import { needsEtcd } from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
 import { needsLinux, type SkipOptions } from '../../support/skipping.js'
 import { type GoldenClient, tsctl } from './clients.js'
 import { type Comparable, expectedComparable, toComparable } from './comparison.js'
@@ -42,26 +38,13 @@ const slow = ['member', 'auth', 'endpoint', 'lock_elect', 'misc', 'watch']
 
 const quick = groups.filter((name) => !slow.includes(name))
 
-const sampleSize = 2
-
-/** Returns consecutive quick groups, so that consecutive seeds cover all of them. */
-function sampleGroups(client: GoldenClient): string[] {
-  const position = Number(process.env.SEED ?? 1) + (client === tsctl ? 3 : 0)
-  const first = (position * sampleSize) % quick.length
-  return [...quick, ...quick].slice(first, first + sampleSize)
-}
-
-function selectGroups(client: GoldenClient, server: ServerKind): readonly string[] {
-  // With the single executable every command is a process, so only the quick groups run.
-  const all = binary === undefined ? [...slow, ...quick] : quick
-  if (client === tsctl && server === 'bundled') return all
-  return repetitions({ always: sampleGroups(client), all })
-}
+/** With the single executable every command is a process, so only the quick groups run. */
+const selectedGroups = binary === undefined ? [...slow, ...quick] : quick
 
 export function describeGolden(client: GoldenClient, server: ServerKind): void {
   const pair: ClientServerPair = `${client.name} with ${server}`
   const options = client.name === 'etcdctl' || server === 'etcd' ? needsEtcd : {}
-  const groupRuns = selectGroups(client, server).map(createGroup)
+  const groupRuns = selectedGroups.map(createGroup)
 
   describe(pair, options, () => {
     const home = process.cwd()

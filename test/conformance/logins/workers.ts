@@ -7,11 +7,11 @@ import type { Etcd } from '../../../src/sdk/client/etcd.js'
 import { type LiveRun, liveRun } from '../../cli/framework/live-run.js'
 import { run } from '../../cli/framework/run.js'
 import { eventually } from '../../support/cluster.js'
-import { isFullSuite } from '../../support/repetitions.js'
+import { isScheduledTier } from '../../support/repetitions.js'
 import { createWebUiCaller } from '../../support/web-ui-server.js'
 
-/** The TTL of the workers' leases. Only the full suite waits for it to pass. */
-export const leaseTtlSeconds = isFullSuite ? 30 : 3600
+/** The TTL of the workers' leases. Only the scheduled tier waits for it to pass. */
+export const leaseTtlSeconds = isScheduledTier ? 30 : 3600
 
 export interface WorkerDeps {
   /** A name that is unique in the test, for keys and folders. */

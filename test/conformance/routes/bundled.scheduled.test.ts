@@ -1,11 +1,9 @@
 // Runs every scenario through every route, on members that run the bundled server.
 import { ignoreStalls } from '../../support/stalls.js'
-import { allowSlowTests } from '../../support/timeouts.js'
 import { testCell, withoutLogin } from './cells.js'
 import { allRoutes } from './routes.js'
 import { scenarios } from './table.js'
 
-allowSlowTests()
 ignoreStalls()
 
 for (const scenario of scenarios) {

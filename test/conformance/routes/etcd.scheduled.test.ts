@@ -1,12 +1,10 @@
 // Runs every scenario through every route, on members that run the etcd on the PATH.
 import { describeWithEtcd } from '../../support/real-etcd.js'
 import { ignoreStalls } from '../../support/stalls.js'
-import { allowSlowTests } from '../../support/timeouts.js'
 import { testCell, withoutLogin } from './cells.js'
 import { allRoutes } from './routes.js'
 import { scenarios } from './table.js'
 
-allowSlowTests()
 ignoreStalls()
 
 describeWithEtcd('on etcd', () => {

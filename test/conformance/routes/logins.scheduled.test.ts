@@ -3,11 +3,9 @@ import { describe } from 'vitest'
 import type { Program } from '../../support/cluster.js'
 import { describeWithEtcd } from '../../support/real-etcd.js'
 import { ignoreStalls } from '../../support/stalls.js'
-import { allowSlowTests } from '../../support/timeouts.js'
 import { testCell } from './cells.js'
 import { selectLoginCells } from './login-cells.js'
 
-allowSlowTests()
 ignoreStalls()
 
 const cells = selectLoginCells(Number(process.env.SEED ?? 1))

@@ -23,7 +23,7 @@ test('every command has a scenario or contacts no cluster', async () => {
 const seed = Number(process.env.SEED ?? 1)
 const loginCells = selectLoginCells(seed)
 
-test.for([noLogin, ...logins])('the full suite covers $name', (login) => {
+test.for([noLogin, ...logins])('the scheduled tier covers $name', (login) => {
   const cells = loginCells.filter(
     ({ scenario, setting }) => setting.login === login && mustWork(scenario, setting),
   )

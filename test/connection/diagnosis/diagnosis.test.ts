@@ -93,7 +93,7 @@ describe('the diagnosis table', () => {
     // scripts/check/health.ts creates the faults of single members on real etcd clusters.
     // Those that follow a restore are tested in incomplete-restore*.test.ts.
     // Those that depend on how credentials are given are tested in hints/login-causes.test.ts.
-    // A proxy that does not respond is tested in cluster/proxy-url.test.ts.
+    // A proxy that does not respond is tested in cluster/proxy-url.costly.test.ts.
     // Rare faults of certificates are tested in test/conformance/runtimes/.
     // The HTTP statuses of a proxy are tested in ../http-proxy.test.ts.
     // A request that a proxy does not forward is tested in test/conformance/routes/.

@@ -33,7 +33,7 @@ export interface Scenario {
    */
   readonly isWarning?: true
   /**
-   * Whether only the full suite runs the scenario, because it waits for real elections or long
+   * Whether only the scheduled tier runs the scenario, because it waits for real elections or long
    * timeouts, or needs a large database.
    */
   readonly isScheduled?: true

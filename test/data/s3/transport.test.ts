@@ -1,4 +1,5 @@
-// Tests which servers NO_PROXY excludes. credential-sources.test.ts runs requests through a proxy.
+// Tests which servers NO_PROXY excludes. credential-sources.costly.test.ts runs requests through a
+// proxy.
 import { expect, test } from 'vitest'
 import { matchesNoProxy } from '../../../src/data/s3/transport.js'
 

@@ -1,4 +1,4 @@
-// Tests the checks that precede the publication of a release. publish.scheduled.test.ts has the
+// Tests the checks that precede the publication of a release. publish.costly.test.ts has the
 // steps that run npm.
 import fs from 'node:fs'
 import { expect, test } from 'vitest'

@@ -52,8 +52,8 @@ export function onBothServers(tests: (fixture: ServerFixture) => void): void {
 }
 
 /**
- * Like `onBothServers()`, but only the full suite repeats `tests` on a real etcd. It is for costly
- * tests of the client's own logic.
+ * Like `onBothServers()`, but only the scheduled tier repeats `tests` on a real etcd. It is for
+ * costly tests of the client's own logic.
  */
 export function onBundledServerFirst(tests: (fixture: ServerFixture) => void): void {
   repetitions({ always: onBundledServer, all: onBothServers })(tests)

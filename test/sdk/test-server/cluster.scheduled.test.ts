@@ -8,10 +8,7 @@ import { type ClusterMember, startCluster } from '../../../src/sdk/index.js'
 import type { Server } from '../../../src/server/server.js'
 import { connected, failure } from '../../connection/connecting.js'
 import { eventually } from '../../support/cluster.js'
-import { allowSlowTests } from '../../support/timeouts.js'
 import { deadlineMs, get, key, otherMembers, put } from './member-calls.js'
-
-allowSlowTests()
 
 /** The deadline for calls that are expected to get no response. */
 const shortDeadlineMs = 4_000

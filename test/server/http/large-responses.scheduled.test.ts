@@ -7,9 +7,6 @@ import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { binary } from '../../support/program.js'
 import { startServerProcess } from '../../support/server-process.js'
-import { allowSlowTests } from '../../support/timeouts.js'
-
-allowSlowTests()
 
 const allKeys = { key: 'AA==', range_end: 'AA==' }
 const keysPerTxn = 128

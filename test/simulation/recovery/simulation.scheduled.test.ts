@@ -1,11 +1,8 @@
 // Runs one scenario of the recovery drill, and one guide. `npm run sim:recovery` runs them all.
 import { expect, test } from 'vitest'
 import { describeWithEtcd } from '../../support/real-etcd.js'
-import { allowSlowTests } from '../../support/timeouts.js'
 import { drillRecovery } from './drill.js'
 import { drillGuide, procedures } from './guides.js'
-
-allowSlowTests()
 
 const server = ['etcd']
 

@@ -1,11 +1,8 @@
 // Runs one seed of the quickest kinds. `npm run sim:stopped-member` runs all kinds.
 import { expect, test } from 'vitest'
 import { describeWithEtcd } from '../../support/real-etcd.js'
-import { allowSlowTests } from '../../support/timeouts.js'
 import { findSkipReason, minorVersionOf } from './requirements.js'
 import { kinds, simulateKind } from './simulation.js'
-
-allowSlowTests()
 
 const programs = { server: ['etcd'] }
 

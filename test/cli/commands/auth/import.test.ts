@@ -54,7 +54,7 @@ async function runAuth(endpoint: string, args: readonly string[], options: RunOp
   return `${code}\n${shown}`
 }
 
-/** Returns the numbers from `first` to `last`, or only `always` outside the full suite. */
+/** Returns the numbers from `first` to `last`, or only `always` outside the scheduled tier. */
 const sweep = ({ first, last, always }: { first: number; last: number; always: number[] }) =>
   repetitions({ always, all: Array.from({ length: last - first + 1 }, (_, at) => first + at) })
 

@@ -5,11 +5,8 @@ import path from 'node:path'
 import { HeadObjectCommand, ListObjectVersionsCommand } from '@aws-sdk/client-s3'
 import { expect, onTestFinished, test } from 'vitest'
 import { describeWithS3, minioKmsKey, startS3Server } from '../../../support/s3-server.js'
-import { allowSlowTests } from '../../../support/timeouts.js'
 import { lastLine, run } from '../../framework/run.js'
 import { url, useBucketAgent } from './bucket-agent.js'
-
-allowSlowTests()
 
 const { env, cli, stdoutOf, startFollowing, writeTwoSnapshots } = useBucketAgent()
 

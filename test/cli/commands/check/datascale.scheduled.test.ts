@@ -1,10 +1,7 @@
 // Tests `check datascale` on a real etcd. Its smallest workload writes 10,000 keys.
 import { expect, test } from 'vitest'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
-import { allowSlowTests } from '../../../support/timeouts.js'
 import { run } from '../../framework/run.js'
-
-allowSlowTests()
 
 describeWithEtcd('check on a real etcd', () => {
   test('datascale reports the memory that its keys use', async () => {

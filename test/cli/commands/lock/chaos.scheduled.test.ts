@@ -2,10 +2,7 @@
 // single executable.
 import { expect, test } from 'vitest'
 import { startEmbedded } from '../../../support/embedded.js'
-import { allowSlowTests } from '../../../support/timeouts.js'
 import { runLockChaos } from './chaos.js'
-
-allowSlowTests()
 
 test('the built program never lets two jobs overlap under one lock', async ({ skip }) => {
   skip(process.platform !== 'linux', 'the jobs need the flock command')

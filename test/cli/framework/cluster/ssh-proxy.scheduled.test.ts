@@ -14,9 +14,6 @@ import { findProgram } from '../../../support/find-program.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { programArgv } from '../../../support/program.js'
 import { needsInstalled, skipWhen } from '../../../support/skipping.js'
-import { allowSlowTests } from '../../../support/timeouts.js'
-
-allowSlowTests()
 
 // Only root has /usr/sbin on its PATH.
 const sshd = findProgram('sshd') ?? '/usr/sbin/sshd'

@@ -1,6 +1,7 @@
 // This test pairs the commands that have a source or a destination with the kinds of location. The
-// full suite has every pair. Each gives the data of that location, or is refused without a write to
-// any cluster. Every state has one key under /app, which shows which state a command has read:
+// scheduled tier has every pair. Each gives the data of that location, or is refused without a
+// write to any cluster. Every state has one key under /app, which shows which state a command has
+// read:
 //
 //     cluster    earlier       now
 //     here       /app/past     /app/present     the current cluster, which has a backup and files

@@ -4,10 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { describeWithBrowser, startBrowser } from '../../../support/browser.js'
 import { eventually } from '../../../support/cluster.js'
-import { allowSlowTests } from '../../../support/timeouts.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
-
-allowSlowTests()
 
 describeWithBrowser('a cluster', () => {
   let cluster: RunningCluster

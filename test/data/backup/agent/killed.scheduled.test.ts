@@ -17,13 +17,10 @@ import { startEmbedded } from '../../../support/embedded.js'
 import { seededRandom } from '../../../support/fake-files.js'
 import { type FaultyS3, startFaultyS3 } from '../../../support/faulty-s3.js'
 import { describeWithS3, type S3Server, startS3Server } from '../../../support/s3-server.js'
-import { allowSlowTests } from '../../../support/timeouts.js'
 import { open } from '../../keyspace/sample-history.js'
 import { formatRecords } from '../changes.js'
 import { clusterChanges, writeRandom } from '../random-writes.js'
 import { startTestAgent } from '../test-agent.js'
-
-allowSlowTests()
 
 /**
  * A clock that shortens all waits for the bucket, especially the 12 s after an agent was killed.

@@ -12,11 +12,8 @@ import { credentials, fillEverything, readWholeState } from '../../../conformanc
 import { connected } from '../../../connection/connecting.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
-import { allowSlowTests } from '../../../support/timeouts.js'
 import { tlsFixture } from '../../../support/tls-fixture.js'
 import { startTestAgent } from '../test-agent.js'
-
-allowSlowTests()
 
 /** Returns the flags for TLS and for JWT tokens that are valid for two seconds. */
 async function serverFlags(dir: string): Promise<string[]> {

@@ -2,10 +2,7 @@
 // faults that need no further members and little processor time.
 import { expect, test } from 'vitest'
 import { describeWithEtcd } from '../../../support/real-etcd.js'
-import { allowSlowTests } from '../../../support/timeouts.js'
 import { type FaultName, runClientChaos } from './run.js'
-
-allowSlowTests()
 
 const cases: { tokens: 'simple' | 'jwt'; faults: FaultName[] }[] = [
   { tokens: 'simple', faults: ['restore', 'permission', 'lostResponse'] },

@@ -1,0 +1,202 @@
+// These tests fill the disk of one of three members. The others must keep serving, the member must
+// report the problem, no acknowledged write may be lost, and the member must resume once space is
+// freed. They run in this process with writes that fail, and in the scheduled tier also with
+// separate processes, one on a small file system (Linux, root).
+import { mkdirSync } from 'node:fs'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { systemClock } from '../../src/platform/clock.js'
+import { systemFiles } from '../../src/platform/files.js'
+import { createLineLog } from '../../src/platform/log.js'
+import { systemRandom } from '../../src/platform/random.js'
+import { resolveServerConfig } from '../../src/server/config.js'
+import { startServer } from '../../src/server/server.js'
+import { run } from '../cli/framework/run.js'
+import {
+  eventually,
+  type ReachableMember,
+  startProcessCluster,
+  waitForLeader,
+  waitForSameHash,
+  withMember,
+} from '../support/cluster.js'
+import { moveLeader, put, readValue } from '../support/cluster-calls.js'
+import { fillingFiles } from '../support/filling-files.js'
+import { freePorts } from '../support/free-ports.js'
+import { repetitions } from '../support/repetitions.js'
+import { skipWhen } from '../support/skipping.js'
+import { canMountSmallDisk, mountSmallDisk } from '../support/small-disk.js'
+
+interface Member extends ReachableMember {
+  readonly log: readonly string[]
+}
+
+/** Three members, of which the first has a disk that can be filled. */
+interface FullDiskCluster extends AsyncDisposable {
+  readonly members: readonly [Member, Member, Member]
+  fill(): Promise<void>
+  free(): Promise<void>
+}
+
+async function inThisProcess(): Promise<FullDiskCluster> {
+  const dir = await mkdtemp(path.join(tmpdir(), 'full-disk-'))
+  const ports = await freePorts(6)
+  const disk = fillingFiles(systemFiles)
+  const names = ['m1', 'm2', 'm3']
+  const peerUrl = (at: number) => `http://127.0.0.1:${ports[3 + at]}`
+  const logs: string[][] = [[], [], []]
+  const servers = await Promise.all(
+    names.map((name, at) => {
+      const config = resolveServerConfig({
+        name,
+        dataDir: path.join(dir, name),
+        listenClientUrls: [`http://127.0.0.1:${ports[at]}`],
+        listenPeerUrls: [peerUrl(at)],
+        initialAdvertisePeerUrls: [peerUrl(at)],
+        initialCluster: names.map((each, i) => `${each}=${peerUrl(i)}`).join(','),
+        unsafeNoFsync: true,
+        heartbeatIntervalMs: 50,
+        electionTimeoutMs: 500,
+      })
+      const log = createLineLog('warn', (line) => logs[at]?.push(line), systemClock.wall)
+      const files = at === 0 ? disk : systemFiles
+      return startServer(config, { files, clock: systemClock, random: systemRandom, log })
+    }),
+  )
+  const members = names.map((_, at) => {
+    return { endpoint: `127.0.0.1:${ports[at]}`, isRunning: true, log: logs[at] ?? [] }
+  })
+  const setFull = async (isFull: boolean) => {
+    disk.isFull = isFull
+  }
+  return {
+    members: members as unknown as [Member, Member, Member],
+    fill: () => setFull(true),
+    free: () => setFull(false),
+    async [Symbol.asyncDispose]() {
+      await setFull(false)
+      await Promise.all(servers.map((server) => server.kill()))
+      await rm(dir, { recursive: true, force: true })
+    },
+  }
+}
+
+async function withProcesses(): Promise<FullDiskCluster> {
+  const dir = await mkdtemp(path.join(tmpdir(), 'full-disk-'))
+  const mount = path.join(dir, 'small')
+  mkdirSync(mount)
+  const disk = mountSmallDisk(mount, 4 * 1024 * 1024)
+  const filler = path.join(mount, 'filler')
+  const remove = async () => {
+    disk[Symbol.dispose]()
+    await rm(dir, { recursive: true, force: true })
+  }
+  try {
+    const cluster = await startProcessCluster({
+      programs: ['tsctl', 'tsctl', 'tsctl'],
+      flags: ['--heartbeat-interval=50', '--election-timeout=500', '--log-level=warn'],
+      dataDirOf: (name) => (name === 'm1' ? path.join(mount, 'm1') : undefined),
+    })
+    return {
+      members: cluster.members as unknown as [Member, Member, Member],
+      async fill() {
+        // This is more than fits, so the write uses up the free space and fails.
+        await writeFile(filler, Buffer.alloc(8 * 1024 * 1024)).catch(() => {})
+      },
+      free: () => rm(filler),
+      async [Symbol.asyncDispose]() {
+        await cluster[Symbol.asyncDispose]()
+        await remove()
+      },
+    }
+  } catch (error) {
+    await remove()
+    throw error
+  }
+}
+
+const allSetups = [
+  { what: 'in this process', start: inThisProcess, isPossible: true },
+  { what: 'in processes, on a file system that is full', start: withProcesses },
+]
+const setups = repetitions({ always: allSetups.slice(0, 1), all: allSetups })
+
+/** A few such values exceed the space that the WAL has preallocated. */
+const large = (text: string): string => text.padEnd(200_000, '.')
+
+const putWithShortDeadline = (member: Member, key: string, value: string) =>
+  withMember(member, ({ kv }) =>
+    kv.put({ key: Buffer.from(key), value: Buffer.from(value) }, { deadlineMs: 1_000 }),
+  )
+
+const hasLoggedFullDisk = ({ log }: Member): boolean =>
+  log.some((line) => line.includes('no space left for the WAL; waiting for free space'))
+
+describe.each(setups)('a full disk, $what', ({ start, isPossible = canMountSmallDisk() }) => {
+  const options = skipWhen(!isPossible, 'only root may mount a small file system')
+
+  test('a follower rejects writes and recovers when space is freed', options, async () => {
+    await using fixture = await start()
+    const [full, second, third] = fixture.members
+    await moveLeader(fixture, second)
+    await put(full, 'k', large('before'))
+    await fixture.fill()
+    for (let i = 0; i < 5; i++) await put(third, 'k', large(`meanwhile ${i}`))
+    expect(await readValue(third, 'k')).toBe(large('meanwhile 4'))
+    const rejection = await eventually('the refusal', () =>
+      put(full, 'other', large('x')).then(
+        () => undefined,
+        (error: Error) => (/no space left on the disk/.test(error.message) ? error : undefined),
+      ),
+    )
+    expect(rejection.message).toBe('etcdserver: no space left on the disk of this member')
+    expect(hasLoggedFullDisk(full)).toBe(true)
+    // Both the member's status and the rejected write report the full disk, and doctor must list
+    // it once.
+    const doctor = await run(['doctor', `--endpoints=${full.endpoint}`], { connection: 'real' })
+    expect(`${doctor.stdout}`.match(/.*(disk of|FAILURE).*/g)).toEqual([
+      'FAILURE  alarms         the disk of m1 is full, and it refuses writes',
+    ])
+    expect(await waitForLeader([second, third])).toBe(second)
+
+    await fixture.free()
+    await eventually('the member accepts writes again', () => put(full, 'k', 'after'))
+    expect(await readValue(full, 'k')).toBe('after')
+    await waitForSameHash(fixture.members)
+  })
+
+  test('the leader is replaced and no acknowledged write is lost', options, async () => {
+    await using fixture = await start()
+    const [full, second, third] = fixture.members
+    await moveLeader(fixture, full)
+    await put(full, 'k', large('before'))
+    await fixture.fill()
+    // The outcome of this write is unknown, because the other members may have received it.
+    const uncertainWrite = putWithShortDeadline(full, 'unsure', large('x')).catch(() => {})
+    const acknowledged: string[] = []
+    for (let i = 0; i < 5; i++) {
+      const value = large(`meanwhile ${i}`)
+      // A follower may forward the write to the leader that cannot store it. As with etcd, it is
+      // then lost.
+      const member = i % 2 === 0 ? second : third
+      await eventually('a write', () => putWithShortDeadline(member, `k${i}`, value))
+      acknowledged.push(value)
+    }
+    expect([second, third]).toContain(await waitForLeader([second, third]))
+    await expect(put(full, 'k', 'refused')).rejects.toThrow('no space left on the disk')
+    expect(hasLoggedFullDisk(full)).toBe(true)
+
+    await fixture.free()
+    await uncertainWrite
+    await eventually('the member accepts writes again', () => put(full, 'last', 'after'))
+    await waitForSameHash(fixture.members)
+    for (const member of fixture.members) {
+      expect(await readValue(member, 'k')).toBe(large('before'))
+      for (const [i, value] of acknowledged.entries()) {
+        expect(await readValue(member, `k${i}`)).toBe(value)
+      }
+    }
+  })
+})

@@ -1,0 +1,119 @@
+// Runs every command against a real kine and against the bundled server, which have the same keys
+// at the same revisions. A command must give the same result on both, or refuse and name kine
+// without having written anything. Its timeout is a minute, so a command that waits fails the test.
+
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { liveRun } from '../cli/framework/live-run.js'
+import { run } from '../cli/framework/run.js'
+import { connected } from '../connection/connecting.js'
+import { listCommandNames } from '../support/command-names.js'
+import { startEmbedded } from '../support/embedded.js'
+import { describeWithKine, startKine } from '../support/real-kine.js'
+import { type Case, cases, setUpLines } from './command-cases.js'
+
+const otherCommands = [
+  // These use no server, or their own.
+  ...['version', 'options', 'help', 'completion', 'server', 'run'],
+  ...['snapshot hashkv', 'snapshot restore', 'snapshot status', 'snapshot verify'],
+  ...['context import', 'context list', 'context remove', 'context set', 'context show'],
+  'context use',
+  // These read a backup, which kine cannot have.
+  ...['backup status', 'backup verify', 'backup prune'],
+  // This needs a terminal. It shares its model with `ui`, which test/connection/kine.costly.test.ts
+  // runs.
+  'browse',
+]
+
+test('every command has a case', async () => {
+  const names = await listCommandNames()
+  const hasCase = (name: string) => cases.some(({ line }) => `${line} `.startsWith(`${name} `))
+  expect(names.filter((name) => !hasCase(name)).sort()).toEqual([...otherCommands].sort())
+})
+
+/** A server under test, with its second server and its folder. */
+async function openSide(server: AsyncDisposable & { readonly endpoint: string }) {
+  const other = await startEmbedded({ storage: 'memory' })
+  const dir = await mkdtemp(path.join(tmpdir(), 'kine-commands-'))
+  await writeFile(path.join(dir, 'access.json'), '{"users":{},"roles":{}}')
+  const names = { SELF: `http://${server.endpoint}`, OTHER: `http://${other.endpoint}`, DIR: dir }
+  const env = { VISUAL: 'sed -i.old s/3/edited/', PATH: process.env.PATH ?? '' }
+
+  async function tsctl({ line, stdin = '', until, savesAs }: Omit<Case, 'outcome'>) {
+    const flag = line.includes('--endpoints') ? '' : '--endpoints SELF '
+    const argv = `${flag}${line}`
+      .split(' ')
+      .map((arg) => arg.replace(/SELF|OTHER|DIR/, (name) => names[name as keyof typeof names]))
+    if (until === undefined) {
+      const { code, stdout, stderr } = await run(argv, { connection: 'real', stdin, env })
+      if (savesAs !== undefined) await writeFile(path.join(dir, savesAs), stdout)
+      return { code, stdout: `${stdout}`, stderr }
+    }
+    const command = liveRun(argv, env)
+    const code = await command.waitForOutput(until).then(
+      () => 0,
+      () => command.code,
+    )
+    command.interrupt()
+    await command.code
+    return { code, stdout: command.stdout(), stderr: command.stderr() }
+  }
+
+  const connections = await Promise.all([server, other].map((it) => connected(it.endpoint)))
+  /** Returns the keys of both servers, read in the one form that every release of kine has. */
+  async function readKeys() {
+    const range = { key: Buffer.from('/'), range_end: Buffer.from('0') }
+    const responses = await Promise.all(connections.map(({ kv }) => kv.range(range)))
+    const lines = responses.map(({ kvs }) =>
+      kvs
+        .filter(({ key }) => !key.includes('.tsctl'))
+        .map(({ key, value, lease }) => `${key}=${value}${lease === '0' ? '' : ' (leased)'}`),
+    )
+    return { lines, revisions: responses.map(({ header }) => header?.revision) }
+  }
+
+  async function close(): Promise<void> {
+    await Promise.all(connections.map((connection) => connection.close()))
+    await Promise.all([server, other].map((it) => it[Symbol.asyncDispose]()))
+    await rm(dir, { recursive: true })
+  }
+  return { tsctl, readKeys, close, connection: connections[0] }
+}
+
+describeWithKine('on kine', () => {
+  let kine: Awaited<ReturnType<typeof openSide>>
+  let etcd: typeof kine
+  /** KINE may name an older release, which may also refuse a range that is not a directory. */
+  let hasKeyRanges: boolean | undefined
+
+  beforeAll(async () => {
+    kine = await openSide(await startKine())
+    etcd = await openSide(await startEmbedded({ storage: 'memory' }))
+    await etcd.connection?.lease.leaseGrant({ ID: '3600', TTL: '3600' })
+    await etcd.tsctl({ line: 'put /registry/health {"health":"true"}' })
+    for (const line of setUpLines) {
+      for (const side of [kine, etcd]) expect(await side.tsctl({ line })).toMatchObject({ code: 0 })
+    }
+    hasKeyRanges = await kine.connection?.abilities.has('keyRanges')
+  })
+  afterAll(() => Promise.all([kine?.close(), etcd?.close()]))
+
+  test.for(cases)('$outcome: $line', async (it) => {
+    const mayBeRefused = it.outcome === 'refused' || !hasKeyRanges
+    const before = mayBeRefused ? await kine.readKeys() : undefined
+    const actual = await kine.tsctl(it)
+    if (it.outcome === 'refused' || (!hasKeyRanges && actual.stderr.includes('upgrade kine'))) {
+      expect(actual.stderr).toMatch(/the server at \S+ is kine, which does not support .+; .+/)
+      expect(actual.stderr).not.toMatch(/may have been applied|retrying/)
+      expect(actual.code).not.toBe(0)
+      expect(await kine.readKeys()).toEqual(before)
+      return
+    }
+    const expected = await etcd.tsctl(it)
+    expect([actual.code, expected.code], actual.stderr).toEqual([it.code ?? 0, it.code ?? 0])
+    if (it.outcome === 'same') expect(actual).toEqual(expected)
+    expect((await kine.readKeys()).lines).toEqual((await etcd.readKeys()).lines)
+  })
+})

@@ -1,0 +1,14 @@
+// Tests that docs/reference/commands.md matches the command declarations, and that its examples
+// print what it shows. `npm test` compares the text of every section, and runs the examples of the
+// commands that SEED selects.
+
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import { expect, test } from 'vitest'
+import { commandsPage } from './commands.js'
+
+test('the command reference is up to date (npm run manual)', async () => {
+  const file = path.join(import.meta.dirname, '../../docs/reference/commands.md')
+  const text = readFileSync(file, 'utf8')
+  expect(await commandsPage(text)).toBe(text)
+})
