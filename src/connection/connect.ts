@@ -190,6 +190,9 @@ function createConnection(
     get lastConnectError() {
       return channel?.lastConnectError
     },
+    get roundTripMs() {
+      return channel?.roundTripMs
+    },
     get lastStreamFailure() {
       return calls.getLastStreamFailure()
     },

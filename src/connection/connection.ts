@@ -270,6 +270,12 @@ export interface Connection {
    * @internal
    */
   readonly lastConnectError: Error | undefined
+  /**
+   * The network's round-trip time to the endpoint that was reached last. It is known after the
+   * first response, and costs no request.
+   * @internal
+   */
+  readonly roundTripMs?: number | undefined
   /** @internal The last failure after which a watch or a keep-alive opened a new stream. */
   readonly lastStreamFailure?: RecoveredFailure | undefined
   /**

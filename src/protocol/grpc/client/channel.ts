@@ -50,6 +50,8 @@ export interface Channel {
   readonly lastConnectError: Error | undefined
   /** The number of established connections that have been lost or given up. */
   readonly disconnectCount: number
+  /** The measured round-trip time to the server that was reached last, if any has responded. */
+  readonly roundTripMs?: number | undefined
   /**
    * Sends later calls to another address, if one is reachable. Calls in progress stay on their
    * connection. `failure` is the error of a call, and identifies the address to leave; the default
@@ -105,6 +107,9 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     },
     get disconnectCount() {
       return dialer.disconnectCount
+    },
+    get roundTripMs() {
+      return dialer.roundTripMs
     },
     get everConnected() {
       return dialer.everConnected

@@ -84,6 +84,7 @@ export class ClientSession {
   #wasUsed = false
   #isProbePending = false
   #closeReason: unknown
+  #roundTripMs: number | undefined
   readonly #options: ClientSessionOptions
   readonly #observer: SessionObserver
   readonly #socket: ClientSocket
@@ -167,6 +168,16 @@ export class ClientSession {
     return this.#wasUsed
   }
 
+  /** The shortest time that the server has taken to respond, or undefined before it has. */
+  get roundTripMs(): number | undefined {
+    return this.#roundTripMs
+  }
+
+  #recordRoundTrip(sentAtMs: number): void {
+    const elapsedMs = this.#options.clock.now() - sentAtMs
+    this.#roundTripMs = Math.min(this.#roundTripMs ?? elapsedMs, elapsedMs)
+  }
+
   /** The error that closed the connection or is about to close it. */
   get closeReason(): unknown {
     return this.#closeReason
@@ -246,11 +257,13 @@ export class ClientSession {
 
   #onConnected(): void {
     this.#socket.enableZeroCopy?.()
+    const openedAtMs = this.#options.clock.now()
     this.#http2 = attachToSocket(this.#socket, (transport) => {
       return new ClientConnection(transport, {
         streamWindowBytes,
         connectionWindowBytes,
         onReady: () => this.#onReady(),
+        onSettingsAck: () => this.#recordRoundTrip(openedAtMs),
         onCapacity: () => this.#observer.onCapacity(this),
         onDraining: () => this.#onDraining(),
         onGoaway: (code, debugData) => {

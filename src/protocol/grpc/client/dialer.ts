@@ -91,6 +91,7 @@ export class Dialer {
   #untriedAddresses: Address[] = [] // The current round has yet to try these.
   #isRoundActive = false
   #currentConnection: ClientSession | undefined
+  #lastConnection: ClientSession | undefined // The current one, or the one that was lost last.
   #firstAddressIndex = 0 // The index of the address that a round starts with.
   #failedRounds = 0
   #nextRoundAt = Number.NEGATIVE_INFINITY // In `clock.now()` time.
@@ -117,6 +118,10 @@ export class Dialer {
 
   get streamLimit(): number | undefined {
     return this.#streamLimit
+  }
+
+  get roundTripMs(): number | undefined {
+    return this.#lastConnection?.roundTripMs
   }
 
   get isClosed(): boolean {
@@ -357,6 +362,7 @@ export class Dialer {
     this.#everConnected = true
     this.#streamLimit = connection.streamLimit
     this.#currentConnection = connection
+    this.#lastConnection = connection
     this.#pool?.add(connection)
     this.#startWaitingCalls(connection)
   }

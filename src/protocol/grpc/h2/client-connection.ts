@@ -47,6 +47,8 @@ export interface ClientConnectionOptions {
   readonly maxStreamId?: number
   /** Called for the server's first SETTINGS frame, which confirms that it supports HTTP/2. */
   onReady(): void
+  /** Called when the server has acknowledged the client's SETTINGS, which takes one round trip. */
+  onSettingsAck?(): void
   /** Called when a stream can be opened again after `hasCapacity` was false. */
   onCapacity(): void
   /** Called when no more streams can be opened. Open streams continue. */
@@ -207,6 +209,10 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
     }
     this.#isReady = true
     this.#options.onReady()
+  }
+
+  onSettingsAck(): void {
+    this.#options.onSettingsAck?.()
   }
 
   onPing(payload: Buffer): void {

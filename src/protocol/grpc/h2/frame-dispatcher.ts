@@ -47,6 +47,8 @@ export interface Http2Endpoint {
   onPriority(streamId: number, bytes: Buffer, start: number, end: number): void
   /** Called when the peer's settings have been applied and acknowledged. */
   onSettings(settings: PeerSettings): void
+  /** Called when the peer acknowledges our settings. */
+  onSettingsAck?(): void
   /** Called for a PING from the peer, which the endpoint must acknowledge. */
   onPing(payload: Buffer): void
   /** Called when the peer acknowledges a PING. */
@@ -169,6 +171,7 @@ export class FrameDispatcher {
     if (streamId !== 0) throw protocolError('SETTINGS on a stream')
     if ((flags & flag.ack) !== 0) {
       if (end > start) throw frameSizeError('an acknowledgement', end - start)
+      this.#endpoint.onSettingsAck?.()
       return
     }
     const previous = this.#peerSettings
