@@ -136,7 +136,7 @@ describe('TSCTL_STATUS_COLUMNS', () => {
     test('its version gives the same columns', async () => {
       const env = { ETCDCTL_ENDPOINTS: cluster.endpoints.join() }
       const { stdout } = await etcdctl.run(['endpoint', 'status', '-w=table'], env)
-      const theirs = withAsciiBorders(stdout)
+      const theirs = withAsciiBorders(Buffer.from(stdout, 'latin1').toString())
       const ours = await status(installedVersion, '-w=table')
       const firstColumns = (table: Buffer) => cellsOf(table).map((cells) => cells.slice(0, 3))
       expect(cellsOf(ours.stdout)[0]).toEqual(cellsOf(Buffer.from(theirs))[0])
