@@ -119,7 +119,7 @@ function adaptStream(
     },
     end: () => stream.end(),
     cancel: () => stream.cancel(),
-    abandon: () => stream.abandon(),
+    expectResponse: () => stream.expectResponse(),
     [Symbol.asyncIterator]() {
       const messages = stream[Symbol.asyncIterator]()
       return {

@@ -6,8 +6,12 @@ import type { Clock } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
 import type { Secret } from '../platform/secret.js'
 import { apiVersion } from '../protocol/etcd/version.js'
-import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
-import { closingError } from '../protocol/grpc/status.js'
+import type {
+  Channel,
+  CallOptions as ChannelCallOptions,
+  ClientStream,
+} from '../protocol/grpc/client/channel.js'
+import { closingError, RpcError } from '../protocol/grpc/status.js'
 import type { CallEffect } from './codecs/method-codec.js'
 import {
   ContextError,
@@ -22,7 +26,7 @@ import { chooseRecovery, classifyFailure, mayHaveBeenApplied, statusOf } from '.
 import { pendingConfirmation, toCallSignal } from './lease-signal.js'
 import { LinkedAbortController } from './linked-abort.js'
 import type { AttemptOptions, Login, LoginDeps, LoginOptions, Token } from './login.js'
-import { attemptTimeoutMs, waitAtMost, withRetry } from './retry.js'
+import { waitAtMost, withRetry } from './retry.js'
 
 /** Options for one RPC on a `Connection`. */
 export interface CallOptions {
@@ -62,7 +66,7 @@ export interface CallDeps {
   /** An existing auth token, for a connection without a user. */
   token: Secret | undefined
   /** Creates the login of the user. Undefined if there is no user. */
-  createLogin: ((transport: Pick<LoginDeps, 'send' | 'getDisconnectCount'>) => Login) | undefined
+  createLogin: ((transport: Pick<LoginDeps, 'send' | 'getLossCount'>) => Login) | undefined
 }
 
 interface StreamOptions {
@@ -77,6 +81,11 @@ interface StreamOptions {
   onData?: () => void
   /** Buffers that the transport may reuse for incoming messages. */
   spare?: Buffer[]
+  /**
+   * Called when the member has lost a race or has a new leader, so that the requests that are
+   * waiting for a response should be sent again on another stream. This stream continues.
+   */
+  onRepeat?: () => void
 }
 
 interface TokenCheckOptions {
@@ -86,7 +95,6 @@ interface TokenCheckOptions {
 }
 
 export interface CallStream extends ClientStream {
-  readonly hasToken: boolean
   /** Reports a failure of the stream to the login, and returns `Calls.isTokenRenewable(error)`. */
   reportFailure(error: unknown): boolean
 }
@@ -149,18 +157,14 @@ export function createCalls(deps: CallDeps): Calls {
   return new Caller(deps)
 }
 
-/**
- * How many times longer than `attemptTimeoutMs` a read with a token and without a deadline waits
- * for its response. A large read is slow, but only a timeout reveals a token from before a restore
- * if a proxy has kept the connection open.
- */
-const unlimitedReadFactor = 5
-
 /** A member checks a token without a quorum or a disk, so even a busy one needs less time. */
 const tokenCheckTimeoutMs = 2000
 
-/** Matches a simple token, which unlike a JWT ends with a log index. */
-const simpleTokenPattern = /^[^.]*\.\d+$/
+/** The check of a login's token may be shorter, because a wrong result costs only a login. */
+const loginTokenCheck = { minMs: 500, roundTrips: 3 }
+
+/** Unlike a JWT, a simple token ends with a log index. */
+const isSimpleToken = (token: Secret): boolean => /^[^.]*\.\d+$/.test(token.reveal())
 
 /** With `needsLeader`, a member that has no leader rejects the call or ends the stream. */
 function createMetadata(
@@ -183,6 +187,8 @@ class Caller implements Calls {
   readonly #fixedToken: Token
   readonly #closeController: AbortController
   #pendingTokenCheck: Promise<void> | undefined
+  /** The running check of a login's token, which resolves with the error for an invalid one. */
+  #overdueCheck: { token: Secret; error: Promise<unknown> } | undefined
   /** The channel's `disconnectCount` when the server last responded to `#fixedToken`. */
   #tokenCheckedAt: number | undefined
   #lastStreamFailure: RecoveredFailure | undefined
@@ -195,7 +201,7 @@ class Caller implements Calls {
     this.#closeController = new LinkedAbortController(deps.signal)
     this.#login = deps.createLogin?.({
       send: (path, request, options) => this.#sendLogin(path, request, options),
-      getDisconnectCount: () => deps.channel?.disconnectCount ?? 0,
+      getLossCount: () => deps.channel?.lossCount ?? 0,
     })
   }
 
@@ -246,12 +252,13 @@ class Caller implements Calls {
           metadata: { ...createMetadata(token.text, { needsLeader }), ...options.metadata },
           idempotent: effect === 'read',
           isRepeatable,
-          ...(effect === 'repeatable' && { onHedge: recordUnknownOutcome }),
+          ...(effect === 'repeatable' && { isForwarded: true, onRepeat: recordUnknownOutcome }),
+          ...(isRepeatable && this.#overdueOption(token)),
           ...(options.receiveMaxBytes !== undefined && {
             receiveMaxBytes: options.receiveMaxBytes,
           }),
           ...(signal && { signal }),
-          ...this.#timeLeft(this.#attemptDeadline({ effect, attempt, deadline })),
+          ...this.#timeLeft(deadline),
         })
       } catch (error) {
         if (effect !== 'read' && mayHaveBeenApplied(error, { needsLeader })) recordUnknownOutcome()
@@ -276,21 +283,31 @@ class Caller implements Calls {
     }
   }
 
-  /** Returns the deadline of one attempt, which is earlier if the request may get no response. */
-  #attemptDeadline({
-    effect,
-    attempt,
-    deadline,
-  }: {
-    effect: CallEffect
-    attempt: number
-    deadline: number | undefined
-  }): number | undefined {
-    const readState = effect === 'read' ? this.#login?.state : undefined
-    if (effect === 'repeatable' || readState?.name === 'suspect')
-      return Math.min(this.clock.now() + attemptTimeoutMs(attempt), deadline ?? Infinity)
-    if (readState?.token?.text === undefined) return deadline
-    return deadline ?? this.clock.now() + unlimitedReadFactor * attemptTimeoutMs(attempt)
+  /**
+   * A member holds a call with a simple token from before a restore forever, and nothing else may
+   * reveal the restore, for example behind a proxy. If the member serves other calls meanwhile, the
+   * token is therefore checked, and a call with an invalid one is retried after a login.
+   */
+  #overdueOption({ text: token }: Token): Pick<ChannelCallOptions, 'onOverdue'> | undefined {
+    if (this.#login === undefined || token === undefined || !isSimpleToken(token)) return undefined
+    const onOverdue = async (end: (error: RpcError) => void): Promise<void> => {
+      if (this.#overdueCheck?.token !== token) {
+        const { minMs, roundTrips } = loginTokenCheck
+        const timeoutMs = minMs + roundTrips * (this.#deps.channel?.roundTripMs ?? 0)
+        const error = this.#respondsToToken(token, timeoutMs).catch((error: unknown) => error)
+        this.#overdueCheck = { token, error }
+      }
+      const check = this.#overdueCheck
+      const error = await check.error
+      if (this.#overdueCheck === check) this.#overdueCheck = undefined
+      if (error instanceof RpcError) end(error)
+    }
+    return { onOverdue: (end) => void onOverdue(end) }
+  }
+
+  async #respondsToToken(token: Secret, timeoutMs: number): Promise<boolean> {
+    const { respondsToToken } = await import('./token-check.js')
+    return respondsToToken(token, { channel: this.#channel(), clock: this.clock, timeoutMs })
   }
 
   async stream(path: string, options: StreamOptions): Promise<CallStream> {
@@ -306,10 +323,11 @@ class Caller implements Calls {
       metadata: createMetadata(token.text, { needsLeader }),
       // All of etcd's streams are read-only or renew a lease, so they are safe to repeat.
       isRepeatable: true,
+      isForwarded: options.onRepeat !== undefined,
+      ...this.#overdueOption(token),
       ...this.#timeLeft(deadline),
     })
     return Object.assign(stream, {
-      hasToken: token.text !== undefined,
       reportFailure: (error: unknown): boolean => {
         this.#login?.reportFailure(token, error, { isWatch: path.endsWith('/Watch') })
         return this.isTokenRenewable(error)
@@ -343,8 +361,7 @@ class Caller implements Calls {
     const { channel, token } = this.#deps
     if (channel === undefined || token === undefined || !this.#needsTokenCheck()) return
     const check = async (): Promise<void> => {
-      const { respondsToToken } = await import('./token-check.js')
-      if (await respondsToToken(token, { channel, clock: this.clock, timeoutMs }))
+      if (await this.#respondsToToken(token, timeoutMs))
         this.#tokenCheckedAt = channel.disconnectCount
     }
     this.#pendingTokenCheck ??= check().finally(() => {
@@ -356,7 +373,7 @@ class Caller implements Calls {
   /** A token is checked again after a lost connection, because of a possible restore. */
   #needsTokenCheck(): boolean {
     const { channel, token } = this.#deps
-    if (token === undefined || !simpleTokenPattern.test(token.reveal())) return false
+    if (token === undefined || !isSimpleToken(token)) return false
     return this.#tokenCheckedAt !== channel?.disconnectCount
   }
 
@@ -384,7 +401,7 @@ class Caller implements Calls {
     if (login === undefined) return this.#fixedToken
     try {
       const ms = this.#timeLeft(deadline).deadlineMs
-      const token = await waitAtMost(login.attempt(), { clock: this.clock, ms, signal })
+      const token = await waitAtMost(login.attemptFor(ms), { clock: this.clock, ms, signal })
       if (token === undefined) throw this.#deadlineError()
       return token
     } catch (error) {
@@ -406,6 +423,7 @@ class Caller implements Calls {
         // Without TLS, the password waits until the port has turned out to speak plain HTTP/2.
         idempotent: this.#deps.isSecure === true,
         isRepeatable: true,
+        isForwarded: true,
         ...(signal && { signal }),
         ...(timeoutMs !== undefined && { deadlineMs: timeoutMs }),
       })

@@ -13,6 +13,7 @@ import type { DiagnoseDeps } from './diagnosis/probe.js'
 import { isTlsSet, parseEndpoints } from './endpoints.js'
 import { ConnectionError } from './errors.js'
 import type { KnownServer } from './known-server.js'
+import { probes } from './probes.js'
 
 /**
  * The channel, or undefined if no endpoint is valid. `problems` describes the invalid endpoints.
@@ -65,6 +66,7 @@ export async function createChannel(
     isSpread: options.isSpread === true,
     isPinned: options.isPinned,
     probePath,
+    probes,
     authority: secure && !tls.isServerNameDiscovered ? tls.serverName : undefined,
     ...(tlsOptions && { tls: tlsOptions }),
     ...(tlsOptions && (await import('./tls.js')).createTlsReloader(tls, tlsOptions)),

@@ -18,7 +18,7 @@ import { createAbilities } from './abilities.js'
 import { type CallDeps, type CallOptions, type Calls, createCalls } from './calls.js'
 import { createChannel, type OpenedChannel } from './channel.js'
 import { encodeRangeRequest } from './codecs/kv.js'
-import { withEnumNumbers } from './codecs/method-codec.js'
+import { type ExecuteDeps, type MethodCodec, withEnumNumbers } from './codecs/method-codec.js'
 import { findMethodCodec, loadMethodCodec } from './codecs.js'
 import type { ConnectDeps, Connection, ConnectOptions, Watch } from './connection.js'
 import { ConnectionError } from './errors.js'
@@ -226,26 +226,37 @@ function createLazyWatch(load: () => Promise<Watch>): Watch {
  * decodes the response. etcd3's own transport is never loaded.
  */
 function createCallable(calls: Calls, seenRevision: SeenRevision | undefined): ICallable<never> {
+  async function send<T>(
+    { service, method, codec }: { service: string; method: string; codec: MethodCodec },
+    message: unknown,
+    options: CallOptions | undefined,
+  ): Promise<T> {
+    const bytes = codec.request.encode(message).finish()
+    const effect = codec.effect === 'write' && options?.isRepeatable ? 'repeatable' : codec.effect
+    const revisionAtRequest = isLinearizable(service, message) ? seenRevision?.value : 0
+    const responseBytes = await calls.unary(methodPath(service, method), bytes, effect, options)
+    // The codec was selected by the method, whose declared response type is T.
+    const decoded = codec.response.decode(responseBytes) as T & { header?: ResponseHeader }
+    if (decoded.header) seenRevision?.record(Number(decoded.header.revision), revisionAtRequest)
+    return decoded
+  }
+  const createExecuteDeps = (service: string): ExecuteDeps => ({
+    clock: calls.clock,
+    random: calls.random,
+    async send(method, request, options) {
+      const codec = await loadMethodCodec(service, method)
+      return send({ service, method, codec }, codec.request.fromPartial(request), options)
+    },
+  })
   return {
     async exec<T>(service: string, method: string, message: unknown, options?: object): Promise<T> {
-      const { request, response, effect, enums } =
-        findMethodCodec(service, method) ?? (await loadMethodCodec(service, method))
-      const normalized = enums ? withEnumNumbers(message, enums) : message
-      const bytes = request.encode(request.fromPartial(normalized ?? {})).finish()
+      const codec = findMethodCodec(service, method) ?? (await loadMethodCodec(service, method))
+      const normalized = codec.enums ? withEnumNumbers(message, codec.enums) : message
+      const request = codec.request.fromPartial(normalized ?? {})
       // Callers pass our CallOptions, although etcd3's declarations name those of another library.
       const callOptions = options as CallOptions | undefined
-      const actualEffect = effect === 'write' && callOptions?.isRepeatable ? 'repeatable' : effect
-      const revisionAtRequest = isLinearizable(service, message) ? seenRevision?.value : 0
-      const responseBytes = await calls.unary(
-        methodPath(service, method),
-        bytes,
-        actualEffect,
-        callOptions,
-      )
-      // The codec was selected by the method, whose declared response type is T.
-      const decoded = response.decode(responseBytes) as T & { header?: ResponseHeader }
-      if (decoded.header) seenRevision?.record(Number(decoded.header.revision), revisionAtRequest)
-      return decoded
+      if (codec.execute === undefined) return send({ service, method, codec }, request, callOptions)
+      return (await codec.execute(request, callOptions ?? {}, createExecuteDeps(service))) as T
     },
     withConnection() {
       throw new TypeError('this method opens a stream; use watch(), lease() or saveSnapshot()')

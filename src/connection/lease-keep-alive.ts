@@ -1,6 +1,6 @@
 // This module keeps leases alive. It renews a lease immediately and then every third of its TTL, on
-// the shared streams of a `RenewalQueue`. A renewal that gets no response in time is retried on
-// another member, if there is one. A jump of the wall clock causes a renewal at once, because the
+// the shared streams of a `RenewalQueue`. A renewal that gets no response in time is repeated,
+// and the first response wins. A jump of the wall clock causes a renewal at once, because the
 // machine may have slept. The lease counts as lost when a response has no TTL left, or when its
 // `LeaseExpiry` is over. For example, with a TTL of 60 s:
 //
@@ -10,7 +10,7 @@
 //   40 s   a renewal fails and is retried
 //   80 s   the lease counts as lost, unless a retry has succeeded
 
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../protocol/etcd/gen/rpc.js'
+import type { LeaseKeepAliveResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions, Calls } from './calls.js'
@@ -21,12 +21,7 @@ import { LeaseExpiry } from './lease-expiry.js'
 import { toCallSignal } from './lease-signal.js'
 import { LinkedAbortController } from './linked-abort.js'
 import { isAccessRefused, isCertificateRefused } from './login.js'
-import {
-  isRenewalDenied,
-  keepAlivePath,
-  type RenewalOptions,
-  RenewalQueue,
-} from './renewal-queue.js'
+import { isRenewalDenied, RenewalQueue } from './renewal-queue.js'
 import { pause } from './retry.js'
 
 /** The minimum time between two retries for a lease. */
@@ -35,17 +30,8 @@ const retryDelayMs = 500
 /** A short TTL shortens that time, so that there is time to try every member. */
 const minAttemptsPerTtl = 10
 
-/**
- * A member must respond to a renewal within this time, or within a third of the TTL if that is
- * shorter.
- */
-const maxRenewalTimeoutMs = 2000
-
-/**
- * The first renewal of an unconfirmed lease has a shorter timeout, so that a silent member leaves
- * time to try another. It is a multiple of the last round trip, so a slow link keeps its attempt.
- */
-const firstConfirmation = { minTimeoutMs: 300, roundTrips: 4 }
+/** A renewal is repeated after this time, or after a third of the TTL if that is shorter. */
+const maxRepeatAfterMs = 2000
 
 /** The timeout of the first response if neither `ttlSeconds` nor `dialTimeoutMs` sets one. */
 const defaultFirstResponseMs = 5000
@@ -84,11 +70,12 @@ export class LeaseKeeper {
 
   constructor(deps: LeaseKeeperDeps) {
     this.#deps = deps
-    this.#queue = new RenewalQueue(deps.calls, () => {
+    const getMaxStreams = (): number => {
       const share = Math.floor((deps.getStreamLimit() ?? 0) * maxShareOfStreams)
       return Math.max(1, Math.min(share, maxStreams))
-    })
-    this.#deniedQueue = new RenewalQueue(deps.calls, () => 1)
+    }
+    this.#queue = new RenewalQueue(deps.calls, { getMaxStreams })
+    this.#deniedQueue = new RenewalQueue(deps.calls, { getMaxStreams: () => 1 })
   }
 
   /**
@@ -118,13 +105,12 @@ export class LeaseKeeper {
     /** Only a lease that has never been renewed can be blocked by a proxy. */
     let isRenewed = false
     const reportProxy = async (): Promise<void> => {
+      if (isRenewed) return
       const error = await findProxyError(calls, stopSignal)
       if (error === undefined || isRenewed || stopSignal.aborted) return
       refusal = error
       onError?.(error)
     }
-    /** The timeout of the next renewal if the lease is unconfirmed. Each response sets it anew. */
-    let confirmationAttemptMs = Number.POSITIVE_INFINITY
     const jumps = ClockJumps.of(clock)
     /** Cancels the current request or the delay after it, so that the next renewal is sent. */
     let round: AbortController | undefined
@@ -137,7 +123,7 @@ export class LeaseKeeper {
       if (jumpedMs === requested.jumpedMs || jumpedMs === seenJumpedMs) return false
       seenJumpedMs = jumpedMs
       const remainingMs = requested.now + ttlMs - (jumpedMs - requested.jumpedMs) - now
-      return expiry.isUnconfirmed || remainingMs < 2 * renewalTimeoutMs(ttlMs)
+      return expiry.isUnconfirmed || remainingMs < 2 * repeatAfterMs(ttlMs)
     }
     const unsubscribe = jumps.subscribe(() => {
       if (pendingSince === undefined || isOutdated(pendingSince)) round?.abort(endOfRound)
@@ -150,12 +136,11 @@ export class LeaseKeeper {
         round = new LinkedAbortController(stopSignal)
         const start = jumps.read()
         try {
-          let timeoutMs = renewalTimeoutMs(ttlMs)
-          if (expiry.isUnconfirmed) {
-            timeoutMs = Math.min(timeoutMs, confirmationAttemptMs)
-            confirmationAttemptMs = Number.POSITIVE_INFINITY
+          const renewal = {
+            signal: round.signal,
+            repeatAfterMs: repeatAfterMs(ttlMs),
+            onRepeat: () => void reportProxy(),
           }
-          const renewal = { signal: round.signal, timeoutMs }
           pendingSince = start
           const { response, sentAt } = await queue.renew(leaseId, renewal).finally(() => {
             pendingSince = undefined
@@ -163,7 +148,6 @@ export class LeaseKeeper {
           refusal = undefined
           rejectionCount = 0
           isRenewed = true
-          confirmationAttemptMs = firstConfirmationTimeoutMs(clock.now() - sentAt.now)
           ttlMs = Number(response.TTL) * 1000
           if (ttlMs <= 0) return
           expiry.renew(ttlMs, sentAt)
@@ -186,7 +170,7 @@ export class LeaseKeeper {
             onError?.(converted)
           }
           // The retry does not wait for this check, because the member may be the silent one.
-          if (!isRenewed && etcdErrorCode(error.details) === undefined) void reportProxy()
+          if (etcdErrorCode(error.details) === undefined) void reportProxy()
           nextAtMs = Math.max(earliestRetryAtMs, clock.now())
           earliestRetryAtMs = nextAtMs + retryIntervalMs(ttlMs)
         }
@@ -240,10 +224,7 @@ async function findProxyError(
 
 const retryIntervalMs = (ttlMs: number): number => Math.min(retryDelayMs, ttlMs / minAttemptsPerTtl)
 
-const renewalTimeoutMs = (ttlMs: number): number => Math.min(ttlMs / 3, maxRenewalTimeoutMs)
-
-const firstConfirmationTimeoutMs = (roundTripMs: number): number =>
-  Math.max(firstConfirmation.minTimeoutMs, firstConfirmation.roundTrips * roundTripMs)
+const repeatAfterMs = (ttlMs: number): number => Math.min(ttlMs / 3, maxRepeatAfterMs)
 
 /** Renews a lease once. Throws an EtcdError with the code `leaseNotFound` if it does not exist. */
 export async function renewLeaseOnce(
@@ -255,6 +236,10 @@ export async function renewLeaseOnce(
   try {
     return await retryRenewal(calls, leaseId, { signal: controller.signal, deadlineMs })
   } catch (error) {
+    // The queue rejects with the reason of the signal, which is a status only for a closed
+    // connection.
+    if (controller.signal.aborted && !(error instanceof RpcError))
+      throw new ContextError('canceled')
     throw calls.convertError(error, { signal })
   } finally {
     controller.abort()
@@ -264,24 +249,19 @@ export async function renewLeaseOnce(
 async function retryRenewal(
   calls: Calls,
   leaseId: string,
-  { signal, deadlineMs }: Omit<SingleRenewalOptions, 'timeoutMs'>,
+  { signal, deadlineMs }: { signal: AbortSignal; deadlineMs: number | undefined },
 ): Promise<LeaseKeepAliveResponse> {
   const { clock } = calls
   const deadline = deadlineMs === undefined ? undefined : clock.now() + deadlineMs
-  const timeoutMs = renewalTimeoutMs(deadlineMs ?? Number.POSITIVE_INFINITY)
+  const queue = new RenewalQueue(calls, { getMaxStreams: () => 1, deadline })
+  const options = { signal, repeatAfterMs: repeatAfterMs(deadlineMs ?? Number.POSITIVE_INFINITY) }
   /** The last error from the server, which is more informative than a timeout. */
   let lastServerError: RpcError | undefined
   for (;;) {
-    const remainingMs = deadline === undefined ? undefined : deadline - clock.now()
-    if (lastServerError !== undefined && remainingMs !== undefined && remainingMs <= 0)
-      throw lastServerError
     try {
-      const options = { signal, deadlineMs: remainingMs, timeoutMs }
-      const response = await sendRenewal(calls, leaseId, options)
-      if (response !== undefined) {
-        if (Number(response.TTL) <= 0) throw new EtcdError('leaseNotFound')
-        return response
-      }
+      const { response } = await queue.renew(leaseId, options)
+      if (Number(response.TTL) <= 0) throw new EtcdError('leaseNotFound')
+      return response
     } catch (error) {
       // The deadline can also pass before the request is sent.
       const isTimedOut =
@@ -290,31 +270,9 @@ async function retryRenewal(
       if (!(error instanceof RpcError)) throw error
       if (!calls.isTokenRenewable(error) && !calls.recoverStream(error)) throw error
       if (etcdErrorCode(error.details) !== undefined) lastServerError = error
+    } finally {
+      queue.closeStreams()
     }
     await pause(calls, retryDelayMs, { deadline, signal })
-  }
-}
-
-type SingleRenewalOptions = RenewalOptions & Pick<CallOptions, 'deadlineMs'>
-
-/** Sends one renewal on a stream of its own. Returns undefined if the server ends the stream. */
-async function sendRenewal(
-  calls: Calls,
-  leaseId: string,
-  { timeoutMs, ...options }: SingleRenewalOptions,
-): Promise<LeaseKeepAliveResponse | undefined> {
-  const stream = await calls.stream(keepAlivePath, { ...options, needsLeader: true })
-  const timer = calls.clock.after(timeoutMs, () => stream.abandon())
-  try {
-    // The write is not awaited: it only waits for buffer space, and a failure surfaces in the read.
-    stream.write(LeaseKeepAliveRequest.encode({ ID: leaseId }).finish()).catch(() => {})
-    const { done, value } = await stream[Symbol.asyncIterator]().next()
-    return done ? undefined : LeaseKeepAliveResponse.decode(value)
-  } catch (error) {
-    stream.reportFailure(error)
-    throw error
-  } finally {
-    timer.cancel()
-    stream.cancel()
   }
 }

@@ -12,7 +12,7 @@
 //   loggedOut   there is no token                 loggedIn: an attempt succeeds
 //   loggedIn    calls send the token              loggedOut: a failure is renewable
 //                                                 suspect: a network connection is lost, or a call
-//                                                 with the token gets no response
+//                                                 with the token misses its deadline
 //   suspect     the token may be from before a    loggedIn: an attempt succeeds
 //               restore of the cluster            loggedOut: a server rejects the password or token
 //
@@ -79,8 +79,8 @@ export interface LoginDeps {
   clock: Clock
   shared: SharedLogin
   send(path: string, request: Uint8Array, options: AttemptOptions): Promise<Buffer>
-  /** Returns a number that grows whenever a network connection is lost. */
-  getDisconnectCount(): number
+  /** Returns a number that grows whenever a network connection is lost, but not for a failover. */
+  getLossCount(): number
 }
 
 /**
@@ -94,6 +94,9 @@ const maxSharedAgeMs = 10_000
  * stuck on an unresponsive member.
  */
 const sharedWaitMs = 500
+
+/** The limit of a login for a caller without a deadline. etcd gives up after 7 s by default. */
+const unlimitedLoginMs = 30_000
 
 /** For this long, the denials of a token that has replaced a denied one are final. */
 const finalDenialMs = 5000
@@ -212,7 +215,7 @@ export async function waitForLogin(
 
 type State =
   | { readonly name: 'loggedOut'; readonly token?: undefined }
-  | { readonly name: 'loggedIn'; readonly token: Token; readonly disconnectCount: number }
+  | { readonly name: 'loggedIn'; readonly token: Token; readonly lossCount: number }
   | { readonly name: 'suspect'; readonly token: Token }
 
 export class Login {
@@ -235,22 +238,23 @@ export class Login {
 
   get state(): State {
     const state = this.#state
-    if (state.name === 'loggedIn' && state.disconnectCount !== this.#deps.getDisconnectCount())
+    if (state.name === 'loggedIn' && state.lossCount !== this.#deps.getLossCount())
       this.#suspect(state.token)
     return this.#state
   }
 
   /**
-   * Starts an attempt to log in, or joins the current one, in which case `options` are ignored. The
-   * attempt continues if its callers stop waiting, so that calls whose timeout is shorter than a
-   * password check succeed eventually.
+   * Like `attempt`, for a call that has `remainingMs` left. The attempt has at least that long. It
+   * continues if its callers stop waiting, so that calls whose timeout is shorter than a password
+   * check succeed eventually.
    */
-  attempt(
-    options: AttemptOptions = {
-      timeoutMs: attemptTimeoutMs(this.#failureCount + 1),
-      needsLeader: true,
-    },
-  ): Promise<Token> {
+  attemptFor(remainingMs = unlimitedLoginMs): Promise<Token> {
+    const timeoutMs = Math.max(remainingMs, attemptTimeoutMs(this.#failureCount + 1))
+    return this.attempt({ timeoutMs, needsLeader: true })
+  }
+
+  /** Starts an attempt to log in, or joins the current one, in which case `options` are ignored. */
+  attempt(options: AttemptOptions): Promise<Token> {
     this.#pending ??= this.#logIn(options).finally(() => {
       this.#pending = undefined
     })
@@ -288,7 +292,7 @@ export class Login {
   async #logIn(options: AttemptOptions): Promise<Token> {
     try {
       const token = await this.#obtainToken(options)
-      this.#state = { name: 'loggedIn', token, disconnectCount: this.#deps.getDisconnectCount() }
+      this.#state = { name: 'loggedIn', token, lossCount: this.#deps.getLossCount() }
       this.#failureCount = 0
       this.#passwordGraceUntilMs = undefined
       this.#denialIsFinalUntilMs = this.#isAfterDenial
@@ -381,4 +385,5 @@ function asUnsent({ details, cause }: RpcError): RpcError {
 const gotNoResponse = (error: unknown): boolean =>
   isUnavailable(error) &&
   !error.unprocessed &&
+  error.origin !== 'failover' &&
   (etcdErrorCode(error.details) ?? 'deadlineExceeded') === 'deadlineExceeded'

@@ -99,8 +99,8 @@ class ObservedStream implements ClientStream {
     this.#reportOnce()
   }
 
-  abandon(): void {
-    this.#stream.abandon()
+  expectResponse(): void {
+    this.#stream.expectResponse()
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Buffer, void, undefined> {

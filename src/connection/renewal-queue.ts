@@ -5,8 +5,12 @@
 //   event on a stream        effect on its renewals
 //   a response               The oldest renewal of that lease succeeds. A proxy may reorder leases.
 //   permission denied        The oldest one is the cause and fails. The others are sent again.
-//   no response in time      All fail, and later streams avoid the member.
 //   any other failure        All fail.
+//   no response in time,     All are repeated on another stream. This one is overdue: it gets no
+//   a lost race, a new term  more renewals, but it stays open, and the first response wins.
+//
+// A renewal is harmless, so silence may repeat it. It must not cancel it, because every attempt on
+// a slow cluster would then be canceled, and the lease lost.
 
 import type { Timer } from '../platform/clock.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../protocol/etcd/gen/rpc.js'
@@ -15,7 +19,7 @@ import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallStream, Calls } from './calls.js'
 import { type ClockReading, readClocks } from './clock-jumps.js'
 
-export const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
+const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
 
 /**
  * The limit on the unanswered renewals of a stream. It hides the network's latency, and bounds the
@@ -31,11 +35,14 @@ export interface Renewal {
 
 export interface RenewalOptions {
   readonly signal: AbortSignal
-  /** How long the stream may be silent after the request was sent. */
-  readonly timeoutMs: number
+  /** How long the stream may be silent before the request is repeated. */
+  readonly repeatAfterMs: number
+  readonly onRepeat?: (() => void) | undefined
 }
 
 interface RenewalRequest extends RenewalOptions {
+  /** Whether it has succeeded, failed or been aborted. */
+  isSettled: boolean
   /** The ID in the form in which a response has it. */
   readonly leaseId: string
   readonly message: Uint8Array
@@ -47,47 +54,68 @@ interface RenewalRequest extends RenewalOptions {
 export const isRenewalDenied = (error: unknown): boolean =>
   error instanceof RpcError && etcdErrorCode(error.details) === 'permissionDenied'
 
+interface RenewalQueueOptions {
+  getMaxStreams(): number
+  /** The `Clock.now()` at which every stream fails. */
+  readonly deadline?: number | undefined
+}
+
 export class RenewalQueue {
   readonly #calls: Calls
-  readonly #getMaxStreams: () => number
+  readonly #options: RenewalQueueOptions
   readonly #streams = new Set<RenewalStream>()
+  /** These have no more streams than the others, so that both stay within the server's limit. */
+  readonly #overdueStreams = new Set<RenewalStream>()
   /** The requests that no stream has taken yet. Each lease has at most one. */
   readonly #waiting: RenewalRequest[] = []
 
-  constructor(calls: Calls, getMaxStreams: () => number) {
+  constructor(calls: Calls, options: RenewalQueueOptions) {
     this.#calls = calls
-    this.#getMaxStreams = getMaxStreams
+    this.#options = options
   }
 
-  /** Makes one attempt to renew a lease. Its error is not converted. */
+  /** Renews a lease, or throws the first failure of a stream that is not overdue, unconverted. */
   async renew(ID: string, options: RenewalOptions): Promise<Renewal> {
     const message = LeaseKeepAliveRequest.encode({ ID }).finish()
     const leaseId = LeaseKeepAliveRequest.decode(message).ID
     const { signal } = options
-    let abort = (): void => {}
+    signal.throwIfAborted()
+    let request: RenewalRequest | undefined
+    const abort = (): void => request?.reject(signal.reason)
+    signal.addEventListener('abort', abort)
     try {
       return await new Promise<Renewal>((resolve, reject) => {
-        signal.throwIfAborted()
-        abort = () => reject(signal.reason)
-        signal.addEventListener('abort', abort)
-        this.#waiting.push({ ...options, leaseId, message, resolve, reject })
+        request = { ...options, isSettled: false, leaseId, message, resolve, reject }
+        this.#waiting.push(request)
         this.#dispatch()
       })
     } finally {
       signal.removeEventListener('abort', abort)
+      if (request !== undefined) request.isSettled = true
+      for (const stream of this.#overdueStreams) if (!stream.isNeeded) this.#close(stream)
     }
   }
 
   /** Closes the streams. Every renewal must have ended or been aborted. */
   closeStreams(): void {
-    for (const stream of this.#streams) stream.close()
-    this.#streams.clear()
+    for (const stream of [...this.#streams, ...this.#overdueStreams]) this.#close(stream)
     this.#waiting.length = 0
+  }
+
+  #close(stream: RenewalStream): void {
+    stream.close()
+    this.#streams.delete(stream)
+    this.#overdueStreams.delete(stream)
+  }
+
+  /** The idle streams may have the same member and token, and a retry must not try each in turn. */
+  #closeIdleStreams(): void {
+    for (const stream of this.#streams) if (stream.load === 0) this.#close(stream)
   }
 
   #dispatch(): void {
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
-      if (!next.signal.aborted) {
+      if (!next.isSettled) {
         const stream = this.#chooseStream()
         if (stream === undefined) return
         stream.add(next)
@@ -102,16 +130,32 @@ export class RenewalQueue {
     for (const stream of this.#streams) {
       if (stream.load < (best?.load ?? maxRenewalsPerStream)) best = stream
     }
-    if (best?.load === 0 || this.#streams.size >= this.#getMaxStreams()) return best
+    if (best?.load === 0 || this.#streams.size >= this.#options.getMaxStreams()) return best
     const stream: RenewalStream = new RenewalStream(this.#calls, {
+      deadline: this.#options.deadline,
       onResponse: () => this.#dispatch(),
+      onOverdue: (requests) => this.#handleOverdue(stream, requests),
       onFailure: (error, requests) => this.#handleFailure(stream, error, requests),
     })
     this.#streams.add(stream)
     return stream
   }
 
+  #handleOverdue(stream: RenewalStream, requests: RenewalRequest[]): void {
+    if (!this.#streams.delete(stream)) return
+    // At the limit, the oldest streams are kept, because a slow member responds to them first.
+    const isKept = stream.isNeeded && this.#overdueStreams.size < this.#options.getMaxStreams()
+    if (isKept) this.#overdueStreams.add(stream)
+    else stream.close()
+    this.#closeIdleStreams()
+    for (const request of requests) if (!request.isSettled) request.onRepeat?.()
+    this.#waiting.unshift(...requests)
+    this.#dispatch()
+  }
+
   #handleFailure(failed: RenewalStream, error: unknown, requests: RenewalRequest[]): void {
+    // The renewals of an overdue stream have already been repeated.
+    if (this.#overdueStreams.delete(failed)) return
     this.#streams.delete(failed)
     if (isRenewalDenied(error)) {
       requests.shift()?.reject(error)
@@ -120,19 +164,17 @@ export class RenewalQueue {
       const calls = this.#calls
       if (!calls.isTokenRenewable(error) && !calls.recoverStream(error)) calls.switchAddress(error)
       for (const request of requests) request.reject(error)
-      // The idle streams may have the same member and token, and a retry must not try each in turn.
-      for (const stream of this.#streams) {
-        if (stream.load > 0) continue
-        stream.close()
-        this.#streams.delete(stream)
-      }
+      this.#closeIdleStreams()
     }
     this.#dispatch()
   }
 }
 
-interface StreamListener {
+interface RenewalStreamDeps {
+  readonly deadline: number | undefined
   onResponse(): void
+  /** Receives the unanswered requests, oldest first. */
+  onOverdue(requests: RenewalRequest[]): void
   /** Receives the unanswered requests, oldest first. It is not called after `close()`. */
   onFailure(error: unknown, requests: RenewalRequest[]): void
 }
@@ -146,7 +188,7 @@ interface SentRenewal {
 /** One keep-alive stream, which matches responses to requests and detects a silent member. */
 class RenewalStream {
   readonly #calls: Calls
-  readonly #listener: StreamListener
+  readonly #deps: RenewalStreamDeps
   readonly #controller: AbortController
   /** The requests that were added during the login. */
   readonly #unsent: RenewalRequest[] = []
@@ -154,9 +196,9 @@ class RenewalStream {
   #stream: CallStream | undefined
   #lastResponseAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(calls: Calls, listener: StreamListener) {
+  constructor(calls: Calls, deps: RenewalStreamDeps) {
     this.#calls = calls
-    this.#listener = listener
+    this.#deps = deps
     this.#controller = calls.createController()
     void this.#run()
   }
@@ -166,6 +208,11 @@ class RenewalStream {
     return this.#unsent.length + this.#sent.length
   }
 
+  /** Whether a response could still settle a request. */
+  get isNeeded(): boolean {
+    return this.#sent.some(({ request }) => !request.isSettled)
+  }
+
   add(request: RenewalRequest): void {
     if (this.#stream === undefined) {
       this.#unsent.push(request)
@@ -173,7 +220,8 @@ class RenewalStream {
     }
     const renewal = { request, sentAt: readClocks(this.#calls.clock) }
     this.#sent.push(renewal)
-    this.#startTimer(renewal, request.timeoutMs)
+    this.#startTimer(renewal, request.repeatAfterMs)
+    this.#stream.expectResponse()
     // The write is not awaited: it only waits for buffer space, and a failure surfaces in `#run`.
     this.#stream.write(request.message).catch(() => {})
   }
@@ -187,8 +235,14 @@ class RenewalStream {
   async #run(): Promise<void> {
     const { signal } = this.#controller
     try {
-      this.#stream = await this.#calls.stream(keepAlivePath, { signal, needsLeader: true })
-      for (const request of this.#unsent.splice(0)) if (!request.signal.aborted) this.add(request)
+      const { deadline } = this.#deps
+      this.#stream = await this.#calls.stream(keepAlivePath, {
+        signal,
+        needsLeader: true,
+        deadlineMs: deadline === undefined ? undefined : deadline - this.#calls.clock.now(),
+        onRepeat: () => this.#reportOverdue(),
+      })
+      for (const request of this.#unsent.splice(0)) if (!request.isSettled) this.add(request)
       for await (const message of this.#stream) this.#receive(message)
       throw new RpcError(Status.unavailable, 'the server has ended the stream')
     } catch (error) {
@@ -196,10 +250,7 @@ class RenewalStream {
       this.close()
       if (wasClosed) return
       this.#stream?.reportFailure(error)
-      this.#listener.onFailure(error, [
-        ...this.#sent.map(({ request }) => request),
-        ...this.#unsent,
-      ])
+      this.#deps.onFailure(error, [...this.#sent.map(({ request }) => request), ...this.#unsent])
     }
   }
 
@@ -210,18 +261,23 @@ class RenewalStream {
     if (renewal === undefined) return
     this.#lastResponseAtMs = this.#calls.clock.now()
     renewal.timer?.cancel()
+    if (this.#sent.length > 0) this.#stream?.expectResponse()
     renewal.request.resolve({ response, sentAt: renewal.sentAt })
-    this.#listener.onResponse()
+    this.#deps.onResponse()
   }
 
-  /** Abandons the stream, unless the member is still responding to the other renewals. */
+  #reportOverdue(): void {
+    this.#deps.onOverdue(this.#sent.map(({ request }) => request))
+  }
+
+  /** Reports the stream as overdue, unless the member is still responding to the other renewals. */
   #startTimer(renewal: SentRenewal, delayMs: number): void {
     const { clock } = this.#calls
-    const { timeoutMs } = renewal.request
+    const { repeatAfterMs } = renewal.request
     renewal.timer = clock.after(delayMs, () => {
-      const remainingMs = this.#lastResponseAtMs + timeoutMs - clock.now()
+      const remainingMs = this.#lastResponseAtMs + repeatAfterMs - clock.now()
       if (remainingMs > 0) this.#startTimer(renewal, remainingMs)
-      else this.#stream?.abandon()
+      else this.#reportOverdue()
     })
   }
 }

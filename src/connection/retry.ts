@@ -31,9 +31,8 @@ const retryDelayMs = 25
 const maxLeaderBackoffMs = 400
 
 /**
- * Returns the timeout of an attempt, counted from 1, of a request that may never get a response.
- * For example, a member may forward it to a dead leader, which etcd reports only after seven
- * seconds. The timeout doubles from 2 s to 64 s, so that a slow server succeeds eventually.
+ * Returns the timeout of an attempt, counted from 1, of a request whose caller has no suitable
+ * deadline. It doubles from 2 s to 64 s, so that a slow server succeeds eventually.
  */
 export const attemptTimeoutMs = (attempt: number): number => 1000 * 2 ** Math.min(attempt, 6)
 

@@ -25,7 +25,8 @@ interface TokenCheckDeps {
  */
 export async function respondsToToken(token: Secret, deps: TokenCheckDeps): Promise<boolean> {
   if ((await probe({ token: token.reveal() }, deps)) === 'response') return true
-  // A member without a leader may be behind, so that it does not know a valid token yet.
+  // A member that is behind does not know a valid token yet. A linearizable read waits until it
+  // does.
   if ((await probe({ hasleader: 'true' }, deps)) !== 'response') return false
   // The server may have become available only after the first request.
   const outcome = await probe({ token: token.reveal() }, deps)
@@ -33,12 +34,12 @@ export async function respondsToToken(token: Secret, deps: TokenCheckDeps): Prom
   throw new RpcError(Status.unauthenticated, 'etcdserver: invalid auth token')
 }
 
-/** Sends a read that needs neither a quorum nor a permission to get a response. */
+/** Sends a read that needs no permission to get a response, and with a token no quorum either. */
 async function probe(
   metadata: Readonly<Record<string, string>>,
   { channel, clock, timeoutMs }: TokenCheckDeps,
 ): Promise<'response' | 'failure' | 'timeout'> {
-  const range = { key: Buffer.of(0), serializable: true, count_only: true }
+  const range = { key: Buffer.of(0), serializable: 'token' in metadata, count_only: true }
   const request = RangeRequest.encode(RangeRequest.fromPartial(range)).finish()
   const controller = new AbortController()
   // The call has no deadline, because etcd 3.4 reports an expired deadline as a rejected token.

@@ -1,6 +1,7 @@
-// This module provides a gRPC server with scripted responses, for behavior thon a real etcd cannot
+// This module provides a gRPC server with scripted responses, for behavior that a real etcd cannot
 // produce on demand.
 
+import { probes } from '../../src/connection/probes.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { silentLog } from '../../src/platform/log.js'
 import {
@@ -13,7 +14,7 @@ import { RpcError, Status, type StatusCode } from '../../src/protocol/grpc/statu
 export interface FakeServer extends AsyncDisposable {
   /** The address of the server, in the form 127.0.0.1:PORT. */
   readonly endpoint: string
-  /** The calls that the server has received, in order. */
+  /** The calls that the server has received, in order, without the probes of a race. */
   readonly calls: ServerCall[]
 }
 
@@ -21,9 +22,19 @@ type Unary = (request: Buffer, call: ServerCall) => Uint8Array | Promise<Uint8Ar
 
 export interface FakeHandlers {
   unary?: Readonly<Record<string, Unary>>
+  /** Handles the probes of a race. By default, the server is healthy and serves them. */
+  probe?: Unary
   maxConcurrentStreams?: number
   streams?: Readonly<Record<string, (stream: ServerStream) => Promise<void>>>
 }
+
+/** The methods of the probes, which every server needs. */
+const unimplemented = { 'KV/Range': undefined, 'KV/Txn': undefined }
+
+const isProbe = (request: Buffer, { path, metadata }: ServerCall): boolean =>
+  metadata.token === undefined &&
+  metadata['client-api-version'] === undefined &&
+  [probes.service, probes.term].some((it) => it.path === path && request.equals(it.message))
 
 /**
  * Starts a fake server. Handlers are keyed by the method path after `/etcdserverpb.`, such as
@@ -32,12 +43,15 @@ export interface FakeHandlers {
 export async function startFakeServer({
   unary,
   streams,
+  probe = () => Buffer.alloc(0),
   ...limits
 }: FakeHandlers): Promise<FakeServer> {
   const calls: ServerCall[] = []
   const handlers = new Map()
-  for (const [path, handle] of Object.entries(unary ?? {})) {
+  for (const [path, handle] of Object.entries({ ...unimplemented, ...unary })) {
     const recordingHandler: Unary = (request, call) => {
+      if (isProbe(request, call)) return probe(request, call)
+      if (handle === undefined) throw status('unimplemented', `unknown method ${path}`)
       calls.push(call)
       return handle(request, call)
     }

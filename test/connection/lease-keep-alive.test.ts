@@ -88,32 +88,6 @@ test('stops renewing a lease that no longer exists', async () => {
   for await (const _response of connection.keepAlive('5')) throw new Error('there is no lease')
 })
 
-test('renews through another member if one does not respond in time', async () => {
-  const respondOnce: Script = async (stream, renewals) => {
-    await renewals.next()
-    await stream.write(encodeResponse('60'))
-    await untilAborted(stream)
-  }
-  await using silent = await startLeaseServer(respondOnce)
-  await using other = await startLeaseServer(respondWithTtl('60'))
-  const endpoints = [silent.endpoint, other.endpoint]
-  const { connection, clock } = await onManualClock(silent.endpoint, { endpoints })
-  await using _closing = connection
-  const times: number[] = []
-  for await (const _response of connection.keepAlive('5')) {
-    times.push(clock.now())
-    if (times.length === 2) break
-    queueMicrotask(async () => {
-      await untilTimerPending(clock, 20_000)
-      clock.advance(20_000)
-      await untilTimerPending(clock, 2000)
-      clock.advance(2000)
-    })
-  }
-  expect(times).toEqual([0, 22_000])
-  expect(other.requestedIds).toEqual(['5'])
-})
-
 test('replaces a broken stream and keeps renewing', async () => {
   const respondOnce: Script = async (stream, renewals) => {
     await renewals.next()

@@ -4,14 +4,17 @@
 import { expect, test } from 'vitest'
 import type { ConnectDeps, Connection } from '../../src/connection/connect.js'
 import { waitForLogin } from '../../src/connection/login.js'
+// The connection loads this lazily, which would take an unknown number of turns of the event loop.
+import '../../src/connection/token-check.js'
 import { replaceCalls } from '../../src/connection/replace-calls.js'
 import { AuthenticateResponse, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { startCuttingProxy } from '../support/cutting-proxy.js'
 import { freePorts } from '../support/free-ports.js'
-import { createManualClock, type ManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/manual-clock.js'
 import { connected, failure } from './connecting.js'
 import { type FakeServer, startFakeServer, status, untilAborted } from './fake-server.js'
+import { passTime, timeUntil } from './pass-time.js'
 import { frozenClock } from './timeout-clocks.js'
 
 const key = Buffer.from('k')
@@ -26,12 +29,12 @@ const never = new Promise<never>(() => {})
 
 /**
  * Starts a server that gives these responses to logins, and then repeats the last. Like a restored
- * etcd, it never responds to a call with the token `stale`.
+ * etcd, it never responds to a call whose token begins with `stale`.
  */
 function startServer(...logins: readonly (string | Error | Promise<string>)[]) {
   let count = 0
   const respond = (_request: Buffer, { metadata }: FakeServer['calls'][number]) =>
-    metadata.token === 'stale' ? never : Buffer.alloc(0)
+    metadata.token?.startsWith('stale') ? never : Buffer.alloc(0)
   return startFakeServer({
     unary: {
       async 'Auth/Authenticate'() {
@@ -45,7 +48,7 @@ function startServer(...logins: readonly (string | Error | Promise<string>)[]) {
     streams: {
       async 'Watch/Watch'(stream) {
         const created = WatchResponse.fromPartial({ created: true })
-        if (stream.metadata.token !== 'stale')
+        if (!stream.metadata.token?.startsWith('stale'))
           await stream.write(WatchResponse.encode(created).finish())
         await untilAborted(stream)
       },
@@ -68,20 +71,6 @@ async function untilCalled(server: FakeServer, count: number): Promise<void> {
   while (server.calls.length < count) await new Promise(setImmediate)
 }
 
-/** Lets only the short delays between attempts pass until `work` settles. */
-async function withRetryDelays<T>(clock: ManualClock, work: Promise<T>): Promise<T> {
-  let isSettled = false
-  const settled = work.finally(() => {
-    isSettled = true
-  })
-  settled.catch(() => {})
-  while (!isSettled) {
-    if (clock.pending().some((ms) => ms < 30)) clock.advance(30)
-    await new Promise(setImmediate)
-  }
-  return settled
-}
-
 test('a login that fails for a transient reason is retried, and the write is sent once', async () => {
   await using server = await startServer(noLeader, timedOut, 't')
   await using connection = await connectLazily(server)
@@ -89,14 +78,16 @@ test('a login that fails for a transient reason is retried, and the write is sen
   expect(callsOf(server)).toEqual(['Authenticate', 'Authenticate', 'Authenticate', 'Put t'])
 })
 
-test('a login without a response is retried within the deadline of the call', async () => {
+test('a login without a response is retried only after a deadline has passed', async () => {
   await using server = await startServer(never, 't')
   const clock = createManualClock()
   await using connection = await connectLazily(server, { clock })
-  const put = connection.kv.put({ key }, { deadlineMs: 20_000 })
+  const first = failure(connection.kv.put({ key }, { deadlineMs: 5000 }))
   await untilCalled(server, 1)
-  clock.advance(2000)
-  await withRetryDelays(clock, put)
+  const second = connection.kv.put({ key }, { deadlineMs: 60_000 })
+  await passTime(clock, 4900)
+  expect(callsOf(server)).toEqual(['Authenticate'])
+  await timeUntil(clock, Promise.all([first, second]))
   expect(callsOf(server)).toEqual(['Authenticate', 'Authenticate', 'Put t'])
 })
 
@@ -138,7 +129,7 @@ test('a token is replaced after a call with it got no response', async () => {
 test.each(['Range', 'Watch'])(
   'a %s without a deadline replaces a token that hangs',
   async (kind) => {
-    await using server = await startServer('stale', 'new')
+    await using server = await startServer('stale.9', 'new')
     const clock = createManualClock()
     await using connection = await connectLazily(server, { clock })
     const result: Promise<unknown> =
@@ -146,11 +137,11 @@ test.each(['Range', 'Watch'])(
         ? connection.kv.range({ key })
         : connection.watch({ key })[Symbol.asyncIterator]().next()
     await untilCalled(server, 2)
-    clock.advance(10_000)
-    await withRetryDelays(clock, result)
-    expect(callsOf(server)).toEqual([
+    await timeUntil(clock, result)
+    // The reads of the token check are left out.
+    expect(callsOf(server).filter((_, at, all) => at < 2 || at >= all.length - 2)).toEqual([
       'Authenticate',
-      `${kind} stale`,
+      `${kind} stale.9`,
       'Authenticate',
       `${kind} new`,
     ])

@@ -95,21 +95,23 @@ test('a stream that responds is kept, and each lifetime counts from its own requ
   expect([early.isOver, late.isOver]).toEqual([true, false])
 })
 
-test('one timeout leaves all streams of a member that does not respond', async () => {
-  let isSilent = false
-  await using silent = await startLeaseServer(100, (id, stream) =>
-    isSilent ? undefined : respond(id, stream),
-  )
-  await using other = await startLeaseServer(100, respond)
-  const endpoints = [silent.endpoint, other.endpoint]
-  const { connection, clock } = await onManualClock(silent.endpoint, { endpoints })
+test('a silent stream is kept beside the repeated renewal, and its late response counts', async () => {
+  const held: (() => Promise<void>)[] = []
+  await using server = await startLeaseServer(4, (id, stream) => {
+    held.push(() => respond(id, stream))
+  })
+  const { connection, clock } = await onManualClock(server.endpoint)
   await using _closing = connection
-  await read(connection)
-  await Promise.all([1, 2, 3].map((id) => renewals(connection, id).next()))
-  isSilent = true
-  const renewal = renewals(connection, 4).next()
-  await until(() => clock.pending().includes(2000))
-  clock.advance(2000)
-  expect((await renewal).value.ID).toBe('4')
-  expect(other.calls).toHaveLength(1)
+  const life = new LeaseExpiry(clock, 10_000)
+  const renewal = renewals(connection, 1, { life }).next()
+  for (const count of [1, 2, 3]) {
+    await until(() => held.length === count)
+    if (count < 3) clock.advance(2000)
+  }
+  // Only one overdue stream fits the server's limit, and that is the oldest.
+  await until(() => server.calls[1]?.signal.aborted === true)
+  await held[0]?.()
+  await renewal
+  expect(life.expiresAtMs).toBe(60_000)
+  await until(() => server.calls[0]?.signal.aborted === true)
 })

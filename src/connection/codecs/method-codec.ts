@@ -1,4 +1,6 @@
 // This module describes a unary RPC: its message codecs, and whether it may be retried.
+import type { Clock } from '../../platform/clock.js'
+import type { Random } from '../../platform/random.js'
 import type { MessageFns } from '../../protocol/etcd/gen/rpc.js'
 
 /**
@@ -10,6 +12,7 @@ import type { MessageFns } from '../../protocol/etcd/gen/rpc.js'
  *   write        any other write                      no                  yes
  *   local        changes one member (Defragment)      no                  no
  *
+ * A write is idempotent only if its response, too, is right when it is repeated.
  * "Requires a leader" means that the call carries the metadata `hasleader`.
  */
 export type CallEffect = 'read' | 'repeatable' | 'write' | 'local'
@@ -22,6 +25,22 @@ export interface MethodCodec<Request = unknown, Response = unknown> {
    * The enum fields of the request, at any depth, which may be given by name instead of by number.
    */
   readonly enums: EnumFields | undefined
+  /** Replaces the single call, for a method whose effect depends on the request or its history. */
+  execute?(request: Request, options: ExecuteOptions, deps: ExecuteDeps): Promise<Response>
+}
+
+/** The `CallOptions` that `execute` may read or change. It passes the others on. */
+export interface ExecuteOptions {
+  deadlineMs?: number | undefined
+  isRepeatable?: boolean | undefined
+  onUnknownOutcome?: (() => void) | undefined
+}
+
+export interface ExecuteDeps {
+  readonly clock: Clock
+  readonly random: Random
+  /** Calls a method of the same service, without its `execute`. */
+  send<Response>(method: string, request: object, options: ExecuteOptions): Promise<Response>
 }
 
 /** Maps the name of each enum field to its enum, which in turn maps value names to numbers. */
@@ -38,7 +57,6 @@ const codec =
 
 export const read = codec('read')
 export const write = codec('write')
-export const repeatable = codec('repeatable')
 export const local = codec('local')
 
 /** The methods of one service, named as in the RPC clients of the npm package etcd3. */

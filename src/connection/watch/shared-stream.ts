@@ -233,22 +233,21 @@ export class SharedStream {
     const { subscription, isReplacement, timeoutMs } = creation
     if (subscription.hasEnded) return undefined
     creation.requestCount = this.#progress.requestCount
+    this.#stream?.expectResponse()
     this.#startCreateTimer(timeoutMs)
     return { ...subscription.request, ...(isReplacement && { start_revision: '0' }) }
   }
 
   /**
-   * Gives up on a server that does not respond to create requests. The transport does that for a
-   * new stream, unless the cause is a token from before a restore, which etcd may never reject.
+   * Moves new watches to another stream if this one has stopped responding. A race cannot show that
+   * behind a proxy, which may send the probe to another member than the stream.
    */
   #startCreateTimer(timeoutMs: number): void {
-    const mayHang = this.#messageCount > 0 || this.#stream?.hasToken === true
-    if (this.#createTimer !== undefined || !mayHang) return
+    if (this.#createTimer !== undefined || this.#messageCount === 0) return
     const messageCount = this.#messageCount
     this.#createTimer = this.#deps.calls.clock.after(timeoutMs, () => {
       this.#createTimer = undefined
       if (this.#messageCount > messageCount) this.#startCreateTimer(timeoutMs)
-      else if (this.#watches.size === 0) this.#stream?.abandon()
       else this.retire()
     })
   }

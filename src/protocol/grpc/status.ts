@@ -58,9 +58,10 @@ export function isStatusCode(value: unknown): value is StatusCode {
  * What ended a call, where its status code does not show that. `caller`: the caller canceled it or
  * closed the channel. `stream`: the peer reset or ended the HTTP/2 stream without a status. `http`:
  * the response was not a gRPC response. `request`: the request exceeds the sender's size limit.
- * `response`: the client could not accept the response.
+ * `response`: the client could not accept the response. `failover`: the client left a server that
+ * had lost a race.
  */
-export type ErrorOrigin = 'caller' | 'stream' | 'http' | 'request' | 'response'
+export type ErrorOrigin = 'caller' | 'stream' | 'http' | 'request' | 'response' | 'failover'
 
 interface RpcErrorOptions {
   unprocessed?: boolean

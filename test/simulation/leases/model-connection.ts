@@ -89,7 +89,7 @@ function openKeepAliveStream(server: ModelServer, network: Network): ClientStrea
     },
     end() {},
     cancel: () => inbox.end(new RpcError(Status.canceled, 'canceled')),
-    abandon: () => inbox.end(new RpcError(Status.unavailable, 'no response')),
+    expectResponse() {},
   }
 }
 

@@ -11,7 +11,7 @@ import { closingError, RpcError, Status } from '../status.js'
 import type { ClientSession } from './client-session.js'
 import type { Dialer, WaitingCall } from './dialer.js'
 import { errorFromReset, errorFromTrailers, nonGrpcResponseError } from './response-status.js'
-import type { PendingCall } from './stall-detector.js'
+import type { PendingCall } from './silence-monitor.js'
 
 // Captured at load time, so that fake timers installed later by a test affect only the test's own
 // code.
@@ -49,12 +49,24 @@ export interface CallOptions {
    */
   readonly idempotent?: boolean
   /**
-   * Whether the call may be sent a second time, to another server, if its connection stalls
-   * (receives no data) before the response arrives.
+   * Whether the call may be sent a second time, if there is evidence that its server will not
+   * respond; see `silence-monitor.ts`.
    */
   readonly isRepeatable?: boolean
-  /** Called when a unary call is sent to another server while the first may still execute it. */
-  readonly onHedge?: () => void
+  /**
+   * Whether a server passes a repeatable call on to its leader, so that an election can lose it.
+   */
+  readonly isForwarded?: boolean
+  /**
+   * Called when a unary call is sent again while the first attempt may still be executed. A stream
+   * that has this option is not restarted: it continues, and its owner repeats the requests.
+   */
+  readonly onRepeat?: () => void
+  /**
+   * Called, at most once a second, while the server serves probes but not this call. It may end the
+   * call with `end`.
+   */
+  readonly onOverdue?: (end: (error: RpcError) => void) => void
   /**
    * The number of this attempt, starting at 1, if the caller retries. The channel itself ignores
    * it; it is for wrappers that report each attempt.
@@ -106,15 +118,13 @@ export interface CallDelegate {
   onEnd(error: RpcError | undefined, isLocal: boolean): void
   /** Returns whether `onStream()` can still write all request messages again. */
   isReplayable(): boolean
-  /**
-   * Reports that the connection has stalled, so that another server can be tried. It is called only
-   * for calls with `isRepeatable`.
-   */
-  onStall(): void
+  /** Sends the call again. It is called only for calls with `isRepeatable`. */
+  repeat(): void
 }
 
 export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner {
   readonly isEager: boolean
+  readonly isForwarded: boolean
   readonly #deps: CallDeps
   readonly #path: string
   readonly #options: CallOptions
@@ -125,6 +135,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
   #stream: Stream | undefined
   #reader: MessageReader | undefined // Set when the response headers arrive.
   #finalStatus: { error: RpcError | undefined } | undefined // Set when the trailers arrive.
+  #hasData = false
   #isDone = false
   #unprocessedAttempts = 0
 
@@ -134,6 +145,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     this.#options = options
     this.#delegate = delegate
     this.isEager = options.idempotent === true
+    this.isForwarded = options.isForwarded === true
     const { deadlineMs } = options
     this.#deadline = deadlineMs === undefined ? undefined : deps.clock.now() + deadlineMs
   }
@@ -177,13 +189,38 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     this.#reader = undefined
     stream.reader = this
     stream.owner = this
-    connection.trackCall(this)
+    this.expectResponse()
     this.#options.onPeer?.(connection.name)
     this.#delegate.onStream(stream)
   }
 
-  onStall(): void {
-    if (this.#options.isRepeatable === true) this.#delegate.onStall()
+  /** Returns the options for another attempt of this call, which has the same deadline. */
+  remainingOptions(): CallOptions {
+    if (this.#deadline === undefined) return this.#options
+    return { ...this.#options, deadlineMs: this.#deadline - this.#deps.clock.now() }
+  }
+
+  /** Lets the connection observe this call until response data arrives, if that can help it. */
+  expectResponse(): void {
+    const connection = this.#connection
+    if (this.#isDone || connection === undefined) return
+    if (connection.hasOtherAddresses || this.isForwarded || this.#options.onOverdue !== undefined)
+      connection.monitor?.add(this)
+  }
+
+  /** Passes the response of a unary call to the connection, which takes the term from it. */
+  recordResponse(response: Buffer): void {
+    this.#connection?.monitor?.recordResponse(response)
+  }
+
+  repeat(): void {
+    if (this.#options.isRepeatable === true) this.#delegate.repeat()
+  }
+
+  onOverdue(): void {
+    this.#options.onOverdue?.((error) => {
+      if (!this.#hasData) this.end(error)
+    })
   }
 
   /**
@@ -198,16 +235,6 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     stream.owner = undefined
     stream.reset(errorCode.cancel)
     this.#deps.dialer.schedule(this)
-  }
-
-  /**
-   * Ends the call because a response is overdue. Later calls avoid this server until it sends data
-   * again.
-   */
-  abandon(): void {
-    const connection = this.#connection
-    this.end(new RpcError(Status.unavailable, 'the server does not respond'))
-    connection?.markStalled()
   }
 
   /** Ends the call from the client side. */
@@ -263,7 +290,6 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
 
   onHeaders(headers: Headers): void {
     if (this.#isDone) return
-    this.#connection?.untrackCall(this)
     if (this.#connection !== undefined) this.#options.onPeer?.(this.#connection.name)
     const nonGrpcError = nonGrpcResponseError(headers)
     if (nonGrpcError !== undefined) {
@@ -281,6 +307,8 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
 
   onData(chunk: Buffer): void {
     if (this.#isDone) return
+    this.#connection?.monitor?.recordData(this, { isFirst: !this.#hasData })
+    this.#hasData = true
     this.#options.onData?.()
     const error = this.#reader?.push(chunk)
     if (error === undefined) return
@@ -353,7 +381,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
   }
 
   #detachStream(): void {
-    this.#connection?.untrackCall(this)
+    this.#connection?.monitor?.delete(this)
     this.#stream = undefined
     this.#connection = undefined
     this.#delegate.onStreamLost()
@@ -365,7 +393,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     this.#timer?.cancel()
     this.#options.signal?.removeEventListener('abort', this.#onAbort)
     this.#deps.dialer.unschedule(this)
-    this.#connection?.untrackCall(this)
+    this.#connection?.monitor?.delete(this)
     if (error !== undefined && this.#connection !== undefined)
       this.#deps.dialer.recordFailure(error, this.#connection)
     const stream = this.#stream

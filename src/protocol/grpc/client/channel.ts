@@ -50,6 +50,11 @@ export interface Channel {
   readonly lastConnectError: Error | undefined
   /** The number of established connections that have been lost or given up. */
   readonly disconnectCount: number
+  /**
+   * A number that grows whenever a connection is lost or no address can be reached, but not when
+   * the channel leaves one server for another.
+   */
+  readonly lossCount?: number
   /** The measured round-trip time to the server that was reached last, if any has responded. */
   readonly roundTripMs?: number | undefined
   /**
@@ -92,6 +97,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     random,
     authority: options.authority,
     probePath: options.probePath,
+    probes: options.probes,
     diagnose: options.diagnose,
     getTlsProblem: options.getTlsProblem,
     lookup: options.lookup,
@@ -107,6 +113,9 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     },
     get disconnectCount() {
       return dialer.disconnectCount
+    },
+    get lossCount() {
+      return dialer.lossCount
     },
     get roundTripMs() {
       return dialer.roundTripMs

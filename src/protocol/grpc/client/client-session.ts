@@ -11,16 +11,19 @@ import type { Clock } from '../../../platform/clock.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 import { type Address, formatAddress } from '../address.js'
 import { ClientConnection } from '../h2/client-connection.js'
+import { errorCode } from '../h2/frames.js'
 import type { HeaderField } from '../h2/literals.js'
 import { attachToSocket } from '../h2/socket.js'
 import type { Stream } from '../h2/stream.js'
 import { callFields, connectionFields, type RequestHeaders } from '../header-fields.js'
 import { KeepAlive } from '../keepalive.js'
+import { RpcError, Status } from '../status.js'
 import type { SecureDialer } from '../tls/secure-dial.js'
 import type { ClientSocket } from './client-socket.js'
 import { dial, type Route } from './dial.js'
-import { sendProbe } from './server-probe.js'
-import { type PendingCall, StallDetector } from './stall-detector.js'
+import type { Rivals } from './race.js'
+import { type ProbeRequest, type ProbeResult, type Probes, sendProbe } from './server-probe.js'
+import { SilenceMonitor } from './silence-monitor.js'
 
 /**
  * The receive window of each call. It bounds the memory that a slow reader ties up. It also bounds
@@ -47,13 +50,15 @@ export interface ClientSessionOptions extends Route {
   readonly keepaliveTimeMs: number
   /** How long to wait for data after a ping before closing the connection. */
   readonly keepaliveTimeoutMs: number
-  /** Whether the channel has other addresses that calls can use if this connection stalls. */
-  readonly hasOtherAddresses: boolean
+  /** The addresses of the channel, including this one, and the connections to them. */
+  readonly rivals: Rivals<ClientSession>
   /**
    * An idempotent method with an empty request. If there are other addresses, it is called to find
-   * out whether a server is behind this one; see `server-probe.ts`.
+   * out whether a server is behind this one; see `#checkForServer`.
    */
   readonly probePath?: string | undefined
+  /** Without these, a silent server is waited for. */
+  readonly probes?: Probes | undefined
 }
 
 /** Receives the state changes of a `ClientSession`. */
@@ -61,12 +66,12 @@ export interface SessionObserver {
   onOpen(connection: ClientSession): void
   onReady(connection: ClientSession): void
   /** Returns whether a connection whose probe has failed is used nevertheless, or is closed. */
-  isLastResort(): boolean
+  isLastResort(connection: ClientSession): boolean
   /** Reports that the connection can accept calls again after being at capacity. */
   onCapacity(connection: ClientSession): void
   onDraining(connection: ClientSession): void
-  /** Reports that calls are waiting and no data is arriving, as determined by `StallDetector`. */
-  onStall(connection: ClientSession): void
+  /** Reports a lost race, and returns whether later calls use the connection `winner`. */
+  onLostRace(connection: ClientSession, winner: ClientSession): boolean
   /**
    * Reports that the connection has closed, and is always the last event. `error` is the cause, if
    * one is known and the close was not a normal local one.
@@ -78,6 +83,7 @@ export class ClientSession {
   readonly address: Address
   /** The formatted address, for messages. */
   readonly name: string
+  readonly monitor: SilenceMonitor<ClientSession> | undefined
   #state: 'dialing' | 'open' | 'ready' | 'draining' | 'closed' = 'dialing'
   #wasAccepted = false
   #wasReady = false
@@ -89,7 +95,8 @@ export class ClientSession {
   readonly #observer: SessionObserver
   readonly #socket: ClientSocket
   readonly #keepAlive: KeepAlive
-  readonly #stallDetector: StallDetector | undefined
+  /** The probes that wait for the `open` state. */
+  readonly #pendingProbes: (() => void)[] = []
   /** The pseudo-header fields that start every request on this connection. */
   readonly #pseudoHeaders: readonly HeaderField[]
   /** The HTTP/2 connection, which exists from the `open` state on. */
@@ -122,16 +129,10 @@ export class ClientSession {
       onDead: () =>
         this.close(new GeneralError('keepalive ping failed to receive ACK within timeout')),
     })
-    if (options.hasOtherAddresses) {
-      this.#stallDetector = new StallDetector({
-        clock: options.clock,
-        bytesRead: () => socket.bytesRead,
-        onStall: () => {
-          this.#keepAlive.probeNow()
-          observer.onStall(this)
-        },
-      })
-    }
+    const { clock, probes, rivals } = options
+    const onLostRace = (winner: ClientSession): boolean => observer.onLostRace(this, winner)
+    this.monitor =
+      probes && new SilenceMonitor<ClientSession>(this, { clock, probes, rivals, onLostRace })
     socket.setNoDelay(true)
     socket.once('connect', () => {
       this.#wasAccepted = true
@@ -173,7 +174,8 @@ export class ClientSession {
     return this.#roundTripMs
   }
 
-  #recordRoundTrip(sentAtMs: number): void {
+  /** Reports the first response to something that was sent at this `clock.now()`. */
+  recordRoundTrip(sentAtMs: number): void {
     const elapsedMs = this.#options.clock.now() - sentAtMs
     this.#roundTripMs = Math.min(this.#roundTripMs ?? elapsedMs, elapsedMs)
   }
@@ -228,26 +230,28 @@ export class ClientSession {
     return !this.#socket.destroyed && this.#http2?.acceptsStreams !== false
   }
 
-  /** Whether a stall was detected and no data has arrived since. */
-  get isStalled(): boolean {
-    return this.#stallDetector?.isStalled === true
+  get hasOtherAddresses(): boolean {
+    return this.#options.rivals.addresses.length > 1
   }
 
-  /**
-   * Registers a call that is waiting for its response headers with the stall detector, until
-   * `untrackCall()`.
-   */
-  trackCall(call: PendingCall): void {
-    this.#stallDetector?.add(call)
+  /** Sends a keepalive ping now, unless one was sent recently. */
+  pingNow(): void {
+    this.#keepAlive.probeNow()
   }
 
-  untrackCall(call: PendingCall): void {
-    this.#stallDetector?.delete(call)
-  }
-
-  /** Marks the connection as stalled, because a caller has found its response to be overdue. */
-  markStalled(): void {
-    this.#stallDetector?.markStalled()
+  /** Sends a probe as soon as the connection is open. It fails if the signal is aborted. */
+  async probe(request: ProbeRequest, signal?: AbortSignal): Promise<ProbeResult> {
+    if (this.#state === 'dialing') await new Promise<void>((send) => this.#pendingProbes.push(send))
+    if (!this.hasCapacity || signal?.aborted)
+      return { error: new RpcError(Status.unavailable, 'the probe was not sent') }
+    const stream = this.#openStream({ metadata: undefined, ...request, timeout: undefined })
+    const cancel = (): void => stream.reset(errorCode.cancel)
+    signal?.addEventListener('abort', cancel)
+    const result = await new Promise<ProbeResult>((resolve) =>
+      sendProbe(stream, request.message, resolve),
+    )
+    signal?.removeEventListener('abort', cancel)
+    return result
   }
 
   close(reason?: unknown): void {
@@ -263,7 +267,7 @@ export class ClientSession {
         streamWindowBytes,
         connectionWindowBytes,
         onReady: () => this.#onReady(),
-        onSettingsAck: () => this.#recordRoundTrip(openedAtMs),
+        onSettingsAck: () => this.recordRoundTrip(openedAtMs),
         onCapacity: () => this.#observer.onCapacity(this),
         onDraining: () => this.#onDraining(),
         onGoaway: (code, debugData) => {
@@ -278,17 +282,29 @@ export class ClientSession {
       })
     })
     this.#state = 'open'
-    const { probePath, hasOtherAddresses } = this.#options
-    if (probePath !== undefined && hasOtherAddresses) this.#probe(probePath)
+    const { probePath } = this.#options
+    if (probePath !== undefined && this.hasOtherAddresses) this.#checkForServer(probePath)
     this.#observer.onOpen(this)
+    for (const send of this.#pendingProbes.splice(0)) send()
   }
 
-  #probe(path: string): void {
+  /**
+   * An HTTP/2 proxy accepts a connection even if its server is down, and then responds to each call
+   * with a status such as 502. A call that is not idempotent cannot be sent again after that
+   * status, because the proxy may have forwarded it. This probe is sent with the connection
+   * preface, so it adds no round trip. Any status but Unavailable is a success, because a server
+   * may deny the call.
+   */
+  #checkForServer(path: string): void {
     try {
-      sendProbe(this.#openStream({ path, timeout: undefined, metadata: undefined }), (error) => {
+      const stream = this.#openStream({ path, timeout: undefined, metadata: undefined })
+      sendProbe(stream, Buffer.alloc(0), ({ error, response }) => {
+        // A lost connection is reported by its socket, with a more precise reason.
+        if (this.#socket.destroyed) return
         this.#isProbePending = false
+        if (response !== undefined && error === undefined) this.monitor?.recordResponse(response)
         // SETTINGS is the first frame of a server, so it has arrived before this response.
-        if (error === undefined || this.#observer.isLastResort()) this.#onReady()
+        if (error?.code !== Status.unavailable || this.#observer.isLastResort(this)) this.#onReady()
         else this.close(error)
       })
       this.#isProbePending = true
@@ -313,7 +329,8 @@ export class ClientSession {
   #onClosed(): void {
     this.#state = 'closed'
     this.#keepAlive.stop()
-    this.#stallDetector?.stop()
+    this.monitor?.stop()
+    for (const send of this.#pendingProbes.splice(0)) send()
     this.#observer.onClosed(this, this.#closeReason)
   }
 }

@@ -28,10 +28,10 @@ export interface ClientStream extends AsyncIterable<Buffer> {
   end(): void
   cancel(): void
   /**
-   * Ends the call because a response is overdue. Later calls avoid this server until it sends data
-   * again.
+   * Declares that the last request gets a response, so that silence from now on is examined as it
+   * is at the start of the call.
    */
-  abandon(): void
+  expectResponse(): void
 }
 
 interface BlockedWriter {
@@ -43,6 +43,7 @@ interface BlockedWriter {
 export class StreamingCall implements ClientStream, CallDelegate {
   readonly #call: Call
   readonly #sendMaxBytes: number
+  readonly #onRepeat: (() => void) | undefined
   readonly #queue: MessageQueue
   readonly #blockedWriters: BlockedWriter[] = [] // Blocked by backpressure.
   #stream: Stream | undefined
@@ -56,6 +57,7 @@ export class StreamingCall implements ClientStream, CallDelegate {
 
   constructor(deps: CallDeps, path: string, options: CallOptions) {
     this.#sendMaxBytes = deps.sendMaxBytes
+    this.#onRepeat = options.onRepeat
     this.#queue = new MessageQueue({
       pause: () => this.#setPaused({ isPaused: true }),
       resume: () => this.#setPaused({ isPaused: false }),
@@ -100,18 +102,23 @@ export class StreamingCall implements ClientStream, CallDelegate {
     this.#call.end(new RpcError(Status.canceled, 'context canceled', { origin: 'caller' }))
   }
 
-  abandon(): void {
-    this.#call.abandon()
+  expectResponse(): void {
+    this.#call.expectResponse()
   }
 
   /**
-   * Restarts the call on another server. This happens at most once, because a healthy server may
-   * also be slow to send its first message.
+   * Restarts the call on another server, or ends it if its owner has to do that. A restart cancels
+   * the first attempt, so it happens at most once.
    */
-  onStall(): void {
-    if (!this.#isReplayable || this.#hasFailedOver) return
-    this.#hasFailedOver = true
-    this.#call.failOver()
+  repeat(): void {
+    if (this.#onRepeat !== undefined) this.#onRepeat()
+    else if (!this.#isReplayable) {
+      const details = 'the server does not respond'
+      this.#call.end(new RpcError(Status.unavailable, details, { origin: 'failover' }))
+    } else if (!this.#hasFailedOver) {
+      this.#hasFailedOver = true
+      this.#call.failOver()
+    }
   }
 
   onStream(stream: Stream): void {

@@ -14,6 +14,7 @@ import { dialBackoffMs } from './backoff.js'
 import { ClientSession, type ClientSessionOptions, type SessionObserver } from './client-session.js'
 import { DialError, type DialFault, toDialError } from './dial-error.js'
 import { type AvoidOptions, Pool } from './pool.js'
+import type { Rivals } from './race.js'
 
 /**
  * The delay between the attempts of a round. It is long enough for a healthy server on the other
@@ -50,7 +51,7 @@ export interface WaitingCall {
   end(error: RpcError): void
 }
 
-export interface DialerOptions extends Omit<ClientSessionOptions, 'address' | 'hasOtherAddresses'> {
+export interface DialerOptions extends Omit<ClientSessionOptions, 'address' | 'rivals'> {
   /**
    * The addresses to try, at least one. The first to respond is used, and the others are fallbacks.
    */
@@ -77,6 +78,7 @@ export class Dialer {
   #everConnected = false
   #isClosed = false
   #disconnectCount = 0
+  #lossCount = 0
   #streamLimit: number | undefined
   readonly #options: DialerOptions
   readonly #waitingCalls = new Set<WaitingCall>()
@@ -88,6 +90,8 @@ export class Dialer {
   readonly #failedConnections = new WeakMap<RpcError, ClientSession>()
   #isDiagnosing = false
   readonly #pool: Pool | undefined
+  readonly #pooledConnections = new WeakSet<ClientSession>() // Those that are not the current one.
+  readonly #rivals: Rivals<ClientSession>
   #untriedAddresses: Address[] = [] // The current round has yet to try these.
   #isRoundActive = false
   #currentConnection: ClientSession | undefined
@@ -105,6 +109,11 @@ export class Dialer {
     if (isSpread && addresses.length > 1) {
       this.#pool = new Pool({ addresses, clock, open: (address) => this.#openPooled(address) })
     }
+    this.#rivals = {
+      addresses,
+      find: (address) => this.#pool?.find(address),
+      open: (address) => this.#open(address),
+    }
     this.#startRound()
   }
 
@@ -114,6 +123,10 @@ export class Dialer {
 
   get disconnectCount(): number {
     return this.#disconnectCount
+  }
+
+  get lossCount(): number {
+    return this.#lossCount
   }
 
   get streamLimit(): number | undefined {
@@ -231,12 +244,39 @@ export class Dialer {
     const { addresses } = this.#options
     if (connection !== this.#currentConnection || addresses.length === 1) return
     this.#firstAddressIndex = (addresses.indexOf(connection.address) + 1) % addresses.length
-    this.#onConnectionLost(connection)
+    this.#releaseCurrent(connection)
     connection.drain()
   }
 
-  #connectionOptions(address: Address): ClientSessionOptions {
-    return { ...this.#options, address, hasOtherAddresses: this.#options.addresses.length > 1 }
+  #onLostRace(loser: ClientSession, winner: ClientSession): boolean {
+    this.#pool?.avoid(loser.address)
+    if (this.#pooledConnections.delete(loser)) {
+      this.#disconnectCount++
+      loser.drain()
+    }
+    if (loser !== this.#currentConnection) return false
+    if (winner.state !== 'ready' || !winner.acceptsCalls) {
+      this.#switchFrom(loser)
+      return false
+    }
+    this.#disconnectCount++
+    this.#firstAddressIndex = this.#options.addresses.indexOf(winner.address)
+    this.#makeCurrent(winner)
+    loser.drain()
+    return true
+  }
+
+  #open(address: Address): ClientSession {
+    const options = { ...this.#options, address, rivals: this.#rivals }
+    const connection = new ClientSession(options, this.#observer)
+    this.#connections.add(connection)
+    return connection
+  }
+
+  #openPooled(address: Address): ClientSession {
+    const connection = this.#open(address)
+    this.#pooledConnections.add(connection)
+    return connection
   }
 
   /** Fails all waiting calls, and resolves when every connection has closed. */
@@ -271,8 +311,7 @@ export class Dialer {
     const address = this.#untriedAddresses.shift()
     if (address === undefined) return
     const { clock } = this.#options
-    const connection = new ClientSession(this.#connectionOptions(address), this.#observer)
-    this.#connections.add(connection)
+    const connection = this.#open(address)
     const timeout = clock.after(dialTimeoutMs, () =>
       connection.close(this.#noResponseError(connection)),
     )
@@ -286,39 +325,22 @@ export class Dialer {
     onOpen: () => this.#startEagerCalls(),
     onReady: (connection) => this.#onAttemptSucceeded(connection),
     // If no address has a server, the calls report the response of the last one.
-    isLastResort: () => this.#untriedAddresses.length === 0 && this.#attempts.size === 1,
-    onCapacity: (connection) => this.#startWaitingCalls(connection),
+    isLastResort: (connection) =>
+      this.#untriedAddresses.length === 0 &&
+      this.#attempts.size === 1 &&
+      this.#attempts.has(connection),
+    onCapacity: (connection) => {
+      if (connection === this.#currentConnection || this.#attempts.has(connection))
+        this.#startWaitingCalls(connection)
+    },
     onDraining: (connection) => this.#onConnectionLost(connection),
-    onStall: (connection) => this.#switchFrom(connection),
+    onLostRace: (connection, winner) => this.#onLostRace(connection, winner),
     onClosed: (connection, error) => {
       this.#connections.delete(connection)
       if (this.#attempts.has(connection)) this.#onAttemptFailed(connection, error)
       else this.#onConnectionLost(connection)
       this.#notifyIfAllClosed()
     },
-  }
-
-  /**
-   * Opens a connection for the `Pool`. Only the connection's close event is handled, because the
-   * pool checks the connection's state for each call.
-   */
-  #openPooled(address: Address): ClientSession {
-    const ignore = (): void => {}
-    const connection = new ClientSession(this.#connectionOptions(address), {
-      onOpen: ignore,
-      onReady: ignore,
-      isLastResort: () => false,
-      onCapacity: ignore,
-      onDraining: ignore,
-      onStall: ignore,
-      onClosed: () => {
-        if (connection.wasReady) this.#disconnectCount++
-        this.#connections.delete(connection)
-        this.#notifyIfAllClosed()
-      },
-    })
-    this.#connections.add(connection)
-    return connection
   }
 
   #notifyIfAllClosed(): void {
@@ -360,6 +382,11 @@ export class Dialer {
     this.#endRound()
     this.#errors.clear()
     this.#everConnected = true
+    this.#makeCurrent(connection)
+  }
+
+  #makeCurrent(connection: ClientSession): void {
+    this.#pooledConnections.delete(connection)
     this.#streamLimit = connection.streamLimit
     this.#currentConnection = connection
     this.#lastConnection = connection
@@ -383,6 +410,7 @@ export class Dialer {
     }
     if (this.#attempts.size > 0) return
     this.#isRoundActive = false
+    if (this.#everConnected) this.#lossCount++
     this.#backOff()
     if (this.#waitingCalls.size > 0) this.#scheduleRound()
     if (!this.#everConnected) void this.#diagnoseFailures()
@@ -449,7 +477,16 @@ export class Dialer {
   }
 
   #onConnectionLost(connection: ClientSession): void {
-    if (this.#currentConnection !== connection) return
+    if (connection === this.#currentConnection) {
+      this.#lossCount++
+      this.#releaseCurrent(connection)
+    } else if (this.#pooledConnections.delete(connection) && connection.wasReady) {
+      this.#lossCount++
+      this.#disconnectCount++
+    }
+  }
+
+  #releaseCurrent(connection: ClientSession): void {
     this.#currentConnection = undefined
     this.#disconnectCount++
     if (connection.wasUsed) this.#failedRounds = 0

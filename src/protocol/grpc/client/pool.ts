@@ -1,10 +1,8 @@
 // `Pool` balances the calls of a busy channel round-robin across all its addresses. The first few
 // calls use the one connection that the channel's `Dialer` has established, so that a program that
 // makes few calls opens no extra connections. An unreachable address is skipped and retried later.
-// A stalled connection (one on which calls wait but no data arrives) gets no calls until it
-// receives data again, unless all usable connections are stalled. A server that could not serve a
-// call is avoided for a while in the same way. It is still preferred to a stalled one, unless it
-// would reject the next call too.
+// A server that could not serve a call, or has lost a race, is avoided for a while. If all are, one
+// that would reject the next call too comes last.
 import type { Clock } from '../../../platform/clock.js'
 import type { Address } from '../address.js'
 import type { ClientSession } from './client-session.js'
@@ -66,7 +64,6 @@ export class Pool {
   next(): ClientSession | undefined {
     this.#callCount++
     if (this.#callCount <= callsBeforeBalancing) return undefined
-    let stalledConnection: ClientSession | undefined
     let rejectingConnection: ClientSession | undefined
     // Of the avoided servers, the one whose failure is the oldest is the most likely to work.
     let avoided: { connection: ClientSession; until: number } | undefined
@@ -78,12 +75,15 @@ export class Pool {
       const { connection } = entry
       if (connection?.state !== 'ready' || !connection.hasCapacity) continue
       const until = this.#avoidedUntil(entry)
-      if (connection.isStalled) stalledConnection ??= connection
-      else if (until === undefined) return connection
-      else if (entry.keepsRejecting) rejectingConnection ??= connection
+      if (until === undefined) return connection
+      if (entry.keepsRejecting) rejectingConnection ??= connection
       else if (avoided === undefined || until < avoided.until) avoided = { connection, until }
     }
-    return avoided?.connection ?? stalledConnection ?? rejectingConnection
+    return avoided?.connection ?? rejectingConnection
+  }
+
+  find(address: Address): ClientSession | undefined {
+    return this.#entries.find((entry) => entry.address === address)?.connection
   }
 
   /** Prefers the other addresses for a while. */

@@ -1,46 +1,78 @@
-// A probe is a call that shows whether a server is behind a connection. An HTTP/2 proxy accepts a
-// connection even if its server is down, and then responds to each call with a status such as 502.
-// A call that is not idempotent cannot be sent again after that status, because the proxy may have
-// forwarded it. The probe is sent with the connection preface, so it adds no round trip.
+// A probe is a small call that the channel itself sends on one connection, to learn about the
+// server behind it. It is never retried, and it has no deadline.
 
-import type { Headers } from '../h2/field-section.js'
 import { errorCode } from '../h2/frames.js'
 import type { Stream } from '../h2/stream.js'
+import type { Metadata } from '../header-fields.js'
 import { frameMessage } from '../message-framing.js'
 import { RpcError, Status } from '../status.js'
 import { errorFromTrailers, nonGrpcResponseError } from './response-status.js'
 
-/**
- * Sends an empty request on `stream`, and calls `onResult` once: with an error if the server is
- * unavailable. Any other response counts as success, because a server may deny the call.
- */
-export function sendProbe(stream: Stream, onResult: (error: RpcError | undefined) => void): void {
+export interface ProbeRequest {
+  readonly path: string
+  readonly message: Uint8Array
+  readonly metadata?: Metadata
+}
+
+export interface ProbeResult {
+  /** Undefined if the status was OK. */
+  readonly error?: RpcError | undefined
+  /** The beginning of the response message. */
+  readonly response?: Buffer | undefined
+}
+
+/** What a service with several servers and a leader tells the channel about itself. */
+export interface Probes {
+  /** A request to which a server responds only while it can serve calls, and then quickly. */
+  readonly service: ProbeRequest
+  /** A request whose response has the term, for a server that rejects `service`. */
+  readonly term: ProbeRequest
+  /** Returns whether a server that rejects `service` in this way can serve calls. */
+  isServed(error: RpcError): boolean
+  /** Returns whether this failure of `service` shows that the leader was lost or replaced. */
+  showsElection(error: RpcError): boolean
+  /** Returns the number in a unary response that grows with each election, or 0 if it has none. */
+  readTerm(response: Buffer): number
+}
+
+/** A gRPC message begins with a compression flag and a length of four bytes. */
+const messagePrefixBytes = 5
+
+/** Sends `message` on `stream`, and calls `onResult` once. */
+export function sendProbe(
+  stream: Stream,
+  message: Uint8Array,
+  onResult: (result: ProbeResult) => void,
+): void {
   let hasResult = false
+  let response: Buffer | undefined
   const report = (error: RpcError | undefined): void => {
     if (hasResult) return
     hasResult = true
-    onResult(error?.code === Status.unavailable ? error : undefined)
+    onResult({ error, response })
   }
   const ignore = (): void => {}
   stream.reader = {
-    onHeaders: (headers) => report(errorFromHeaders(headers)),
-    onData: ignore,
-    onEnd: ignore,
+    onHeaders(headers) {
+      const error = nonGrpcResponseError(headers)
+      if (error !== undefined) report(error)
+    },
+    onData(chunk) {
+      // The socket reuses the memory of `chunk`.
+      response ??= Buffer.from(chunk.subarray(messagePrefixBytes))
+    },
+    onTrailers: (headers) => report(errorFromTrailers(headers)),
+    onEnd: () => report(errorFromTrailers({})),
     onDrain: ignore,
   }
   stream.owner = {
     onSent: ignore,
     onClose() {
-      // A lost connection is reported by its socket, with a more precise reason. A server that
-      // refuses the stream is at its limit of streams.
-      if (stream.resetCode === undefined) return
+      if (stream.isRemoteDone) return
+      // A server that refuses the stream is at its limit of streams.
       const isRefused = stream.resetCode === errorCode.refusedStream
       report(isRefused ? undefined : new RpcError(Status.unavailable, 'the stream was reset'))
     },
   }
-  stream.writeLast(frameMessage(Buffer.alloc(0)))
+  stream.writeLast(frameMessage(message))
 }
-
-const errorFromHeaders = (headers: Headers): RpcError | undefined =>
-  nonGrpcResponseError(headers) ??
-  (headers['grpc-status'] === undefined ? undefined : errorFromTrailers(headers))

@@ -46,10 +46,10 @@ interface UnaryCallState {
 const maxAttempts = 3
 
 /**
- * One attempt of a unary call. If its connection stalls (receives no data) and the call has
- * `isRepeatable`, the call is hedged: another attempt is started on another server alongside it.
- * The first attempt to finish decides the result, even if it fails, because the caller can then
- * retry without waiting for the stalled server.
+ * One attempt of a unary call. A repeated call is hedged: the new attempt runs alongside the
+ * earlier ones, so it is never slower than the first alone. The first attempt to finish decides the
+ * result, even if it fails, because the caller can then retry without waiting for the silent
+ * server. Only the unavailability of a server that was already left is ignored.
  */
 class UnaryAttempt implements CallDelegate {
   readonly #state: UnaryCallState
@@ -58,22 +58,23 @@ class UnaryAttempt implements CallDelegate {
   #response: Buffer | undefined
   #messageCount = 0
 
-  constructor(state: UnaryCallState) {
+  constructor(state: UnaryCallState, options = state.options) {
     this.#state = state
-    this.#call = new Call(state.deps, state.path, state.options, this)
+    this.#call = new Call(state.deps, state.path, options, this)
   }
 
   start(): void {
     this.#call.dispatch()
   }
 
-  /** Starts another attempt. This one keeps running, because its response may just be slow. */
-  onStall(): void {
+  repeat(): void {
     this.#state.attempts ??= [this]
     const { attempts } = this.#state
-    if (attempts.at(-1) !== this || attempts.length === maxAttempts) return
-    this.#state.options.onHedge?.()
-    const nextAttempt = new UnaryAttempt(this.#state)
+    if (attempts.at(-1) !== this) return
+    if (attempts.length === maxAttempts)
+      for (const second of attempts.splice(1, 1)) second.#cancel()
+    this.#state.options.onRepeat?.()
+    const nextAttempt = new UnaryAttempt(this.#state, this.#call.remainingOptions())
     attempts.push(nextAttempt)
     nextAttempt.start()
   }
@@ -94,11 +95,13 @@ class UnaryAttempt implements CallDelegate {
   onEnd(error: RpcError | undefined): void {
     if (this.#isCanceled) return
     const { attempts, resolve, reject } = this.#state
+    if (error?.code === Status.unavailable && attempts !== undefined && attempts.at(-1) !== this)
+      return
     const failure = error ?? this.#messageCountError()
     if (failure === undefined) resolve(this.#response as Buffer)
     else reject(failure)
-    if (attempts === undefined) return
-    for (const other of attempts) if (other !== this) other.#cancel()
+    if (attempts !== undefined) for (const other of attempts) if (other !== this) other.#cancel()
+    if (this.#response !== undefined) this.#call.recordResponse(this.#response)
   }
 
   #cancel(): void {

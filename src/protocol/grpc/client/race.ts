@@ -1,0 +1,154 @@
+// A race finds out whether a silent server is worse than the others. The same probe goes to that
+// server, and while it has no response, to one rival after another:
+//
+//     silent server   |-- probe ------------------------------------ ...
+//     first rival     |   one step   |-- connect, probe --|  one step  | lost
+//
+// The silent server loses only if a rival has served the probe, and it has not done so itself one
+// step later. It always starts first, so servers that are equally distant or slow tie. Without a
+// quorum no probe is served, and the race continues for as long as calls are waiting.
+import { backoffMs } from '../../../platform/backoff.js'
+import type { Clock, Timer } from '../../../platform/clock.js'
+import type { Address } from '../address.js'
+import type { ProbeRequest, ProbeResult, Probes } from './server-probe.js'
+
+// Captured at load time, so that fake timers installed later by a test affect only the test's own
+// code.
+const { setImmediate } = globalThis
+
+/** The shortest step. A busy server usually responds within two of them. */
+const minStepMs = 125
+
+/** The delays before a failed probe is sent again. They are short, because elections are. */
+const probeBackoff = { minMs: 125, maxMs: 500 }
+
+/** What a race needs of a `ClientSession`. */
+export interface Contestant {
+  readonly address: Address
+  readonly roundTripMs: number | undefined
+  readonly acceptsCalls: boolean
+  readonly hasCapacity: boolean
+  probe(request: ProbeRequest, signal?: AbortSignal): Promise<ProbeResult>
+  pingNow(): void
+  close(): void
+}
+
+/** The connections that a channel provides for a race. */
+export interface Rivals<Connection> {
+  readonly addresses: readonly Address[]
+  /** Returns the connection that the channel already has to this address, if there is one. */
+  find(address: Address): Connection | undefined
+  open(address: Address): Connection
+}
+
+interface RaceDeps<Connection> {
+  readonly clock: Clock
+  readonly probes: Probes
+  readonly rivals: Rivals<Connection>
+  hasWaitingCalls(): boolean
+  /** Returns a number that grows while response data arrives, behind which a probe may queue. */
+  getProgress(): number
+  /** The server has served the probe. `response` is undefined if it has rejected it. */
+  onServed(result: { response: Buffer | undefined; hasSeenElection: boolean }): void
+  /** The server has lost. Returns whether the channel keeps the connection of the winner. */
+  onLost(winner: Connection): boolean
+  /** Follows each outcome, and also ends a race that has none. */
+  onEnd(): void
+}
+
+export class Race<Connection extends Contestant> {
+  readonly #own: Connection
+  readonly #deps: RaceDeps<Connection>
+  readonly #controller = new AbortController()
+  /** The addresses that have not been probed yet, in the order in which the channel would try. */
+  readonly #untried: Address[]
+  /** The connections that were opened for this race. */
+  readonly #opened = new Map<Address, Connection>()
+  #winner: Connection | undefined
+  #hasSeenElection = false
+  #timer: Timer | undefined
+
+  constructor(own: Connection, deps: RaceDeps<Connection>) {
+    this.#own = own
+    this.#deps = deps
+    const { addresses } = deps.rivals
+    const index = addresses.indexOf(own.address)
+    this.#untried = [...addresses.slice(index + 1), ...addresses.slice(0, index)]
+    this.#scheduleStep()
+    void this.#probe(own.address)
+  }
+
+  end(): void {
+    if (this.#controller.signal.aborted) return
+    this.#controller.abort()
+    this.#timer?.cancel()
+    for (const connection of this.#opened.values()) connection.close()
+    this.#deps.onEnd()
+  }
+
+  /** Sends the probe to one address until it is served or the race has ended. */
+  async #probe(address: Address, failureCount = 0): Promise<void> {
+    const { probes, clock, onServed } = this.#deps
+    const { signal } = this.#controller
+    if (signal.aborted) return
+    const connection = this.#connectionTo(address)
+    const { error, response } = await connection.probe(probes.service, signal)
+    if (signal.aborted) return
+    const isOwn = address === this.#own.address
+    if (isOwn && error !== undefined && probes.showsElection(error)) this.#hasSeenElection = true
+    if (error !== undefined && !probes.isServed(error)) {
+      const delayMs = backoffMs(probeBackoff, failureCount + 1)
+      clock.after(delayMs, () => void this.#probe(address, failureCount + 1))
+    } else if (isOwn) {
+      this.end()
+      onServed({ response, hasSeenElection: this.#hasSeenElection })
+    } else if (this.#winner === undefined) {
+      this.#winner = connection
+      this.#scheduleStep()
+    }
+  }
+
+  /** A silent connection that is full says nothing about its server, so it is not used. */
+  #connectionTo(address: Address): Connection {
+    const { rivals } = this.#deps
+    const existing = address === this.#own.address ? this.#own : rivals.find(address)
+    if (existing?.hasCapacity) return existing
+    const opened = this.#opened.get(address)
+    if (opened?.acceptsCalls) return opened
+    const connection = rivals.open(address)
+    this.#opened.set(address, connection)
+    return connection
+  }
+
+  #scheduleStep(): void {
+    const { clock, getProgress } = this.#deps
+    const progress = getProgress()
+    this.#timer?.cancel()
+    // If the event loop was blocked, the timer fires before pending input is read. `setImmediate`
+    // lets the sockets read that input first.
+    const timer = clock.after(Math.max(minStepMs, 2 * (this.#own.roundTripMs ?? 0)), () =>
+      setImmediate(() => {
+        if (timer !== this.#timer || this.#controller.signal.aborted) return
+        this.#step({ hasProgressed: getProgress() !== progress })
+      }),
+    )
+    this.#timer = timer
+  }
+
+  #step({ hasProgressed }: { hasProgressed: boolean }): void {
+    const winner = this.#winner
+    if (winner !== undefined && !hasProgressed) {
+      if (this.#deps.onLost(winner)) this.#opened.delete(winner.address)
+      this.end()
+      return
+    }
+    const rival = hasProgressed ? undefined : this.#untried.shift()
+    if (rival !== undefined) {
+      // If the network has changed, every old connection is dead, and only a ping shows that.
+      this.#own.pingNow()
+      void this.#probe(rival)
+    }
+    if (rival !== undefined || this.#deps.hasWaitingCalls()) this.#scheduleStep()
+    else this.end()
+  }
+}
