@@ -6,7 +6,12 @@
 import { detectMixedClusters } from '../../connection/diagnosis/cluster-view.js'
 import { diagnosisSteps } from '../../connection/diagnosis/diagnosis.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
-import { memberTimeoutMs } from '../framework/cluster/connect-options.js'
+import {
+  createQueryDeps,
+  type MemberTimeout,
+  memberTimeoutMs,
+  timeoutFromFlag,
+} from '../framework/cluster/member-timeout.js'
 import { type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
 import { resolveLocation } from '../framework/sources/location.js'
@@ -55,16 +60,16 @@ export const doctorCommand = defineCommand({
         parseShortDurationMs,
       )
       .option(...metricsEndpointsFlag)
-      .addOption<{ timeout: number }>(
-        command
-          .createOption('--timeout <duration>', 'timeout for each request to a member')
-          .default(defaultTimeoutMs, '1s')
-          .argParser(parseShortDurationMs),
+      .option(
+        '--timeout <duration>',
+        'timeout for each request to a member (default 1s, or more on a slow link)',
+        parseShortDurationMs,
       ),
   options(flags, args) {
     if (args.length > 0) throw new UsageError('doctor takes no arguments')
     if (flags.from === '') throw new UsageError('--from needs a directory, a file or a cluster')
-    const { strict, all: printsAll, from, walDir, timeout: timeoutMs } = flags
+    const { strict, all: printsAll, from, walDir } = flags
+    const timeout = timeoutFromFlag(flags.timeout, defaultTimeoutMs)
     if (walDir !== undefined && from === undefined) throw new UsageError('--wal-dir needs --from')
     const others = { copies: flags.memberDir ?? [], lost: flags.lost ?? [] }
     if (asksForRecovery(others) && from === undefined)
@@ -77,12 +82,12 @@ export const doctorCommand = defineCommand({
       )
     }
     const checks = {
-      timeoutMs,
+      ...timeout,
       durationMs,
       metricsEndpoints: metricsEndpoints ?? [],
       comparesData: true,
     }
-    const paths = from === undefined ? undefined : { path: from, walDir, ...others, timeoutMs }
+    const paths = from === undefined ? undefined : { path: from, walDir, ...others, ...timeout }
     return { strict, printsAll, checks, paths }
   },
   formats: 'rows',
@@ -103,8 +108,8 @@ export const doctorCommand = defineCommand({
 })
 
 /**
- * The default timeout of each request. Endpoints are checked in parallel, so a dead one adds at
- * most this delay.
+ * The default timeout of each request to a cluster that is near. Endpoints are checked in
+ * parallel, so a dead one adds at most this delay.
  */
 const defaultTimeoutMs = 1000
 
@@ -126,7 +131,7 @@ async function checkSource(
   return findings.length > 0 ? findings : [okFileFinding('kubernetes', 'no Kubernetes objects')]
 }
 
-interface CheckOptions extends MetricsOptions {
+interface CheckOptions extends MetricsOptions, MemberTimeout {
   /** Whether every member hashes its database, which is too expensive for a view of the UI. */
   readonly comparesData: boolean
 }
@@ -141,8 +146,8 @@ export async function runAllChecks(
     comparesData: false,
   },
 ): Promise<readonly Finding[]> {
-  const timeoutMs = memberTimeoutMs(ctx.globals, options.timeoutMs)
-  const findings = await collectFindings(ctx, { ...options, timeoutMs })
+  const findings = await collectFindings(ctx, options)
+  const timeoutMs = memberTimeoutMs(ctx, options)
   const isClusterUp = findings.some(({ step, result }) => step === 'quorum' && result !== 'failure')
   const backupFindings = await runCheck('backup', {}, () =>
     checkBackup(ctx, { isClusterUp, timeoutMs }),
@@ -154,17 +159,14 @@ async function collectFindings(
   ctx: CommandContext,
   options: CheckOptions,
 ): Promise<readonly Finding[]> {
-  const probeDeps = {
-    open: ctx.connect,
-    clock: ctx.clock,
-    timeoutMs: options.timeoutMs,
+  const probeDeps = Object.assign(createQueryDeps(ctx, options), {
     readCheck: 'brief' as const,
     slowLoginTimeoutMs: Math.max(
       slowLoginTimeoutMsMin,
-      options.timeoutMs,
+      memberTimeoutMs(ctx, options),
       ctx.globals.dialTimeoutMs,
     ),
-  }
+  })
   const endpoints = await ctx.endpoints()
   const reports = await Promise.all(
     endpoints.map((endpoint) => checkEndpoint(ctx, endpoint, probeDeps)),
@@ -185,10 +187,10 @@ async function collectFindings(
   const usesTls = reachedReports.some(({ port }) => port !== undefined && port.chain.length > 0)
   const clusterFindings = await Promise.all([
     usesTls ? checkClientCertificate(ctx) : [],
-    checkPeerCertificates(ctx, members, options.timeoutMs),
+    checkPeerCertificates(ctx, members, probeDeps.timeoutMs),
     checkCluster(ctx, reachedReports, {
       probeDeps,
-      metrics: options,
+      metrics: { ...options, timeoutMs: probeDeps.timeoutMs },
       comparesData: options.comparesData,
     }),
   ])

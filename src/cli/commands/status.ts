@@ -13,8 +13,12 @@ import { pause } from '../../connection/retry.js'
 import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
-import { memberTimeoutMs } from '../framework/cluster/connect-options.js'
 import { surveyHealth } from '../framework/cluster/member-survey.js'
+import {
+  type MemberTimeout,
+  memberTimeoutMs,
+  timeoutFromFlag,
+} from '../framework/cluster/member-timeout.js'
 import {
   type CommandContext,
   CommandError,
@@ -40,28 +44,27 @@ export const statusCommand = defineCommand({
         'wait until the cluster is healthy; exit with code 7 after this time',
         parseShortDurationMs,
       )
-      .addOption<{ timeout: number }>(
-        command
-          .createOption('--timeout <duration>', 'time to wait for each member to respond')
-          .default(defaultTimeoutMs, '800ms')
-          .argParser(parseShortDurationMs),
+      .option(
+        '--timeout <duration>',
+        'time to wait for each member to respond (default 800ms, or more on a slow link)',
+        parseShortDurationMs,
       ),
   options({ watch: isWatch, wait: waitMs, timeout: timeoutMs }) {
     if (isWatch && waitMs !== undefined) throw new UsageError('--watch cannot be used with --wait')
     if (waitMs !== undefined && waitMs < 0) throw new UsageError('--wait must not be negative')
-    return { isWatch, waitMs, timeoutMs }
+    return { isWatch, waitMs, timeout: timeoutFromFlag(timeoutMs, defaultTimeoutMs) }
   },
   formats: 'rows',
   rows: { columns: statusColumns },
-  async run(ctx, { isWatch, waitMs, timeoutMs }) {
-    if (isWatch) return watchStatus(ctx, timeoutMs)
+  async run(ctx, { isWatch, waitMs, timeout }) {
+    if (isWatch) return watchStatus(ctx, timeout)
     const survey =
       waitMs === undefined
-        ? await surveyHealth(ctx, { timeoutMs })
-        : await (await import('./status/wait.js')).waitForHealth(ctx, { waitMs, timeoutMs })
-    const health = await withQuotas(ctx, survey, timeoutMs)
+        ? await surveyHealth(ctx, timeout)
+        : await (await import('./status/wait.js')).waitForHealth(ctx, { waitMs, timeout })
+    const health = await withQuotas(ctx, survey, timeout)
     await printStatus(ctx, health)
-    await printBackupHealth(ctx, await readBackup(ctx, health, timeoutMs))
+    await printBackupHealth(ctx, await readBackup(ctx, health, timeout))
     if (health.verdict === 'healthy') return
     const hint = describeRouteRemedy(health)
     if (hint !== undefined) ctx.hint(hint)
@@ -75,7 +78,7 @@ export const statusCommand = defineCommand({
   },
 })
 
-/** The default timeout per member. Even a member on another continent responds within this time. */
+/** The default timeout for each member of a cluster that is near. */
 const defaultTimeoutMs = 800
 
 /** The interval between refreshes with --watch. */
@@ -84,31 +87,34 @@ const refreshIntervalMs = 2000
 /** Reading a backup costs more than polling the members, so --watch does it less often. */
 const refreshesPerBackupRead = 15
 
-async function watchStatus(ctx: CommandContext, timeoutMs: number): Promise<void> {
+async function watchStatus(ctx: CommandContext, timeout: MemberTimeout): Promise<void> {
   ctx.catchInterrupts()
   let knownMembers: readonly Member[] | undefined
   let backup: BackupHealth | undefined
   for (let refresh = 0; !ctx.signal.aborted; refresh++) {
-    const survey = await surveyHealth(ctx, { timeoutMs, fallbackMembers: knownMembers })
-    const health = await withQuotas(ctx, survey, timeoutMs)
+    const survey = await surveyHealth(ctx, { ...timeout, fallbackMembers: knownMembers })
+    const health = await withQuotas(ctx, survey, timeout)
     if (ctx.signal.aborted) return
     if (ctx.isInteractive) await ctx.write(clearScreen)
     else if (knownMembers !== undefined && printsHealthSummary(ctx)) await ctx.write('\n')
     await printStatus(ctx, health)
-    if (refresh % refreshesPerBackupRead === 0) backup = await readBackup(ctx, health, timeoutMs)
+    if (refresh % refreshesPerBackupRead === 0) backup = await readBackup(ctx, health, timeout)
     await printBackupHealth(ctx, backup)
     knownMembers = health.members.map(({ member }) => member)
     await pause(ctx, refreshIntervalMs, { signal: ctx.signal }).catch(() => {})
   }
 }
 
-async function withQuotas(ctx: CommandContext, survey: ClusterHealth, timeoutMs: number) {
-  const quotas = await readQuotas(ctx, survey.members, memberTimeoutMs(ctx.globals, timeoutMs))
+async function withQuotas(ctx: CommandContext, survey: ClusterHealth, timeout: MemberTimeout) {
+  const quotas = await readQuotas(ctx, survey.members, memberTimeoutMs(ctx, timeout))
   return assessCluster({ ...survey.reports, quotas })
 }
 
-const readBackup = (ctx: CommandContext, { members }: ClusterHealth, timeoutMs: number) =>
-  readContextBackupHealth(ctx, { isClusterUp: members.some(({ isLeader }) => isLeader), timeoutMs })
+const readBackup = (ctx: CommandContext, { members }: ClusterHealth, timeout: MemberTimeout) =>
+  readContextBackupHealth(ctx, {
+    isClusterUp: members.some(({ isLeader }) => isLeader),
+    timeoutMs: memberTimeoutMs(ctx, timeout),
+  })
 
 /** A problem is a warning. A current backup is part of the report on a terminal. */
 async function printBackupHealth(ctx: CommandContext, health: BackupHealth | undefined) {

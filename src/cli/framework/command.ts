@@ -67,6 +67,11 @@ export interface CommandContext extends HostDeps {
    * `overrides`, opens a separate connection.
    */
   connectTo(cluster: SecondCluster, overrides?: ConnectOverrides): Promise<Connection>
+  /**
+   * Returns the longest round trip that a connection to `cluster`, by default the command's own,
+   * has measured. It is undefined until a server has responded.
+   */
+  roundTripMs(cluster?: SecondCluster): number | undefined
   /** Returns the settings that a command would have if `cluster` were its own. */
   settingsOf(cluster: SecondCluster): Promise<CommandContext['settings']>
   /** Returns the endpoints of `cluster`, or by default of --endpoints or --discovery-srv. */

@@ -30,8 +30,13 @@ import { checkRead, type ReadCheck } from './read-check.js'
 export interface StatusQueryDeps {
   readonly open: OpenConnection
   readonly clock: Clock
-  /** The timeout of each request and of the login. */
+  /** The timeout of each request and of the login. It may grow when a round trip is measured. */
   readonly timeoutMs: number
+  /**
+   * Called when a query on `connection` has timed out. If no server has responded yet, the cluster
+   * may be merely distant, so it waits for a while longer for the first response.
+   */
+  readonly waitForRoundTrip?: (connection: Connection) => Promise<void>
   /** The timeout of a second login, if the first timed out although there is a leader. */
   readonly slowLoginTimeoutMs?: number
   /** If set, a voter that names a leader also gets a linearizable read. */
@@ -118,7 +123,7 @@ export async function queryEndpoint(
   endpoint: string,
   deps: StatusQueryDeps,
 ): Promise<EndpointView> {
-  const anonymousView = await fetchEndpointStatus(endpoint, deps, anonymous)
+  const anonymousView = await fetchStatusAnonymously(endpoint, deps)
   // With authentication enabled, Status requires a user. Log in only in that case, because a login
   // needs a leader.
   const needsUser = isEtcdError(anonymousView.error, 'userEmpty')
@@ -131,6 +136,17 @@ export async function queryEndpoint(
     if (!isLoginTimeout(view.error)) return view
   }
   return { ...view, error: new LoginTimeoutError({ hasLeader }, view.error) }
+}
+
+/** A timeout that grows by less than this factor was long enough for the distance already. */
+const timeoutGrowthMin = 1.5
+
+/** Repeats a query that has timed out, if the distance has turned out to need a longer timeout. */
+async function fetchStatusAnonymously(endpoint: string, deps: StatusQueryDeps) {
+  const firstTimeoutMs = deps.timeoutMs
+  const view = await fetchEndpointStatus(endpoint, deps, anonymous)
+  const wasTooShort = isTimeout(view.error) && deps.timeoutMs > timeoutGrowthMin * firstTimeoutMs
+  return wasTooShort ? fetchEndpointStatus(endpoint, deps, anonymous) : view
 }
 
 /** A learner refuses a login, but accepts the token that a voter has issued. */
@@ -181,7 +197,7 @@ const isNoLeader = (error: unknown): boolean =>
 
 async function fetchEndpointStatus(
   endpoint: string,
-  { open, clock, timeoutMs, readCheck: check }: StatusQueryDeps,
+  { open, clock, timeoutMs, waitForRoundTrip, readCheck: check }: StatusQueryDeps,
   overrides: Partial<ConnectOptions>,
 ): Promise<EndpointView> {
   let connection: Connection | undefined
@@ -221,6 +237,7 @@ async function fetchEndpointStatus(
     const explain = () =>
       overrides.token ? thrown : withTokenCause(thrown, { connection, timeoutMs })
     const error = signal.aborted ? connection?.lastConnectError : await explain()
+    if (connection !== undefined && isTimeout(error)) await waitForRoundTrip?.(connection)
     // An etcd proxy serves its member list even if the cluster behind it is down.
     return { endpoint, result: undefined, error, members: (await membersPromise) ?? [] }
   } finally {

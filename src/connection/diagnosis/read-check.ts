@@ -17,12 +17,12 @@ export const probeKey = Buffer.from('\0tsctl doctor')
 
 /** Returns whether the read was served in time, or undefined if it was rejected. */
 export async function checkRead(
-  { kv }: Connection,
+  { kv, roundTripMs = 0 }: Connection,
   { check, timeoutMs, signal }: { check: ReadCheck; timeoutMs: number; signal: AbortSignal },
 ): Promise<boolean | undefined> {
   const deadlineMs =
     check === 'brief'
-      ? Math.min(timeoutMs, briefTimeoutMsMax)
+      ? Math.min(timeoutMs, briefTimeoutMsMax + roundTripMs)
       : Math.max(timeoutMs, fullTimeoutMsMin)
   try {
     await kv.range({ key: probeKey }, { deadlineMs, signal })

@@ -92,7 +92,8 @@ export async function run(argv: readonly string[], runOptions: RunOptions = {}):
       // The stub has only the members that the command uses; any other member is undefined and
       // fails.
       const stub = await runOptions.connection(options, deps)
-      return { close, abilities: allAbilities, ...stub } as Connection
+      const members = Object.getOwnPropertyDescriptors(stub)
+      return Object.defineProperties({ close, abilities: allAbilities }, members) as Connection
     },
   }
   const code = await main(argv, io)

@@ -11,6 +11,7 @@ import {
   isFatalError,
   withEndpoint,
 } from '../../framework/cluster/endpoints.js'
+import { memberTimeoutMs } from '../../framework/cluster/member-timeout.js'
 import type { CommandContext } from '../../framework/command.js'
 import { parseSizeBytes } from '../../framework/flags/size-flag.js'
 import { humanSize } from '../../output/numbers.js'
@@ -86,7 +87,8 @@ export async function shouldDefragmentEndpoint(
   let status: StatusResponse
   try {
     // --command-timeout is for the defragmentation, and may be many minutes.
-    const callOptions = { deadlineMs: shortTimeoutMs(ctx.globals) }
+    const timeout = { timeoutMs: shortTimeoutMs(ctx.globals), ignoresCommandTimeout: true }
+    const callOptions = { deadlineMs: memberTimeoutMs(ctx, timeout) }
     status = await withEndpoint(ctx, target, ({ maintenance }) => maintenance.status(callOptions))
   } catch (error) {
     if (isFatalError(error)) throw error

@@ -14,7 +14,8 @@ export async function listReachableEndpoints(
   ctx: CommandContext,
 ): Promise<readonly EndpointTarget[]> {
   // --command-timeout is for the defragmentation, and may be many minutes.
-  const views = await surveyMembers(ctx, { timeoutMs: shortTimeoutMs(ctx.globals) })
+  const timeout = { timeoutMs: shortTimeoutMs(ctx.globals), ignoresCommandTimeout: true }
+  const views = await surveyMembers(ctx, timeout)
   const endpoints: EndpointTarget[] = []
   for (const view of assessCluster({ members: views }).members) {
     // A member that rejects the status request or has no route is kept, so that its error is shown.

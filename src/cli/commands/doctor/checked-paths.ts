@@ -1,5 +1,6 @@
 // `CheckedPaths` names the files that `doctor --from` checks, and what it knows of other members.
 import { ValueError } from '../../framework/arguments/flag-values.js'
+import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
 
 /** A copy of another member's data directory. */
 export interface MemberCopy {
@@ -7,14 +8,13 @@ export interface MemberCopy {
   readonly path: string
 }
 
-export interface CheckedPaths {
+/** The timeout is that of each request to another member. */
+export interface CheckedPaths extends MemberTimeout {
   readonly path: string
   readonly walDir?: string | undefined
   readonly copies?: readonly MemberCopy[]
   /** The names of the members whose machines will not return. */
   readonly lost?: readonly string[]
-  /** The timeout for each request to another member. */
-  readonly timeoutMs: number
 }
 
 /** Parses one --member-dir flag. */

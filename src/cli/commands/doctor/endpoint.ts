@@ -49,7 +49,8 @@ export async function checkEndpoint(
   probeDeps: StatusQueryDeps,
 ): Promise<EndpointReport> {
   // The probe has a connection of its own, so it need not wait for the query.
-  const pendingProbe = probePort(ctx, endpoint, probeDeps)
+  const { timeoutMs } = probeDeps
+  const pendingProbe = probePort(ctx, endpoint, { timeoutMs })
   pendingProbe.catch(() => {}) // The rejection is handled below, unless the probe is not needed.
   const view = await queryWithRetry(ctx, endpoint, probeDeps)
   if (view.error instanceof PasswordCommandError) {
@@ -70,7 +71,10 @@ export async function checkEndpoint(
   // Without an address, there is no port to probe.
   const hasAddress =
     connectFailure === undefined || stepIndex(connectFailure) > diagnosisSteps.indexOf('address')
-  const portProbe = hasAddress ? await pendingProbe : undefined
+  let portProbe = hasAddress ? await pendingProbe : undefined
+  // The probe began before the distance was known, and may have ended without a response.
+  if (view.result && portProbe?.portInfo.clock === undefined && probeDeps.timeoutMs > timeoutMs)
+    portProbe = await probePort(ctx, endpoint, probeDeps)
   const failedStepIndex =
     connectFailure === undefined ? lastStepIndex + 1 : stepIndex(connectFailure)
   const transportSteps =

@@ -20,6 +20,7 @@ import { errorMessage } from '../../../platform/error-message.js'
 import { OperatingError } from '../../../platform/operating-error.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'
+import { createQueryDeps } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import type { CheckedPaths } from './checked-paths.js'
@@ -37,7 +38,7 @@ export async function planMemberRecovery(
   ctx: CommandContext,
   paths: CheckedPaths,
 ): Promise<PlannedRecovery> {
-  const { copies = [], lost = [], timeoutMs } = paths
+  const { copies = [], lost = [] } = paths
   const { stored, backup, sources } = await withSpinner(ctx, 'Planning a recovery', async () => {
     const stored = await readMembers(paths, copies, ctx)
     const backup = await readContextBackup(ctx, stored)
@@ -50,7 +51,7 @@ export async function planMemberRecovery(
   const { members, local, exclusion, ...endpoints } = await queryCluster(
     { ...stored, local: stored.local ?? findOnlyUnnamed(stored.members, [...names, ...lost]) },
     hasNamedCluster(ctx) ? await ctx.endpoints() : [],
-    { open: ctx.connect, clock: ctx.clock, timeoutMs },
+    createQueryDeps(ctx, paths),
   )
   checkNames([...names, ...lost], [...stored.members, ...members.map(({ record }) => record)])
   const dataOf = (record: MemberRecord): MemberSituation['data'] => {

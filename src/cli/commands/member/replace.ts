@@ -13,10 +13,10 @@ import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { isLeaderStatus } from '../../../protocol/etcd/leader-status.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { memberTimeoutMs } from '../../framework/cluster/connect-options.js'
 import { connectToMember } from '../../framework/cluster/member-endpoints.js'
 import { readMemberMetrics } from '../../framework/cluster/member-metrics.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
+import { memberTimeoutMs } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import {
   formatCommandLine,
@@ -234,7 +234,7 @@ async function printNextSteps(
 /** Returns the bundled server's command only if the metrics show no member that runs etcd. */
 async function findServerProgram(ctx: CommandContext, members: readonly Member[]) {
   const started = members.filter(({ name }) => name !== '')
-  const timeoutMs = memberTimeoutMs(ctx.globals, statusTimeoutMs)
+  const timeoutMs = memberTimeoutMs(ctx, { timeoutMs: statusTimeoutMs })
   const options = { endpoints: await ctx.endpoints(), timeoutMs }
   const readings = await readMemberMetrics(ctx, started, options)
   const known = readings.flatMap(({ sample }) => sample?.metrics ?? [])

@@ -9,6 +9,7 @@ import {
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { alarmsIn } from '../../../connection/diagnosis/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { createQueryDeps } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
 /**
@@ -19,7 +20,7 @@ export async function chooseHealthyEndpoint(ctx: CommandContext): Promise<string
   const endpoints = await ctx.endpoints()
   // A long --command-timeout is meant for the download, not for a member that hangs.
   const timeoutMs = Math.min(ctx.globals.commandTimeoutMs, statusTimeoutMs)
-  const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
+  const deps = createQueryDeps(ctx, { timeoutMs, ignoresCommandTimeout: true })
   const views = await Promise.all(endpoints.map((endpoint) => queryEndpoint(endpoint, deps)))
   const mismatch = detectMixedClusters(views)
   if (mismatch !== undefined) throw new CommandError(diagnose(mismatch).cause, notSaved)

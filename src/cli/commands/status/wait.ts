@@ -4,6 +4,7 @@ import type { ClusterHealth } from '../../../connection/diagnosis/cluster-health
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { pause } from '../../../connection/retry.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
+import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { scheduleWaitingNotice } from '../../framework/hints/waiting-notice.js'
 
@@ -15,7 +16,7 @@ const pollIntervalMs = 500
  */
 export async function waitForHealth(
   ctx: CommandContext,
-  { waitMs, timeoutMs }: { waitMs: number; timeoutMs: number },
+  { waitMs, timeout }: { waitMs: number; timeout: MemberTimeout },
 ): Promise<ClusterHealth> {
   const endMs = ctx.clock.now() + waitMs
   const remainingMs = (): number => Math.max(0, endMs - ctx.clock.now())
@@ -26,7 +27,7 @@ export async function waitForHealth(
       const isLast = remainingMs() === 0
       const listTimeoutMs = Math.min(remainingMs(), ctx.globals.commandTimeoutMs)
       try {
-        const health = await surveyHealth(ctx, { timeoutMs, listTimeoutMs })
+        const health = await surveyHealth(ctx, { ...timeout, listTimeoutMs })
         if (health.verdict === 'healthy' || isLast) return health
       } catch (error) {
         if (!isTransientFailure(error)) throw error

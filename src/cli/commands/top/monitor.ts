@@ -26,6 +26,7 @@ import { hexId } from '../../../protocol/etcd/ids.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { createMetricsReader } from '../../framework/cluster/member-metrics.js'
 import { confirmSurvey, surveyMembers } from '../../framework/cluster/member-survey.js'
+import { type MemberTimeout, memberTimeoutMs } from '../../framework/cluster/member-timeout.js'
 import type { CommandContext } from '../../framework/command.js'
 import { lacksRootRole, maintenanceCommands } from '../../framework/hints/maintenance-commands.js'
 import { type Alarms, readAlarms } from './alarms.js'
@@ -64,7 +65,7 @@ export const sampleIntervalMs = 1000
 export const liveSampleCount = 10
 
 /** A member that takes longer is reported as missing, so that it does not hold up the others. */
-const timeoutMs = 2000
+const timeout: MemberTimeout = { timeoutMs: 2000 }
 
 /** An assessment connects to every member, so it is made less often than a sample. */
 const samplesPerAssessment = 10
@@ -112,7 +113,8 @@ export class ClusterMonitor {
   /** Starts the first period. Throws unless the endpoints lead to exactly one cluster. */
   static async start(ctx: CommandContext, options: MonitorOptions): Promise<ClusterMonitor> {
     const connection = await ctx.connect()
-    const views = await surveyMembers(ctx, { timeoutMs })
+    const views = await surveyMembers(ctx, timeout)
+    const timeoutMs = memberTimeoutMs(ctx, timeout)
     const members = views.map(({ member }) => member)
     const endpoints = await ctx.endpoints()
     const { metricsEndpoints } = options
@@ -146,7 +148,7 @@ export class ClusterMonitor {
     const { watch, grouping, readable, probeKey } = this.#keys
     const writes = watch.take()
     if (++this.#sampleCount % samplesPerAssessment === 0)
-      this.#assess(() => surveyMembers(this.#ctx, { timeoutMs, fallbackMembers: this.#members }))
+      this.#assess(() => surveyMembers(this.#ctx, { ...timeout, fallbackMembers: this.#members }))
     const signal = this.#signal
     const [readings, probe] = await Promise.all([
       this.#reader.read(this.#members, signal),
@@ -197,6 +199,7 @@ export class ClusterMonitor {
 
   /** The command for a defragmentation depends on where each member can be reached. */
   #findMaintenanceCommands(): Promise<Observation['facts']> {
+    const timeoutMs = memberTimeoutMs(this.#ctx, timeout)
     const deps = { ctx: this.#ctx, connection: this.#connection, members: this.#views, timeoutMs }
     return maintenanceCommands(deps)
   }
@@ -204,6 +207,7 @@ export class ClusterMonitor {
   /** Reads the alarms on the connection of the watch. Returns undefined if it does not respond. */
   #probe(): Promise<{ alarms: Alarms | undefined } | undefined> {
     const connection = this.#follower?.connection ?? this.#connection
+    const timeoutMs = memberTimeoutMs(this.#ctx, timeout)
     const pending = readAlarms(connection, { deadlineMs: 2 * timeoutMs })
     const limit = { clock: this.#ctx.clock, ms: timeoutMs, signal: this.#signal }
     return waitAtMost(
@@ -267,7 +271,7 @@ export class ClusterMonitor {
   /** Assesses the cluster in the background, because a confirmation takes several samples. */
   #assess(survey: () => Promise<readonly MemberView[]>): void {
     this.#pendingAssessment ??= survey()
-      .then((views) => confirmSurvey(this.#ctx, views, { timeoutMs, signal: this.#signal }))
+      .then((views) => confirmSurvey(this.#ctx, views, { ...timeout, signal: this.#signal }))
       .catch(() => undefined)
       .then((health) => {
         this.#health = health
@@ -279,8 +283,9 @@ export class ClusterMonitor {
 
   /** Without metrics, a read supplies the revision against which the watch's delay is measured. */
   async #readRevision(watch: WriteWatch, key: Buffer): Promise<void> {
+    const deadlineMs = memberTimeoutMs(this.#ctx, timeout)
     const response = await this.#connection.kv
-      .range({ key, serializable: true, keys_only: true }, { deadlineMs: timeoutMs })
+      .range({ key, serializable: true, keys_only: true }, { deadlineMs })
       .catch(() => undefined)
     if (response?.header) watch.recordRevision(Number(response.header.revision))
   }

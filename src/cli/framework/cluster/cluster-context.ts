@@ -17,6 +17,7 @@ export async function contextForCluster(
   const overrides = {
     connect: (changes) => ctx.connectTo(target, changes),
     endpoints: (cluster = target) => ctx.endpoints(cluster),
+    roundTripMs: (cluster = target) => ctx.roundTripMs(cluster),
     isPasswordMissing: () =>
       'context' in target || 'access' in target
         ? !user.isEmpty && (user.password ?? password).isEmpty

@@ -97,12 +97,5 @@ export const userNameOf = ({ user, password }: UserOptions): string =>
 export const hasTwoPasswords = ({ user, password }: UserOptions): boolean =>
   user.password !== undefined && !password.isEmpty
 
-/**
- * Returns the timeout of a query that opens its own connection to a member. Connecting through a
- * proxy takes several more round trips, for which --dial-timeout is added.
- */
-export const memberTimeoutMs = (globals: GlobalOptions, timeoutMs: number): number =>
-  timeoutMs + (transportFromFlags(globals).proxy === undefined ? 0 : globals.dialTimeoutMs)
-
 /** Returns how long to wait for a status in a command whose --command-timeout may be minutes. */
 export const shortTimeoutMs = ({ dialTimeoutMs }: GlobalOptions): number => dialTimeoutMs || 2000

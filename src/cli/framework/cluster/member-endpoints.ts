@@ -14,6 +14,7 @@ import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../command.js'
 import { ownExitCodeOf } from '../errors.js'
 import { shortTimeoutMs } from './connect-options.js'
+import { memberTimeoutMs } from './member-timeout.js'
 
 /** An endpoint to query, and with --cluster the member that must respond. */
 export interface EndpointTarget {
@@ -63,14 +64,17 @@ export async function connectToMember(
 ): Promise<ReachedMember> {
   const budget = ctx.startCommandTimeout()
   // --command-timeout may be many minutes, which is too long to wait before trying another route.
-  const timeoutMs = Math.min(ctx.globals.commandTimeoutMs, shortTimeoutMs(ctx.globals))
+  const { commandTimeoutMs } = ctx.globals
+  const nearMs = Math.min(commandTimeoutMs, shortTimeoutMs(ctx.globals))
+  const timeout = { timeoutMs: nearMs, ignoresCommandTimeout: true }
+  const timeoutMs = Math.min(commandTimeoutMs, memberTimeoutMs(ctx, timeout))
   const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
   try {
     return await reachMember(target, deps)
   } catch (error) {
     if (error instanceof NoRouteError) throw error
     const { findRouteProblem } = await import('./member-survey.js')
-    const problem = await findRouteProblem(ctx, target.member.ID, { timeoutMs })
+    const problem = await findRouteProblem(ctx, target.member.ID, timeout)
     if (problem !== undefined) throw new NoRouteError(problem)
     if (ownExitCodeOf(error) !== undefined || error instanceof EtcdError) throw error
     const timeLeftMs = Math.max(budget().deadlineMs, lastAttemptMsMin)

@@ -14,10 +14,9 @@ import type { ReadCheck } from '../../../connection/diagnosis/read-check.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../command.js'
-import { memberTimeoutMs } from './connect-options.js'
+import { createQueryDeps, type MemberTimeout, memberTimeoutMs } from './member-timeout.js'
 
-export interface SurveyOptions {
-  timeoutMs: number
+export interface SurveyOptions extends MemberTimeout {
   readCheck?: ReadCheck
   /** The members to query if the cluster does not return its member list. */
   fallbackMembers?: readonly Member[] | undefined
@@ -30,21 +29,22 @@ export async function surveyHealth(
   ctx: CommandContext,
   options: SurveyOptions,
 ): Promise<ClusterHealth> {
-  return confirmSurvey(ctx, await surveyMembers(ctx, options), options)
+  const { listTimeoutMs: _, ...repeatedOptions } = options
+  return confirmSurvey(ctx, await surveyMembers(ctx, options), repeatedOptions)
 }
 
 /** Assesses the result of `surveyMembers`, and repeats the survey if a violation is suspected. */
 export const confirmSurvey = (
   ctx: CommandContext,
   members: readonly MemberView[],
-  { timeoutMs, signal = ctx.signal }: { timeoutMs: number; signal?: AbortSignal },
+  { signal = ctx.signal, ...timeout }: MemberTimeout & { signal?: AbortSignal },
 ): Promise<ClusterHealth> =>
   confirmHealth(members, {
     clock: ctx.clock,
     signal,
     queryAgain: (earlier, readCheck) =>
       surveyMembers(ctx, {
-        timeoutMs,
+        ...timeout,
         readCheck,
         fallbackMembers: earlier.map(({ member }) => member),
       }),
@@ -60,8 +60,7 @@ export async function surveyMembers(
   options: SurveyOptions,
 ): Promise<readonly MemberView[]> {
   const { readCheck = 'brief' } = options
-  const timeoutMs = memberTimeoutMs(ctx.globals, options.timeoutMs)
-  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs, readCheck }
+  const probeDeps = Object.assign(createQueryDeps(ctx, options), { readCheck })
   const endpointProbes = queryEndpoints(await ctx.endpoints(), probeDeps)
   const views = await queryMembers(await listMembers(ctx, options), endpointProbes, probeDeps)
   const given = await Promise.all(endpointProbes.values())
@@ -75,9 +74,9 @@ export async function surveyMembers(
 export async function findRouteProblem(
   ctx: CommandContext,
   memberId: string,
-  { timeoutMs }: Pick<SurveyOptions, 'timeoutMs'>,
+  timeout: MemberTimeout,
 ): Promise<string | undefined> {
-  const members = await surveyMembers(ctx, { timeoutMs, fallbackMembers: [] }).catch(() => [])
+  const members = await surveyMembers(ctx, { ...timeout, fallbackMembers: [] }).catch(() => [])
   const view = assessCluster({ members }).members.find(({ member }) => member.ID === memberId)
   return view?.hasNoRoute ? view.problem : undefined
 }
@@ -85,12 +84,14 @@ export async function findRouteProblem(
 /** Lists the members with a serializable request, which works without a leader. */
 export async function listMembers(
   ctx: CommandContext,
-  { timeoutMs, fallbackMembers, listTimeoutMs }: SurveyOptions,
+  { fallbackMembers, listTimeoutMs, ...timeout }: SurveyOptions,
 ): Promise<readonly Member[]> {
+  // A closed port is retried until the deadline, which --command-timeout must not extend here.
+  const briefMs = memberTimeoutMs(ctx, { ...timeout, ignoresCommandTimeout: true })
   const callOptions =
     fallbackMembers === undefined && listTimeoutMs === undefined
       ? ctx.commandTimeout()
-      : { deadlineMs: Math.max(listTimeoutMs ?? 0, memberTimeoutMs(ctx.globals, timeoutMs)) }
+      : { deadlineMs: Math.max(listTimeoutMs ?? 0, briefMs) }
   const listAs = async (credentials: Partial<ConnectOptions>): Promise<readonly Member[]> => {
     const connection = await ctx.connect(credentials)
     try {
@@ -103,8 +104,11 @@ export async function listMembers(
     // List the members anonymously first, and log in only if that is rejected, because logging in
     // needs a leader.
     return await listAs({ user: undefined, token: undefined }).catch((error) => {
-      if (isEtcdError(error, 'userEmpty')) return listAs({})
-      throw error
+      if (!isEtcdError(error, 'userEmpty')) throw error
+      // A --dial-timeout of 0 means no limit.
+      const { dialTimeoutMs } = ctx.globals
+      const loginTimeoutMs = Math.max(dialTimeoutMs, memberTimeoutMs(ctx, timeout))
+      return listAs({ dialTimeoutMs: dialTimeoutMs > 0 ? loginTimeoutMs : 0 })
     })
   } catch (error) {
     if (fallbackMembers === undefined) throw error

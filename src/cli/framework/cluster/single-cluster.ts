@@ -6,17 +6,14 @@
 import type { EndpointCluster } from '../../../connection/single-cluster-channel.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../command.js'
-import { memberTimeoutMs } from './connect-options.js'
+import { createQueryDeps, type MemberTimeout } from './member-timeout.js'
 
 interface EndpointProbe extends EndpointCluster {
   readonly status: StatusResponse | undefined
 }
 
-/**
- * The probe timeout, long enough for a member on another continent. A closed port fails
- * immediately.
- */
-export const probeTimeoutMs = 1000
+/** An endpoint that hangs delays the command by this long. A closed port fails immediately. */
+export const probeTimeout: MemberTimeout = { timeoutMs: 1000 }
 
 /**
  * Compares the cluster IDs of the endpoints that respond.
@@ -26,8 +23,7 @@ export async function requireSingleCluster(ctx: CommandContext): Promise<readonl
   const endpoints = await ctx.endpoints()
   if (endpoints.length < 2) return []
   const { queryEndpoint } = await import('../../../connection/diagnosis/cluster-view.js')
-  const timeoutMs = memberTimeoutMs(ctx.globals, probeTimeoutMs)
-  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
+  const probeDeps = createQueryDeps(ctx, probeTimeout)
   const probe = async (endpoint: string) => {
     const { result } = await queryEndpoint(endpoint, probeDeps)
     return { endpoint, clusterId: result?.status.header?.cluster_id, status: result?.status }

@@ -5,7 +5,8 @@
 import { isKineHeader } from '../../../connection/known-server.js'
 import type { EndpointCluster } from '../../../connection/single-cluster-channel.js'
 import { type CommandContext, CommandError } from '../command.js'
-import { probeTimeoutMs, requireSingleCluster } from './single-cluster.js'
+import { memberTimeoutMs } from './member-timeout.js'
+import { probeTimeout, requireSingleCluster } from './single-cluster.js'
 
 /** @throws CommandError if the endpoints belong to different clusters, or their data differs */
 export async function requireSingleKeyspace(ctx: CommandContext): Promise<void> {
@@ -23,13 +24,14 @@ export async function requireSingleKeyspace(ctx: CommandContext): Promise<void> 
 async function describeEqualIds(ctx: CommandContext, [first, ...others]: EndpointCluster[]) {
   if (first === undefined || others.length === 0) return undefined
   const { reachSameCluster } = await import('../../../data/keyspace/sources/cluster-identity.js')
+  const timeoutMs = memberTimeoutMs(ctx, probeTimeout)
   const open = ({ endpoint }: EndpointCluster) =>
-    ctx.connect({ endpoints: [endpoint], dialTimeoutMs: probeTimeoutMs })
+    ctx.connect({ endpoints: [endpoint], dialTimeoutMs: timeoutMs })
   const reference = await open(first).catch(() => undefined)
   if (reference === undefined) return undefined
   const isSame = async (other: EndpointCluster): Promise<boolean> => {
     const connection = await open(other)
-    const call = { deadlineMs: probeTimeoutMs }
+    const call = { deadlineMs: timeoutMs }
     return reachSameCluster([reference, connection], call).finally(() => connection.close())
   }
   const results = await Promise.all(others.map((other) => isSame(other).catch(() => true)))

@@ -13,13 +13,14 @@ import { withFastPathResult } from '../fast-path-result.js'
 import type { ClusterOptions } from './cluster-options.js'
 import type { Io } from './io.js'
 import { onceForEach } from './once.js'
+import { RoundTrips } from './round-trips.js'
 
 interface RunConnectionsDeps {
   readonly signal: AbortSignal
   readonly resolveOptions: ClusterOptions['resolve']
 }
 
-interface RunConnections extends Pick<CommandContext, 'connect' | 'connectTo'> {
+interface RunConnections extends Pick<CommandContext, 'connect' | 'connectTo' | 'roundTripMs'> {
   closeAll(): Promise<void>
 }
 
@@ -29,6 +30,7 @@ export function createRunConnections(
 ): RunConnections {
   const { env, clock, random, lookup } = io
   const openConnections = new Set<Promise<Connection>>()
+  const roundTripsOf = onceForEach((_cluster: SecondCluster | undefined) => new RoundTrips())
   /** The logins of the current cluster's user. */
   const sharedLogin = {}
   /**
@@ -69,11 +71,13 @@ export function createRunConnections(
     try {
       const connection = await pendingConnection
       if (check !== undefined) stopWhenFollowing(connection, check.stop)
+      roundTripsOf(cluster).onOpen(connection)
       const { close } = connection
       // Forget closed connections, because a long-running command may open any number of them.
       return Object.assign(connection, {
         close() {
           openConnections.delete(pendingConnection)
+          roundTripsOf(cluster).onClose(connection, options.endpoints)
           return close()
         },
       })
@@ -91,6 +95,7 @@ export function createRunConnections(
   return {
     connect: (overrides) => connectTo(undefined, overrides),
     connectTo,
+    roundTripMs: (cluster) => roundTripsOf(cluster).longestMs,
     async closeAll() {
       for (const connection of await Promise.allSettled(openConnections)) {
         if (connection.status === 'fulfilled') await connection.value.close()

@@ -26,6 +26,7 @@ import { CorruptionError } from '../../../storage/errors.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
 import { hasTwoPasswords, transportFromFlags, userNameOf } from '../cluster/connect-options.js'
 import { readMemberMetrics } from '../cluster/member-metrics.js'
+import { memberTimeoutMs } from '../cluster/member-timeout.js'
 import type { CommandContext } from '../command.js'
 import { CommandExit } from '../command.js'
 import { describeOrigin, originOf } from '../flags/settings.js'
@@ -47,6 +48,13 @@ import {
  * time out.
  */
 const probeTimeoutMs = 500
+
+/** The command has already used up its --command-timeout, so only the distance extends a probe. */
+const probeDepsOf = (ctx: CommandContext, timeoutMs = probeTimeoutMs) => ({
+  open: ctx.connect,
+  clock: ctx.clock,
+  timeoutMs: memberTimeoutMs(ctx, { timeoutMs, ignoresCommandTimeout: true }),
+})
 
 /**
  * A server that accepts a connection and stays silent for this long is considered hung rather than
@@ -116,7 +124,7 @@ async function diagnoseToken(ctx: CommandContext, facts: Observation['facts']) {
   if (!hasToken(ctx)) return []
   const connection = await ctx.connect().catch(() => undefined)
   try {
-    await connection?.checkToken({ timeoutMs: probeTimeoutMs })
+    await connection?.checkToken({ timeoutMs: probeDepsOf(ctx).timeoutMs })
     return []
   } catch (error) {
     return diagnoseError(error, facts)
@@ -225,8 +233,8 @@ async function diagnoseFullDatabase(
   return remedies.withCommands(isFull ? await remedies.withCause(alarm, space) : alarm)
 }
 
-function probeMembers(endpoints: readonly string[], { connect: open, clock }: CommandContext) {
-  const probeDeps = { open, clock, timeoutMs: probeTimeoutMs }
+function probeMembers(endpoints: readonly string[], ctx: CommandContext) {
+  const probeDeps = probeDepsOf(ctx)
   return queryKnownMembers(queryEndpoints(endpoints, probeDeps), probeDeps)
 }
 
@@ -262,7 +270,7 @@ async function diagnoseMembers(
   ctx: CommandContext,
   { endpoints, facts, error, errorSymptoms }: Failure,
 ): Promise<readonly Observation[]> {
-  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: probeTimeoutMs }
+  const probeDeps = probeDepsOf(ctx)
   const endpointProbes = queryEndpoints(endpoints, probeDeps)
   const members = await queryKnownMembers(endpointProbes, probeDeps)
   // The probe's own login has less time than the command's, so its timeout shows only slowness.
@@ -289,14 +297,14 @@ async function diagnoseMembers(
  * or because the others cannot be reached from here, which a read shows.
  */
 async function assessProbed(
-  { connect: open, clock }: CommandContext,
+  ctx: CommandContext,
   members: readonly MemberView[],
   endpoints: readonly string[],
 ): Promise<ClusterHealth> {
   const health = assessCluster({ members })
   const isLeaderNamed = members.some(({ result }) => (result?.status.leader ?? '0') !== '0')
   if (health.hasQuorum || !isLeaderNamed) return health
-  const deps = { open, clock, timeoutMs: 4 * probeTimeoutMs, readCheck: 'brief' } as const
+  const deps = { ...probeDepsOf(ctx, 4 * probeTimeoutMs), readCheck: 'brief' } as const
   return assessCluster({ members: await queryKnownMembers(queryEndpoints(endpoints, deps), deps) })
 }
 

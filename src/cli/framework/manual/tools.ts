@@ -97,8 +97,9 @@ $ tsctl doctor --where 'problem!=' --columns problem
 * The exit code is 1 if a check fails or, with --strict, if there is a warning.
 * A terminal gets one line for each kind of check that passed, and then the problems.
 * A failing endpoint is only a warning if another endpoint works.
-* A member that takes longer than a second to respond counts as down. On a slow link, raise
---timeout. A login may take up to 15 seconds, and is a failure if it exceeds --dial-timeout.
+* A member counts as down after a second, eight round trips or a --command-timeout on the command
+line, whichever is longest. --timeout sets a fixed limit instead.
+* A login may take up to 15 seconds, and is a failure if it exceeds --dial-timeout.
 
 # completion
 Prints a shell script that completes commands, flags, flag values and keys.
