@@ -126,11 +126,11 @@ export const clusterDiagnoses = {
     ),
     loginTimeout: transient(
       '{where} responds, but the login of user {user} does not finish in time',
-      'allow more time with --dial-timeout=30s (a common cause is other clients that log in ' +
-        'for every request)',
+      'allow more time with --dial-timeout=30s (common causes are a slow link, and other ' +
+        'clients that log in for every request)',
     ),
     slowLogin: warning(
-      'a login takes {ms} ms at {where}',
+      'a login takes {ms} ms at {where}, not counting the distance from here',
       'make clients reuse their token instead of logging in for every request, or start the ' +
         'members with a lower --bcrypt-cost and set the passwords again',
     ),
@@ -319,13 +319,13 @@ export const clusterDiagnoses = {
       'look for that error in the logs of the members and of any proxy in front of them',
     ),
     slowRead: warning(
-      'a read takes {ms} ms at {where}',
-      'use a closer endpoint, and check the load on its machine',
+      'a read takes {ms} ms at {where}, not counting the distance from here',
+      'check the load on its machine, and the network between the members',
     ),
   }),
   ...atStep('write', {
     slowWrite: warning(
-      'a write takes {ms} ms at {where}',
+      'a write takes {ms} ms at {where}, not counting the distance from here',
       'find out whether a disk is slow or a client writes too much: {tsctl} top',
     ),
   }),

@@ -90,7 +90,11 @@ export async function startMetricsCheck(
     const testWrites = new TestWrites(ctx, sendTestWrite)
     const report = (periods: readonly MemberPeriod[]): Finding[] => [
       ...testWrites.failures,
-      ...summarize(periods, { now: clock.wall(), isReadOnly, stalls: testWrites.assessStalls() }),
+      ...summarize(periods, {
+        now: clock.wall(),
+        isReadOnly,
+        stalls: testWrites.assessStalls(connection.roundTripMs),
+      }),
     ]
     if (silent.length === first.length) {
       await testWrites.repeat(durationMs ?? 0)

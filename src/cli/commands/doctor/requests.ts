@@ -29,6 +29,9 @@ export interface ClusterCheckDeps {
 /** A password check takes about a tenth of this at etcd's default --bcrypt-cost. */
 const slowLoginMs = 1000
 
+/** A login on a new connection takes this many round trips: TCP, TLS, SETTINGS and the call. */
+const loginRoundTrips = 4
+
 /** `loginMs` is the time that the login of `doctor` took. */
 export async function checkLogin(deps: ClusterCheckDeps, loginMs: number): Promise<Finding[]> {
   const { connection, facts } = deps
@@ -81,15 +84,19 @@ const prefixPermission = ['readwrite', '--prefix', { variable: 'PREFIX' }]
 const scope = ', with the prefix of its keys in the shell variable PREFIX'
 
 /** A login that takes longer than --dial-timeout makes every other command fail. */
-function assessLoginTime({ ctx, facts }: ClusterCheckDeps, loginMs: number): Finding | undefined {
+function assessLoginTime(
+  { ctx, connection, facts }: ClusterCheckDeps,
+  loginMs: number,
+): Finding | undefined {
   const { dialTimeoutMs } = ctx.globals
   if (dialTimeoutMs > 0 && loginMs > dialTimeoutMs) {
     const finding = problemFinding({ symptom: 'loginTimeout', facts })
     const times = `login takes ${Math.round(loginMs)} ms, and --dial-timeout is ${dialTimeoutMs} ms`
     return { ...finding, seen: `${finding.seen}: ${times}` }
   }
-  if (loginMs <= slowLoginMs) return undefined
-  return problemFinding({ symptom: 'slowLogin', facts: { ...facts, ms: loginMs.toFixed(0) } })
+  const serverMs = loginMs - loginRoundTrips * (connection.roundTripMs ?? 0)
+  if (serverMs <= slowLoginMs) return undefined
+  return problemFinding({ symptom: 'slowLogin', facts: { ...facts, ms: serverMs.toFixed(0) } })
 }
 
 async function checkPermissions({ ctx, connection, facts }: ClusterCheckDeps, name: string) {
@@ -197,8 +204,12 @@ export async function checkLatency(
       return [unmeasuredFinding(operation, 'this server does not support the test request')]
     if (!isEtcdError(error, 'permissionDenied')) throw error
   }
-  const ms = (ctx.clock.now() - startMs).toFixed(1)
-  if (Number(ms) <= slowMs) return [okFinding(operation, `${ms} ms`)]
+  const elapsedMs = ctx.clock.now() - startMs
+  if (elapsedMs <= slowMs) return [okFinding(operation, `${elapsedMs.toFixed(1)} ms`)]
+  // The distance from here to the cluster is not a fault of the cluster.
+  const ms = Math.max(0, elapsedMs - (connection.roundTripMs ?? 0)).toFixed(1)
+  if (Number(ms) <= slowMs)
+    return [okFinding(operation, `${ms} ms, not counting the distance from here`)]
   const latencySymptom = operation === 'read' ? 'slowRead' : 'slowWrite'
   return [problemFinding({ symptom: latencySymptom, facts: { ...facts, ms } })]
 }

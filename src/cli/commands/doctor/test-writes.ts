@@ -43,9 +43,11 @@ export class TestWrites {
     }
   }
 
-  assessStalls(): Observation[] {
-    if (this.#slowestMs <= stallMs) return []
-    const ms = this.#slowestMs.toFixed(0)
+  /** The network's round trip does not count as a stall. */
+  assessStalls(roundTripMs = 0): Observation[] {
+    const serverMs = this.#slowestMs - roundTripMs
+    if (serverMs <= stallMs) return []
+    const ms = serverMs.toFixed(0)
     const facts = { count: String(this.#count), ms, limit: String(stallMs) }
     return [{ symptom: 'writeStalled', facts }]
   }

@@ -99,6 +99,7 @@ $ tsctl doctor --where 'problem!=' --columns problem
 * A failing endpoint is only a warning if another endpoint works.
 * A member counts as down after a second, eight round trips or a --command-timeout on the command
 line, whichever is longest. --timeout sets a fixed limit instead.
+* A login, a read or a write counts as slow only by its time beyond the network's round trips.
 * A login may take up to 15 seconds, and is a failure if it exceeds --dial-timeout.
 
 # completion

@@ -21,3 +21,15 @@ test.each([
   await writes.repeat(firstMs + 1)
   expect([writes.failures, writes.assessStalls()]).toEqual([failures, stalls])
 })
+
+test('the round trip does not count as a stall', async () => {
+  let nowMs = 0
+  const clock = { ...systemClock, now: () => nowMs }
+  const writes = new TestWrites({ clock, signal: new AbortController().signal }, async () => {
+    nowMs += 910
+    return []
+  })
+  await writes.repeat(1)
+  expect(writes.assessStalls(900)).toEqual([])
+  expect(writes.assessStalls(300)).toMatchObject([{ facts: { ms: '610' } }])
+})
