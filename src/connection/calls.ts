@@ -49,6 +49,8 @@ export interface CallOptions {
    * attempt succeeds. An operation of several calls needs this to report its own outcome.
    */
   onUnknownOutcome?: (() => void) | undefined
+  /** @internal Called whenever response data arrives, also within a message. */
+  onData?: (() => void) | undefined
 }
 
 export interface CallDeps {
@@ -257,6 +259,7 @@ class Caller implements Calls {
           ...(options.receiveMaxBytes !== undefined && {
             receiveMaxBytes: options.receiveMaxBytes,
           }),
+          ...(options.onData && { onData: options.onData }),
           ...(signal && { signal }),
           ...this.#timeLeft(deadline),
         })
