@@ -27,17 +27,18 @@ async function* readServerStream(
   options: StreamedOptions = {},
 ): AsyncGenerator<Buffer, void, undefined> {
   const { clock, random, switchAddress } = calls
-  const { deadlineMs, isLent } = options
+  const { deadlineMs, isLent, onData } = options
   const controller = calls.createController(options.signal)
   const { signal } = controller
   const spareBuffers: Buffer[] = []
+  const streamOptions = { signal, spare: spareBuffers, ...(onData && { onData }) }
   const deadline = deadlineMs === undefined ? undefined : clock.now() + deadlineMs
   let stream: CallStream | undefined
   const open = async () => {
     stream?.cancel()
     stream = undefined
     const deadlineOption = deadline === undefined ? {} : { deadlineMs: deadline - clock.now() }
-    const opened = await calls.stream(path, { signal, spare: spareBuffers, ...deadlineOption })
+    const opened = await calls.stream(path, { ...streamOptions, ...deadlineOption })
     stream = opened
     opened.write(request).catch(() => {})
     opened.end()

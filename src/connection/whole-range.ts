@@ -2,7 +2,8 @@
 // small so that output appears immediately, and for most ranges it is the only one. The rest is
 // streamed if the server supports that (etcd 3.7 and later), which lets the server fetch the next
 // keys while the client processes the previous ones; otherwise it is read in pages. A broken stream
-// resumes after the last key received.
+// resumes after the last key received. A narrow link is read in pages, because each stream that
+// times out wastes the data that is still in the link.
 
 import type { Clock } from '../platform/clock.js'
 import { keyAfter } from '../protocol/etcd/key-order.js'
@@ -13,8 +14,12 @@ import type { CallOptions } from './calls.js'
 import type { Connection } from './connection.js'
 import type { KeyRange } from './key-range.js'
 import { LinkedAbortController } from './linked-abort.js'
+import { PagePacer } from './page-pacer.js'
 
 type RangeConnection = Pick<Connection, 'rangeRaw' | 'rangeStream'>
+
+/** A link is narrow if the rest of an abandoned stream takes longer than this to arrive. */
+const narrowLinkDrainMs = 1000
 
 /**
  * Yields the whole range. This takes several calls, and `connection` must ensure that they all read
@@ -26,13 +31,14 @@ export async function* readWholeRange(
   options: PagesOptions,
 ): AsyncGenerator<Pick<RangePage, 'message'>, void, undefined> {
   let isFirst = true
-  for await (const page of readRangePages(connection, range, options)) {
+  const pacer = new PagePacer(options)
+  for await (const page of readRangePages(connection, range, options, pacer)) {
     yield page
-    if (isFirst && page.metadata.more) {
+    if (isFirst && page.metadata.more && pacer.maxKeys === Number.POSITIVE_INFINITY) {
       const isDone = yield* streamRemainder(connection, rangeAfterPage(range, page), options)
       if (isDone) return
     }
-    // If there are more keys, the server cannot stream them, so continue with pages.
+    // If there are more keys, they cannot be streamed, so continue with pages.
     isFirst = false
   }
 }
@@ -43,13 +49,14 @@ async function* streamRemainder(
   range: KeyRange,
   options: PagesOptions,
 ): AsyncGenerator<Pick<RangePage, 'message'>, boolean, undefined> {
-  const { keysOnly: keys_only, callOptions } = options
+  const { keysOnly: keys_only, clock } = options
+  const pacer = new PagePacer(options)
   for (let remaining = range; ; ) {
     let lastMessage: Buffer | undefined
     try {
       for await (const message of connection.rangeStream(
         { ...remaining, keys_only },
-        callOptions,
+        pacer.callOptions,
       )) {
         yield { message }
         lastMessage = message
@@ -62,13 +69,22 @@ async function* streamRemainder(
         yield* readRangePages(connection, remaining, options)
         return true
       }
+      if (lastMessage !== undefined) {
+        const lastPage = { message: lastMessage, ...summarizeRange(lastMessage) }
+        remaining = rangeAfterPage(remaining, lastPage)
+      }
+      if (pacer.wasArriving(error)) {
+        const startMs = clock.now()
+        const request = { key: remaining.key, count_only: true }
+        await pacer.drain((callOptions) => connection.rangeRaw(request, callOptions))
+        if (lastMessage === undefined || clock.now() - startMs > narrowLinkDrainMs) {
+          yield* readRangePages(connection, remaining, options)
+          return true
+        }
+      }
       // Resume after any error if this stream delivered something. In particular, the deadline is
       // meant for one page, so streaming the whole range may exceed it.
       if (lastMessage === undefined) throw error
-      remaining = rangeAfterPage(remaining, {
-        message: lastMessage,
-        ...summarizeRange(lastMessage),
-      })
     }
   }
 }
@@ -106,7 +122,7 @@ interface RangePage extends RangeSummary {
 //
 // The first page is therefore small, and the key limit of each further page is derived from the
 // size and duration of the previous one. A page that turns out too large is rejected at its first
-// bytes and requested again with fewer keys.
+// bytes and requested again with fewer keys, as is one that is too slow (see `PagePacer`).
 
 const targetPageBytes = 16 * 1024 * 1024
 /**
@@ -130,10 +146,11 @@ export async function* readRangePages(
   connection: Pick<Connection, 'rangeRaw'>,
   range: KeyRange,
   options: PagesOptions,
+  pacer = new PagePacer(options),
 ): AsyncGenerator<RangePage, void, undefined> {
   const abortController = new LinkedAbortController(options.callOptions.signal)
   const { signal } = abortController
-  const reader = new PageReader(connection, range, { ...options, signal })
+  const reader = new PageReader(connection, range, { ...options, signal, pacer })
   let next: Promise<RangePage> | undefined = reader.nextPage()
   try {
     for (let pageCount = 1; next !== undefined; pageCount++) {
@@ -150,9 +167,14 @@ export async function* readRangePages(
   }
 }
 
+interface PageReaderOptions extends PagesOptions {
+  signal: AbortSignal
+  pacer: PagePacer
+}
+
 class PageReader {
   readonly #connection: Pick<Connection, 'rangeRaw'>
-  readonly #options: PagesOptions & { signal: AbortSignal }
+  readonly #options: PageReaderOptions
   #range: KeyRange
   #maxKeys: number
   #firstPageMs: number | undefined
@@ -160,7 +182,7 @@ class PageReader {
   constructor(
     connection: Pick<Connection, 'rangeRaw'>,
     range: KeyRange,
-    options: PagesOptions & { signal: AbortSignal },
+    options: PageReaderOptions,
   ) {
     this.#connection = connection
     this.#options = options
@@ -172,6 +194,7 @@ class PageReader {
     const { clock } = this.#options
     const start = clock.now()
     const message = await this.#fetchMessage()
+    if (message === undefined) return this.nextPage()
     const page = { ...summarizeRange(message), message }
     const { metadata, kvCount } = page
     if (kvCount === 0) return { ...page, metadata: { ...metadata, more: false } }
@@ -185,22 +208,32 @@ class PageReader {
     return page
   }
 
-  async #fetchMessage(): Promise<Buffer> {
-    for (;;) {
-      // Kine, the etcd substitute of k3s, rejects a limit on a single-key request.
-      const isSingleKey = (this.#range.range_end?.length ?? 0) === 0
-      const limit = isSingleKey ? '0' : String(this.#maxKeys)
-      const { keysOnly: keys_only, callOptions, signal } = this.#options
-      const request = { ...this.#range, limit, keys_only }
-      // A single key-value must be accepted whatever its size.
-      const sizeLimit = this.#maxKeys > 1 ? { receiveMaxBytes } : {}
-      try {
-        return await this.#connection.rangeRaw(request, { ...callOptions, signal, ...sizeLimit })
-      } catch (error) {
-        const isTooLarge = error instanceof RpcError && error.code === Status.resourceExhausted
-        if (!isTooLarge || this.#maxKeys === 1) throw error
-        this.#maxKeys = Math.ceil(this.#maxKeys / 8)
-      }
+  /** Returns undefined if the page must be requested again, with the lowered limit. */
+  async #fetchMessage(): Promise<Buffer | undefined> {
+    const { keysOnly: keys_only, signal, pacer } = this.#options
+    // Kine, the etcd substitute of k3s, rejects a limit on a single-key request.
+    const isSingleKey = (this.#range.range_end?.length ?? 0) === 0
+    const keyCount = isSingleKey ? 1 : Math.min(this.#maxKeys, pacer.maxKeys)
+    const request = { ...this.#range, limit: isSingleKey ? '0' : String(keyCount), keys_only }
+    // A single key-value must be accepted whatever its size.
+    const sizeLimit = keyCount > 1 ? { receiveMaxBytes } : {}
+    const send = (options: CallOptions) =>
+      this.#connection.rangeRaw(request, { ...options, signal, ...sizeLimit })
+    // Halving a limit that is far above the number of keys would request the same page again.
+    const sendSmall = async (options: CallOptions): Promise<void> => {
+      const countRequest = { ...this.#range, count_only: true }
+      const response = await this.#connection.rangeRaw(countRequest, { ...options, signal })
+      const count = Number(summarizeRange(response).metadata.count)
+      if (count > 0) this.#maxKeys = Math.min(this.#maxKeys, Math.ceil(count / 2))
+    }
+    try {
+      return await pacer.read(keyCount, { send, sendSmall })
+    } catch (error) {
+      const isTooLarge = error instanceof RpcError && error.code === Status.resourceExhausted
+      if (!isTooLarge || keyCount === 1) throw error
+      this.#maxKeys = Math.ceil(keyCount / 8)
+      await pacer.drain(sendSmall)
+      return undefined
     }
   }
 }

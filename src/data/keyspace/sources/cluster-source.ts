@@ -6,6 +6,7 @@ import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
 import { CompactedError } from '../../../connection/errors.js'
 import { type KeyRange, openEnd, prefixEnd, rangesOverlap } from '../../../connection/key-range.js'
+import { PagePacer } from '../../../connection/page-pacer.js'
 import type { PastSpan } from '../../../connection/watch/past-events.js'
 import { readRangePages, readWholeRange } from '../../../connection/whole-range.js'
 import type { Clock } from '../../../platform/clock.js'
@@ -106,10 +107,7 @@ export const createClusterSource = (
 class ClusterSource implements Source {
   readonly name: string
   readonly #deps: ClusterSourceDeps
-  readonly #keyLookup = new ClusterKeyLookup({
-    range: (request, options) => this.#range(request, { ...this.#deps.call, ...options }),
-    ranges: (requests, options) => this.#rangeMany(requests, options),
-  })
+  readonly #keyLookup: ClusterKeyLookup
   readonly #backup: BackupReader | undefined
   #revision: number | undefined
   #supportsRangeTxn = true
@@ -121,6 +119,10 @@ class ClusterSource implements Source {
     this.#backup = backup
     this.#deps = deps
     this.#revision = revision
+    this.#keyLookup = new ClusterKeyLookup(
+      { range: this.#range, ranges: (requests, options) => this.#rangeMany(requests, options) },
+      new PagePacer({ clock: deps.clock, callOptions: deps.call }),
+    )
   }
 
   get connection(): Connection {
@@ -216,7 +218,7 @@ class ClusterSource implements Source {
     const { clock, call } = this.#deps
     const connection = {
       rangeRaw: this.#rangeIfPermitted,
-      rangeStream: (request: DeepPartial<RangeRequest>) => this.#stream(request),
+      rangeStream: this.#stream.bind(this),
     }
     // Request values for the detail 'sizes' too, because a keys-only response has no value sizes
     // and, since etcd 3.7, no leases.
@@ -444,8 +446,8 @@ class ClusterSource implements Source {
     }
   }
 
-  async *#stream(request: DeepPartial<RangeRequest>): AsyncGenerator<Buffer, void, undefined> {
-    const { connection, call } = this.#deps
+  async *#stream(request: DeepPartial<RangeRequest>, call?: CallOptions): AsyncGenerator<Buffer> {
+    const { connection } = this.#deps
     const revision = String(await this.revision())
     try {
       yield* connection.rangeStream({ ...request, revision }, call)

@@ -10,6 +10,7 @@
 
 import type { CallOptions } from '../../../connection/calls.js'
 import { openEnd } from '../../../connection/key-range.js'
+import type { PagePacer } from '../../../connection/page-pacer.js'
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { keyAfter } from '../../../protocol/etcd/key-order.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
@@ -119,10 +120,12 @@ const receiveMaxBytes = 4 * targetBatchBytes
  */
 export class ClusterKeyLookup {
   readonly #reader: RangeReader
+  readonly #pacer: PagePacer
   #keysMax = firstBatchKeys
   #individualBatchesLeft = 0
 
-  constructor(reader: RangeReader) {
+  constructor(reader: RangeReader, pacer: PagePacer) {
+    this.#pacer = pacer
     this.#reader = reader
   }
 
@@ -131,11 +134,18 @@ export class ClusterKeyLookup {
     { keysOnly = false }: LookupOptions = {},
   ): AsyncGenerator<LookupResults, void, undefined> {
     for (let at = 0; at < keys.length; ) {
-      const batch = keys.slice(at, at + (keysOnly ? batchKeysMax : this.#keysMax))
-      const readIndividually = () =>
-        this.#readIndividually(batch.slice(0, individualKeysMax), keysOnly)
-      const results = (await this.#readAsRange(batch, keysOnly)) ?? (await readIndividually())
-      if (results === undefined) {
+      const keysMax = Math.min(keysOnly ? batchKeysMax : this.#keysMax, this.#pacer.maxKeys)
+      const batch = keys.slice(at, at + keysMax)
+      const results = await this.#pacer.read(batch.length, {
+        send: async (call) =>
+          (await this.#readAsRange(batch, keysOnly, call)) ??
+          (await this.#readIndividually(batch.slice(0, individualKeysMax), keysOnly, call)) ??
+          'tooLarge',
+        sendSmall: (call) =>
+          this.#reader.range({ key: batch[0] ?? openEnd, count_only: true }, call),
+      })
+      if (results === undefined) continue
+      if (results === 'tooLarge') {
         this.#keysMax = Math.ceil(Math.min(batch.length, individualKeysMax) / 8)
         continue
       }
@@ -152,6 +162,7 @@ export class ClusterKeyLookup {
   async #readAsRange(
     keys: readonly Buffer[],
     keys_only: boolean,
+    call: CallOptions,
   ): Promise<LookupResults | undefined> {
     const [first, last] = [keys[0], keys.at(-1)]
     if (first === undefined || last === undefined || keys.length < rangeKeysMin) return undefined
@@ -159,7 +170,7 @@ export class ClusterKeyLookup {
     const request = { key: first, range_end: keyAfter(last), keys_only }
     const limit = String(2 * keys.length)
     try {
-      const message = await this.#reader.range({ ...request, limit }, { receiveMaxBytes })
+      const message = await this.#reader.range({ ...request, limit }, { ...call, receiveMaxBytes })
       if (!summarizeRange(message).metadata.more) {
         const results = matchKeys(keys, [...decodeKeyValues(message)].flat())
         return keys.map((_, at) => results[at])
@@ -178,8 +189,9 @@ export class ClusterKeyLookup {
   async #readIndividually(
     keys: readonly Buffer[],
     keys_only: boolean,
+    call: CallOptions,
   ): Promise<LookupResults | undefined> {
-    const options = keys.length > 1 ? { receiveMaxBytes } : {}
+    const options = keys.length > 1 ? { ...call, receiveMaxBytes } : call
     const requests = keys.map((key) => ({ key, keys_only }))
     try {
       const messages = await this.#reader.ranges(requests, options)

@@ -3,7 +3,13 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { CallOptions } from '../../../../src/connection/calls.js'
-import { ClusterKeyLookup, lookUpByScan } from '../../../../src/data/keyspace/sources/key-lookup.js'
+import { PagePacer } from '../../../../src/connection/page-pacer.js'
+import {
+  ClusterKeyLookup,
+  lookUpByScan,
+  type RangeReader,
+} from '../../../../src/data/keyspace/sources/key-lookup.js'
+import { systemClock } from '../../../../src/platform/clock.js'
 import {
   type DeepPartial,
   type RangeRequest,
@@ -46,10 +52,11 @@ function pickerFor(store: ReadonlyMap<string, Buffer>, stats: CallStats): Cluste
     stats.largestResponseBytes = Math.max(stats.largestResponseBytes, bytes)
     return responses
   }
-  return new ClusterKeyLookup({
+  const reader: RangeReader = {
     range: async (request, options) => recordCall([respond(request)], options)[0] as Buffer,
     ranges: async (requests, options) => recordCall(requests.map(respond), options),
-  })
+  }
+  return new ClusterKeyLookup(reader, new PagePacer({ clock: systemClock, callOptions: {} }))
 }
 
 async function pickAll(picker: ClusterKeyLookup, names: readonly string[], keysOnly = false) {
