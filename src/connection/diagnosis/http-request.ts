@@ -6,6 +6,7 @@ import { isIP } from 'node:net'
 import tls, { type ConnectionOptions } from 'node:tls'
 import type { Address } from '../../protocol/grpc/address.js'
 import type { Route } from '../../protocol/grpc/client/dial.js'
+import { withRacingLookup } from '../../protocol/grpc/client/racing-lookup.js'
 
 export type RequestTlsOptions = RequestOptions & ConnectionOptions
 
@@ -23,7 +24,8 @@ export function startHttpRequest(
   const { get } = tlsOptions === undefined ? http : https
   const target = 'path' in address ? { socketPath: address.path } : address
   const options = { ...target, ...rest, ...tlsOptions }
-  if (tunnel === undefined) return get({ ...options, agent: false, ...(lookup && { lookup }) })
+  if (tunnel === undefined)
+    return withRacingLookup(address, { lookup }, (it) => get({ ...options, agent: false, ...it }))
   const host = 'path' in address ? 'localhost' : address.host
   // SNI does not allow IP addresses.
   const identity = { host, ...(isIP(host) === 0 && { servername: host }) }

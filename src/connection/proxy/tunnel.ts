@@ -7,7 +7,8 @@ import net from 'node:net'
 import { Duplex } from 'node:stream'
 import { errorMessage } from '../../platform/error-message.js'
 import type { Address } from '../../protocol/grpc/address.js'
-import { type Route, socketOptions } from '../../protocol/grpc/client/dial.js'
+import { connectToFastest } from '../../protocol/grpc/client/address-race.js'
+import type { Route } from '../../protocol/grpc/client/dial.js'
 import { toDialError } from '../../protocol/grpc/client/dial-error.js'
 import { ProxyError } from './proxy-error.js'
 import type { ForwardProxy, TunnelRequest } from './proxy-url.js'
@@ -20,21 +21,31 @@ export function routeThrough(proxy: ForwardProxy | undefined, { lookup }: Route 
 
 /** A connection to one address. It emits `connect` when it is open, and buffers earlier writes. */
 class Tunnel extends Duplex {
-  readonly #socket: net.Socket
+  #socket: net.Socket
   #isOpen = false
 
   constructor(address: Address, proxy: ForwardProxy, route: Route) {
     super({ allowHalfOpen: false })
-    const socket = net.connect(socketOptions('path' in address ? address : proxy, route))
-    this.#socket = socket.setNoDelay(true)
-    // The handshake reports its own errors.
-    socket.on('error', (error) => this.#isOpen && this.destroy(error))
-    const opening =
-      'path' in address ? once(socket, 'connect') : handshake(socket, { proxy, target: address })
+    let opening: Promise<unknown>
+    if ('path' in address) {
+      this.#socket = this.#adopt(net.connect({ path: address.path }))
+      opening = once(this.#socket, 'connect')
+    } else {
+      const { first, winner } = connectToFastest({ host: proxy.host, port: proxy.port, ...route })
+      this.#socket = first
+      const connecting = winner.then((socket) => this.#adopt(socket))
+      opening = handshake(connecting, { proxy, target: address })
+    }
     opening.then(
       () => this.#onOpen(),
       (error: Error) => this.destroy(error),
     )
+  }
+
+  #adopt(socket: net.Socket): net.Socket {
+    this.#socket = socket.setNoDelay(true)
+    // The handshake reports its own errors.
+    return socket.on('error', (error) => this.#isOpen && this.destroy(error))
   }
 
   #onOpen(): void {
@@ -70,10 +81,10 @@ class Tunnel extends Duplex {
   }
 }
 
-/** Makes the proxy at the other end of `socket` connect to the target. Throws a ProxyError. */
-async function handshake(socket: net.Socket, request: TunnelRequest): Promise<void> {
+/** Makes the proxy connect to the target, once it has been reached. Throws a ProxyError. */
+async function handshake(connecting: Promise<net.Socket>, request: TunnelRequest): Promise<void> {
   const { proxy } = request
-  await once(socket, 'connect').catch((error: unknown) => {
+  const socket = await connecting.catch((error: unknown) => {
     const { reason } = toDialError(proxy, error, { usesTls: false, hasConnected: true })
     throw new ProxyError('proxyDown', proxy.name, reason)
   })

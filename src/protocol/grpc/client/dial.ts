@@ -1,10 +1,12 @@
 // This module opens the socket of a plaintext client connection.
 import net, { type LookupFunction } from 'node:net'
 import type { Duplex } from 'node:stream'
+import type { Clock } from '../../../platform/clock.js'
 import type { Address } from '../address.js'
 import type { ClientSocket } from './client-socket.js'
 import { dialNatively } from './native-dial.js'
-import { openWithReadBuffer } from './read-buffer.js'
+import { RacingSocket } from './racing-socket.js'
+import { openWithReadBuffer, type ZeroCopyReads } from './read-buffer.js'
 
 /** How an address is reached. By default, the system resolves it and a socket connects to it. */
 export interface Route {
@@ -15,6 +17,8 @@ export interface Route {
    * `address`, and is destroyed with an error if it cannot.
    */
   readonly tunnel?: ((address: Address) => Duplex) | undefined
+  /** Times the race among the addresses of a name. The default is the system's clock. */
+  readonly clock?: Clock
 }
 
 /** Returns whether a route needs nothing that only the `node:` modules support. */
@@ -24,7 +28,21 @@ export const isDefaultRoute = ({ lookup, tunnel }: Route): boolean =>
 export function dial(address: Address, route: Route = {}): ClientSocket {
   if (dialNatively !== undefined && isDefaultRoute(route)) return dialNatively(address)
   if (route.tunnel !== undefined) return asClientSocket(route.tunnel(address))
-  return openWithReadBuffer((onread) => net.connect({ ...socketOptions(address, route), onread }))
+  return openSocket(address, route, (target) =>
+    openWithReadBuffer((onread) => net.connect({ ...target, onread })),
+  )
+}
+
+/** Opens a socket of `node:net` or `node:tls` with `open`, and races the addresses of a name. */
+export function openSocket<S extends net.Socket & ZeroCopyReads>(
+  address: Address,
+  { lookup, clock }: Route,
+  open: (target: Address) => S,
+): S | RacingSocket<S> {
+  if ('path' in address) return open({ path: address.path })
+  const { host, port } = address
+  if (net.isIP(host) !== 0) return open({ host, port })
+  return new RacingSocket({ host, port, lookup, clock }, open)
 }
 
 /** Returns the options with which `node:net` and `node:tls` connect to `address`. */

@@ -20,7 +20,8 @@ import tls, { type PeerCertificate, type SecureContext, type TLSSocket } from 'n
 import { GeneralError } from '../../../platform/operating-error.js'
 import type { Address, TlsOptions } from '../address.js'
 import type { SecureSocket } from '../client/client-socket.js'
-import { isDefaultRoute, type Route, socketOptions } from '../client/dial.js'
+import { isDefaultRoute, openSocket, type Route } from '../client/dial.js'
+import { RacingSocket } from '../client/racing-socket.js'
 import { openWithReadBuffer } from '../client/read-buffer.js'
 import { serverAuthOid } from './certificate-chain.js'
 import { dialSecureNatively } from './native-secure-dial.js'
@@ -90,11 +91,11 @@ class NodeSecureDialer {
     const socket =
       tunnel !== undefined
         ? tls.connect({ ...options, socket: tunnel(address) })
-        : openWithReadBuffer((onread) => {
-            const target = { ...socketOptions(address, this.#route), onread }
-            return tls.connect({ ...options, ...target })
-          })
-    return { socket, verifyServer: (now) => this.#verifyServer(socket, hostname, now) }
+        : openSocket(address, this.#route, (target) =>
+            openWithReadBuffer((onread) => tls.connect({ ...options, ...{ ...target, onread } })),
+          )
+    const getWinner = (): TLSSocket => (socket instanceof RacingSocket ? socket.current : socket)
+    return { socket, verifyServer: (now) => this.#verifyServer(getWinner(), hostname, now) }
   }
 
   #secureContextAt(now: number): SecureContext {
