@@ -20,22 +20,19 @@ export interface FastPathIo extends FastPathEnvironment {
 
 /**
  * The outcome of the fast path. If the command is not complete, the full CLI must run it. If
- * `result` is set, the full CLI uses it instead of sending the request again.
+ * `result` has a response or an error, the full CLI uses it instead of sending the request again.
  */
 export type FastPathOutcome =
   | { readonly isComplete: true }
   | { readonly isComplete: false; readonly result: FastPathResult | undefined }
 
-/** Sends the request of `command` at most once, and prints the response if the call succeeds. */
+/** Sends the request of `command`, and prints the response if the call succeeds. */
 export async function runFastCommand(
   command: FastCommand,
   io: FastPathIo,
 ): Promise<FastPathOutcome> {
   const result = await callOnce(command.request, io.clock)
-  const isComplete =
-    result !== undefined &&
-    'response' in result &&
-    (await printResponse(command, result.response, io))
+  const isComplete = 'response' in result && (await printResponse(command, result.response, io))
   return isComplete ? { isComplete } : { isComplete, result }
 }
 

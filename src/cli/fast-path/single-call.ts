@@ -3,9 +3,12 @@
 // full CLI run the command from the start.
 //
 // A read is sent as soon as the socket is connected, and is abandoned after any transport problem,
-// because the full CLI can repeat it. A write is sent only after the server's SETTINGS have shown
-// that it speaks HTTP/2. After that, the write is abandoned only if the server guarantees that it
-// has not processed it (GOAWAY or REFUSED_STREAM). Otherwise it ends with a response or an error.
+// because the full CLI can repeat it in the time that is left. A slow read is waited for, unless
+// another member does better (see `member-race.ts`).
+//
+// A write is sent only after the server's SETTINGS have shown that it speaks HTTP/2. After that,
+// the write is abandoned only if the server guarantees that it has not processed it (GOAWAY or
+// REFUSED_STREAM). Otherwise it ends with a response or an error.
 //
 // If there are other endpoints, a write also waits for the response to a probe, as in the full CLI
 // (see `server-probe.ts`). That response arrives in the same round trip as the SETTINGS.
@@ -14,7 +17,7 @@ import type { Clock, Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { probePath } from '../../protocol/etcd/probe-path.js'
 import { apiVersion } from '../../protocol/etcd/version.js'
-import { formatAddress } from '../../protocol/grpc/address.js'
+import { type Address, formatAddress } from '../../protocol/grpc/address.js'
 import type { ClientSocket, SecureSocket } from '../../protocol/grpc/client/client-socket.js'
 import { dial } from '../../protocol/grpc/client/dial.js'
 import {
@@ -48,13 +51,19 @@ export interface SingleRequest extends Target {
   readonly message: Buffer
   /** Whether the request only reads, so that it may reach the server twice without harm. */
   readonly isRead: boolean
+  /** Set for the probe of a member race, which ends the probe with this signal. */
+  readonly probeSignal?: AbortSignal
 }
 
 /**
- * If one round trip takes longer, a read or an unsent write is left to the full CLI, which can try
- * other endpoints. A limit for the whole call would run every command twice on a slow network.
+ * If one round trip takes longer, a request that has not been sent is left to the full CLI, which
+ * can try other endpoints. A limit for the whole call would run every command twice on a slow
+ * network.
  */
 const fallbackAfterMs = 300
+
+/** A read without a response starts a member race after this time, or after three round trips. */
+const raceAfterMs = 200
 
 /** The server's timer for the deadline of a call may fire this much earlier than ours. */
 const deadlineToleranceMs = 500
@@ -69,49 +78,64 @@ const secondStreamId = 3
  */
 const noHeaderTableSetting = Buffer.of(0, 1, 0, 0, 0, 0)
 
+/**
+ * The SETTINGS and the WINDOW_UPDATE of a read raise both flow control windows to about 2 GiB, so
+ * that a response of any size arrives without further updates.
+ */
+const largeWindowSetting = Buffer.of(0, 4, 0x7f, 0, 0, 0)
+const largeWindowIncrement = largeWindowSetting.subarray(2)
+
 const noFlags = 0
 
 /** A gRPC message begins with a compression flag and a length of four bytes. */
 const messagePrefixBytes = 5
 
 /**
- * Sends the request at most once and resolves to its result. Resolves to undefined if the call was
- * abandoned, in which case nothing was changed and the full CLI may run the command from the start.
+ * Sends the request and resolves to its result. A call that was abandoned has neither a response
+ * nor an error: nothing was changed, and the full CLI may run the command from the start.
  */
-export async function callOnce(
-  request: SingleRequest,
-  clock: Clock,
-): Promise<FastPathResult | undefined> {
-  const { address, tls, path, isRead } = request
+export async function callOnce(request: SingleRequest, clock: Clock): Promise<FastPathResult> {
+  const { address, tls, path, isRead, timeoutMs } = request
   let secure: SecureSocket | undefined
   try {
     if (tls !== undefined)
       secure = await (await import('./dial-tls.js')).dialTls(address, tls, clock)
   } catch {
-    return undefined // The full CLI reports what is wrong with the certificate files.
+    return { path, spentMs: 0 } // The full CLI reports what is wrong with the certificate files.
   }
-  const end = await new Promise<CallEnd>(
-    (onEnd) => new SingleCall(request, { secureSocket: secure, clock, onEnd }),
-  )
-  if (end.kind === 'abandoned') return undefined
+  const [end, spentMs] = await new Promise<Parameters<SingleCallDeps['onEnd']>>((resolve) => {
+    new SingleCall(request, { secureSocket: secure, clock, onEnd: (...args) => resolve(args) })
+  })
+  if (end.kind === 'abandoned' || (end.kind === 'lostRace' && spentMs >= timeoutMs))
+    return { path, spentMs }
+  if (end.kind === 'lostRace') {
+    const otherAddresses = request.otherAddresses.filter((it) => it !== end.winner)
+    const target = { address: end.winner, otherAddresses, timeoutMs: timeoutMs - spentMs }
+    const result = await callOnce({ ...request, ...target }, clock)
+    return 'response' in result ? result : { ...result, spentMs: spentMs + result.spentMs }
+  }
   const response = end.kind === 'complete' ? extractSingleMessage(end.body) : undefined
   const isOk = end.kind === 'complete' && hasOkTrailers(end.headerBlocks)
   if (isOk && response !== undefined) return { path, response }
   const { callError, malformedResponse } = await import('./call-status.js')
   const error = callError(end)
-  if (error !== undefined) return { path, error }
+  if (error !== undefined) return { path, error, spentMs }
   if (response !== undefined) return { path, response }
-  return isRead ? undefined : { path, error: malformedResponse }
+  return isRead ? { path, spentMs } : { path, error: malformedResponse, spentMs }
 }
 
-type CallEnd = { readonly kind: 'abandoned' } | CompletedStream | CallFailure
+type CallEnd =
+  | { readonly kind: 'abandoned' }
+  | { readonly kind: 'lostRace'; readonly winner: Address }
+  | CompletedStream
+  | CallFailure
 
 interface SingleCallDeps {
   /** The TLS connection, if the target has one. */
   readonly secureSocket: SecureSocket | undefined
   readonly clock: Clock
-  /** Receives the outcome of the call. It is called exactly once. */
-  onEnd(end: CallEnd): void
+  /** Receives the outcome of the call, and how long a read was waited for. It is called once. */
+  onEnd(end: CallEnd, spentMs: number): void
 }
 
 class SingleCall {
@@ -122,6 +146,8 @@ class SingleCall {
   /** The ID of the request's stream. If it is the second one, the first is a probe. */
   readonly #streamId: number
   #timer: Timer | undefined
+  /** Cancels the member race, or the timer that starts it. */
+  #stopRace: (() => void) | undefined
   #state: 'connecting' | 'connected' | 'probing' | 'sent' | 'ended' = 'connecting'
   /**
    * The data that arrived before the TLS certificate was verified, such as the server's SETTINGS.
@@ -130,15 +156,19 @@ class SingleCall {
   readonly #unverifiedChunks: Buffer[] = []
   readonly #headerBlocks: Buffer[] = []
   readonly #bodyChunks: Buffer[] = []
-  #bodyBytes = 0
+  #probeBytes = 0
+  #hasServerFrame = false
   #hasEndStream = false
   #hasProbeMessage = false
   #sentAtMs = 0
+  /** The start of the last round trip of connecting, which is the TCP or the TLS handshake. */
+  #handshakeAtMs: number
 
   constructor(request: SingleRequest, deps: SingleCallDeps) {
     this.#request = request
     this.#deps = deps
-    this.#streamId = request.hasOtherEndpoints && !request.isRead ? secondStreamId : firstStreamId
+    const hasProbe = request.otherAddresses.length > 0 && !request.isRead
+    this.#streamId = hasProbe ? secondStreamId : firstStreamId
     this.#splitter = new FrameSplitter({
       expectsPreface: false,
       onFrame: (head, bytes, from, end) => {
@@ -147,7 +177,8 @@ class SingleCall {
       },
     })
     const { secureSocket, clock } = deps
-    this.#restartTimer(fallbackAfterMs)
+    this.#handshakeAtMs = clock.now()
+    this.#restartConnectTimer()
     const socket = secureSocket?.socket ?? dial(request.address)
     this.#socket = socket
     socket.setNoDelay(true)
@@ -160,6 +191,9 @@ class SingleCall {
     socket.on('error', (error) => this.#onLost(error.message))
     socket.once('end', () => this.#onLost('closed by the server'))
     socket.once('close', () => this.#onLost('closed by the server'))
+    const { probeSignal } = request
+    if (probeSignal?.aborted) this.#end({ kind: 'abandoned' })
+    probeSignal?.addEventListener('abort', () => this.#end({ kind: 'abandoned' }))
   }
 
   #restartTimer(delayMs: number): void {
@@ -167,8 +201,16 @@ class SingleCall {
     this.#timer = this.#deps.clock.after(delayMs, () => this.#fail({ kind: 'timeout' }))
   }
 
+  /** A probe waits for a distant member, because the full CLI does not take over from it. */
+  #restartConnectTimer(): void {
+    const { probeSignal, timeoutMs } = this.#request
+    this.#restartTimer(probeSignal === undefined ? fallbackAfterMs : timeoutMs)
+  }
+
   #onTcpConnect(): void {
-    if (this.#state === 'connecting') this.#restartTimer(fallbackAfterMs)
+    if (this.#state !== 'connecting') return
+    this.#handshakeAtMs = this.#deps.clock.now()
+    this.#restartConnectTimer()
   }
 
   #onConnect(): void {
@@ -180,6 +222,9 @@ class SingleCall {
     if (this.#streamId === secondStreamId) {
       frames.writeFrame(frameType.settings, noFlags, 0, noHeaderTableSetting)
       this.#writeCall(frames, firstStreamId, { path: probePath, message: Buffer.alloc(0) })
+    } else if (this.#request.isRead) {
+      frames.writeFrame(frameType.settings, noFlags, 0, largeWindowSetting)
+      frames.writeFrame(frameType.windowUpdate, noFlags, 0, largeWindowIncrement)
     } else frames.writeHeader(frameType.settings, noFlags, 0, 0)
     if (this.#request.isRead) this.#sendRequest(frames)
     else this.#write(frames)
@@ -191,10 +236,11 @@ class SingleCall {
     streamId: number,
     { path, message }: Pick<SingleRequest, 'path' | 'message'>,
   ): void {
-    const { address, tls, isRead, timeoutMs } = this.#request
+    const { address, tls, isRead, timeoutMs, probeSignal } = this.#request
     // With `hasleader`, a member that has no leader rejects a write before it proposes it.
     const isWrite = !isRead && streamId === this.#streamId
-    const metadata = { 'client-api-version': apiVersion, ...(isWrite && { hasleader: 'true' }) }
+    const leader = (isWrite || probeSignal !== undefined) && { hasleader: 'true' }
+    const metadata = { 'client-api-version': apiVersion, ...leader }
     const headers = encodeFirstHeaders([
       ...connectionFields(address, tls ? 'https' : 'http'),
       ...callFields({ path, timeout: encodeTimeout(timeoutMs), metadata }, defaultUserAgent),
@@ -215,8 +261,26 @@ class SingleCall {
     this.#writeCall(frames, this.#streamId, this.#request)
     this.#state = 'sent'
     this.#sentAtMs = this.#deps.clock.now()
-    if (!isRead) this.#restartTimer(timeoutMs)
+    // A port that stays silent is left early, so that the full CLI has time to find out why.
+    this.#restartTimer(isRead ? timeoutMs / 2 : timeoutMs)
     this.#write(frames)
+    if (!isRead || this.#request.otherAddresses.length === 0) return
+    const delayMs = Math.max(raceAfterMs, 3 * (this.#sentAtMs - this.#handshakeAtMs))
+    const timer = this.#deps.clock.after(delayMs, () => void this.#startRace())
+    this.#stopRace = () => timer.cancel()
+  }
+
+  async #startRace(): Promise<void> {
+    const { probe, raceMembers } = await import('./member-race.js')
+    if (this.#state === 'ended' || this.#headerBlocks.length > 0) return
+    const { clock } = this.#deps
+    const probeRequest = { ...this.#request, ...probe, otherAddresses: [] }
+    this.#stopRace = raceMembers(this.#request, {
+      clock,
+      sendProbe: (address, probeSignal) =>
+        callOnce({ ...probeRequest, address, probeSignal }, clock),
+      onLost: (winner) => this.#end({ kind: 'lostRace', winner }),
+    })
   }
 
   #write(frames: FrameWriter): void {
@@ -233,6 +297,10 @@ class SingleCall {
   }
 
   #onFrame({ type, flags, streamId: stream }: FrameHeader, payload: Buffer): void {
+    if (this.#request.isRead && !this.#hasServerFrame) {
+      this.#hasServerFrame = true
+      this.#restartTimer(this.#request.timeoutMs - this.#elapsedMs())
+    }
     if (this.#state === 'connected') this.#onFirstFrame(type, payload)
     else if (stream === this.#streamId) this.#onStreamFrame({ type, flags }, payload)
     else if (stream === firstStreamId) this.#onProbeFrame({ type, flags }, payload)
@@ -261,8 +329,8 @@ class SingleCall {
     if (this.#state !== 'probing') return
     if (type === frameType.data) {
       // The error page of a proxy is text, so it does not begin with the prefix of a message.
-      this.#hasProbeMessage ||= this.#bodyBytes === 0 && payload[0] === 0
-      this.#bodyBytes += payload.length
+      this.#hasProbeMessage ||= this.#probeBytes === 0 && payload[0] === 0
+      this.#probeBytes += payload.length
     }
     if (type !== frameType.reset && (flags & flag.endStream) === 0) return
     if (type === frameType.headers && this.#hasProbeMessage) this.#sendRequest(new FrameWriter())
@@ -284,8 +352,8 @@ class SingleCall {
       this.#hasEndStream = (flags & flag.endStream) !== 0
       if (type === frameType.data) {
         this.#bodyChunks.push(payload.subarray(from, end))
-        this.#bodyBytes += payload.length
       } else {
+        this.#stopRace?.()
         const priorityBytes = (flags & flag.priority) === 0 ? 0 : 5
         this.#headerBlocks.push(payload.subarray(from + priorityBytes, end))
       }
@@ -293,17 +361,15 @@ class SingleCall {
     if (this.#hasEndStream && (type === frameType.data || (flags & flag.endHeaders) !== 0)) {
       const body = Buffer.concat(this.#bodyChunks)
       this.#end({ kind: 'complete', headerBlocks: this.#headerBlocks, body })
-    } else if (this.#bodyBytes >= defaultWindowBytes) {
-      // The server has used up its flow control window, and this class sends no WINDOW_UPDATE, so
-      // give up. Only the response to a read can be this large. A read is safe to abandon, because
-      // the full CLI repeats it.
-      this.#onLost('the response is too large')
     }
   }
 
+  #elapsedMs(): number {
+    return this.#deps.clock.now() - this.#sentAtMs
+  }
+
   #isDeadlineNear(): boolean {
-    const elapsedMs = this.#deps.clock.now() - this.#sentAtMs
-    return elapsedMs >= this.#request.timeoutMs - deadlineToleranceMs
+    return this.#elapsedMs() >= this.#request.timeoutMs - deadlineToleranceMs
   }
 
   #onLost(reason: string): void {
@@ -313,15 +379,23 @@ class SingleCall {
   /** Reports `failure` if a write may have been processed, and abandons the call otherwise. */
   #fail(failure: CallFailure): void {
     const mayHaveWritten = this.#state === 'sent' && !this.#request.isRead
-    this.#end(mayHaveWritten ? failure : { kind: 'abandoned' })
+    // A timer that fires a little early must not leave the full CLI time to send a read again.
+    const isExpired =
+      failure.kind === 'reset'
+        ? failure.isDeadlineNear
+        : failure.kind === 'timeout' && this.#hasServerFrame
+    this.#end(mayHaveWritten ? failure : { kind: 'abandoned' }, { isExpired })
   }
 
-  #end(end: CallEnd): void {
+  #end(end: CallEnd, { isExpired = false } = {}): void {
     if (this.#state === 'ended') return
+    const isSentRead = this.#state === 'sent' && this.#request.isRead
     this.#state = 'ended'
     this.#timer?.cancel()
+    this.#stopRace?.()
     this.#socket.destroy()
-    this.#deps.onEnd(end)
+    const spentMs = isExpired ? this.#request.timeoutMs : this.#elapsedMs()
+    this.#deps.onEnd(end, isSentRead ? spentMs : 0)
   }
 }
 

@@ -34,7 +34,8 @@ export interface Target {
   /** The connection uses plain text if this is absent. */
   readonly tls?: TlsFiles
   readonly timeoutMs: number
-  readonly hasOtherEndpoints: boolean
+  /** The addresses of the endpoints after the first. */
+  readonly otherAddresses: readonly Address[]
 }
 
 const defaultEndpoint = '127.0.0.1:2379'
@@ -75,14 +76,14 @@ function createTarget(flags: SimpleArguments['flags'], env: Environment): Target
     flags.get(flag) ?? (env[variable] || undefined)
   const timeout = timeoutPattern.exec(flags.get('command-timeout') ?? '5s')
   const endpoints = setting('endpoints', 'ETCDCTL_ENDPOINTS') ?? defaultEndpoint
-  const endpoint = firstEndpoint(endpoints)
+  const [endpoint, ...others] = parseSimpleEndpoints(endpoints)
   if (timeout === null || endpoint === undefined) return undefined
   const timeoutMs = Number(timeout[1]) * 1000
   const cacert = setting('cacert', 'ETCDCTL_CACERT')
   const cert = setting('cert', 'ETCDCTL_CERT')
   const key = setting('key', 'ETCDCTL_KEY')
   const { scheme, address } = endpoint
-  const target = { address, timeoutMs, hasOtherEndpoints: endpoints.includes(',') }
+  const target = { address, timeoutMs, otherAddresses: others.map((it) => it.address) }
   const hasFiles = cacert !== undefined || cert !== undefined || key !== undefined
   if (!hasFiles && scheme !== 'https') return target
   // Leave two cases to the full CLI. One is TLS without --cacert. The other is an http:// endpoint
@@ -121,16 +122,16 @@ interface Endpoint {
 const endpointPattern = /^(?:(https?):\/\/)?([\w.-]+):([0-9]{1,5})$/
 
 /**
- * Returns the first of the comma-separated endpoints, or undefined unless all of them have a
- * supported form and the same scheme.
+ * Returns the comma-separated endpoints, or none unless all of them have a supported form and the
+ * same scheme.
  */
-function firstEndpoint(endpoints: string): Endpoint | undefined {
-  let first: Endpoint | undefined
+function parseSimpleEndpoints(endpoints: string): Endpoint[] {
+  const parsed: Endpoint[] = []
   for (const endpoint of endpoints.split(',')) {
     const [, scheme, host, port] = endpointPattern.exec(endpoint) ?? []
-    if (host === undefined || Number(port) > 65_535) return undefined
-    first ??= { scheme, address: { host, port: Number(port) } }
-    if (scheme !== first.scheme) return undefined
+    if (host === undefined || Number(port) > 65_535) return []
+    parsed.push({ scheme, address: { host, port: Number(port) } })
+    if (scheme !== parsed[0]?.scheme) return []
   }
-  return first
+  return parsed
 }

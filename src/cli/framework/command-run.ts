@@ -14,6 +14,7 @@ import { once } from './command-run/once.js'
 import { createResultPrinter } from './command-run/printer.js'
 import { StandardInput } from './command-run/standard-input.js'
 import type { ContextGetter } from './contexts/current.js'
+import { timeLeftMs } from './fast-path-result.js'
 import type { GlobalOptions } from './flags/global-flags.js'
 import { formatDebugSettings, resolveSettings } from './flags/settings.js'
 
@@ -100,7 +101,7 @@ export function createCommandRun(
     ...connections,
     ...createRunFiles(io, { parsed, signal, globals, warning }),
     startCommandTimeout() {
-      const end = clock.now() + globals().commandTimeoutMs
+      const end = clock.now() + timeLeftMs(globals().commandTimeoutMs, io.fastPathResult)
       return () => ({ deadlineMs: Math.max(0, end - clock.now()) })
     },
     commandTimeout: () => ({ deadlineMs: globals().commandTimeoutMs }),

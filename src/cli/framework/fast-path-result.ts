@@ -18,11 +18,19 @@ export interface CallStatus {
   readonly httpStatus?: number | undefined
 }
 
-/** The outcome of the call that the fast path made to the gRPC method `path`. */
+/**
+ * The outcome of the call that the fast path made to the gRPC method `path`. Without a response or
+ * an error, the full CLI sends the request itself. `spentMs` is the part of the command's timeout
+ * that a read has already used.
+ */
 export type FastPathResult = { readonly path: string } & (
   | { readonly response: Buffer }
-  | { readonly error: CallStatus }
+  | { readonly error?: CallStatus; readonly spentMs: number }
 )
+
+/** Returns what the fast path has left of the command's timeout. */
+export const timeLeftMs = (timeoutMs: number, result: FastPathResult | undefined): number =>
+  result !== undefined && 'spentMs' in result ? Math.max(0, timeoutMs - result.spentMs) : timeoutMs
 
 /** Wraps `channel` so that its first call to `result.path` ends with `result` and is not sent. */
 export function withFastPathResult(channel: Channel, result: FastPathResult): Channel {
@@ -32,6 +40,7 @@ export function withFastPathResult(channel: Channel, result: FastPathResult): Ch
       if (isConsumed || path !== result.path) return channel.unary(path, request, options)
       isConsumed = true
       if ('response' in result) return Promise.resolve(result.response)
+      if (result.error === undefined) return channel.unary(path, request, options)
       const { code, details, origin, httpStatus } = result.error
       return Promise.reject(new RpcError(code, details, { origin, httpStatus }))
     },

@@ -59,7 +59,7 @@ describe('with a healthy server', () => {
     ['put a 1 --lease=694d81417acd4a0b', false],
     ['put a 1 --lease 0', false],
     ['get a --lease=1', false],
-    ['get long', false],
+    ['get long', true],
     ['get a --rev=900', false],
     ['get a -w table', false],
     ['get a b', false],
@@ -132,16 +132,13 @@ describe('with a failing or unusual server', () => {
     expect(count).toBe(1)
   })
 
-  test.each(['get k', 'put k v'])(
-    '`%s` falls back if the first endpoint does not respond',
-    async (line) => {
-      const clock = createManualClock()
-      const silent = await rawServer((socket) => socket.once('data', () => clock.advance(300)))
-      const { port } = await bareServer((stream) => sendResponse(stream, ''))
-      const args = [...line.split(' '), `--endpoints=127.0.0.1:${silent},127.0.0.1:${port}`]
-      expect(await runWithFastPath(args, { clock })).toMatchObject({ code: 0, usedFullCli: true })
-    },
-  )
+  test('a write falls back if the first endpoint does not respond', async () => {
+    const clock = createManualClock()
+    const silent = await rawServer((socket) => socket.once('data', () => clock.advance(300)))
+    const { port } = await bareServer((stream) => sendResponse(stream, ''))
+    const args = ['put', 'k', 'v', `--endpoints=127.0.0.1:${silent},127.0.0.1:${port}`]
+    expect(await runWithFastPath(args, { clock })).toMatchObject({ code: 0, usedFullCli: true })
+  })
 
   test('a read is not repeated if connecting and the response each take 200 ms', async () => {
     const clock = createSlowConnectClock(200)
