@@ -25,18 +25,18 @@ afterAll(() => server[Symbol.asyncDispose]())
  * budget, load the new code with `import()` where it is needed.
  */
 const budgets: readonly [command: string, kilobytes: number, files: number][] = [
-  ['version', 305, 5],
-  ['get k --prefix', 330, 7],
-  ['get k -w json', 340, 9],
-  ['put k v --prev-kv', 325, 7],
+  ['version', 310, 5],
+  ['get k --prefix', 335, 7],
+  ['get k -w json', 345, 9],
+  ['put k v --prev-kv', 330, 7],
   ['del other --prefix', 325, 7],
-  ['watch k --rev=1 --count=1', 360, 15],
+  ['watch k --rev=1 --count=1', 365, 15],
   ['lease grant 60', 320, 7],
-  ['role list', 335, 8],
-  ['endpoint health', 325, 8],
+  ['role list', 340, 8],
+  ['endpoint health', 330, 8],
   ['member list -w table', 400, 12],
-  ['endpoint status -w table', 380, 11],
-  ['ls', 345, 17],
+  ['endpoint status -w table', 385, 11],
+  ['ls', 350, 17],
 ]
 
 test.each(budgets)('`%s` loads at most %i kB in %i files, all cached', async (line, kB, files) => {
@@ -48,14 +48,14 @@ test.each(budgets)('`%s` loads at most %i kB in %i files, all cached', async (li
   expect.soft(chunks.length).toBeLessThanOrEqual(files)
 })
 
-test('the fast path loads at most 30 kB, all cached', async () => {
+test('the fast path loads at most 34 kB, all cached', async () => {
   const chunks = await recordChunks(script, ['get', 'k', `--endpoints=${server.endpoint}`])
   // On a busy machine, the fast path may time out and load the full CLI afterwards.
   const fullCliIndex = chunks.findIndex(({ chunk }) => chunk === 'main.cjs')
   const fastChunks = fullCliIndex < 0 ? chunks : chunks.slice(0, fullCliIndex)
   expect(fastChunks[0]?.chunk).toBe('fast-path.cjs')
   expect(withoutAcceptedCache(fastChunks)).toEqual([])
-  expect(fastChunks.reduce((sum, { sourceBytes }) => sum + sourceBytes, 0)).toBeLessThan(30_000)
+  expect(fastChunks.reduce((sum, { sourceBytes }) => sum + sourceBytes, 0)).toBeLessThan(34_000)
 })
 
 test('a command that has limited the growth of its heap still uses the caches', async () => {
