@@ -385,5 +385,6 @@ function asUnsent({ details, cause }: RpcError): RpcError {
 const gotNoResponse = (error: unknown): boolean =>
   isUnavailable(error) &&
   !error.unprocessed &&
+  !error.isPartial &&
   error.origin !== 'failover' &&
   (etcdErrorCode(error.details) ?? 'deadlineExceeded') === 'deadlineExceeded'

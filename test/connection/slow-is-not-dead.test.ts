@@ -199,3 +199,14 @@ test('a healthy cluster gets no probe, and a slow read causes one a second', asy
   await run(connection.kv.range({ key: Buffer.from('large') }, call))
   expect(count('probe')).toBe(10)
 })
+
+test.each([
+  ['is arriving keeps the token', { largeReadMs: 0 }, 1],
+  ['has not begun causes a login', { largeReadMs: 5000 }, 2],
+])('a deadline that passes while the response %s', async (_, setting, loginCount) => {
+  const cluster = await start({ ...setting, bytesPerSecond: 1e6, hasAuth: true })
+  const { connection, run, read, count } = cluster
+  await run(failure(connection.kv.range({ key: Buffer.from('large') }, { deadlineMs: 1000 })))
+  await run(read())
+  expect(count('Authenticate')).toBe(loginCount)
+})

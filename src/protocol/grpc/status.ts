@@ -65,6 +65,7 @@ export type ErrorOrigin = 'caller' | 'stream' | 'http' | 'request' | 'response' 
 
 interface RpcErrorOptions {
   unprocessed?: boolean
+  isPartial?: boolean
   cause?: unknown
   origin?: ErrorOrigin | undefined
   httpStatus?: number | undefined
@@ -81,6 +82,8 @@ export class RpcError extends OperatingError {
    * retry.
    */
   readonly unprocessed: boolean
+  /** True if the deadline passed while the response was arriving. */
+  readonly isPartial: boolean
   readonly origin: ErrorOrigin | undefined
   /** The HTTP status of a response that was not a gRPC response. */
   readonly httpStatus: number | undefined
@@ -91,6 +94,7 @@ export class RpcError extends OperatingError {
     this.code = code
     this.details = details
     this.unprocessed = options.unprocessed ?? false
+    this.isPartial = options.isPartial ?? false
     this.origin = options.origin
     this.httpStatus = options.httpStatus
   }

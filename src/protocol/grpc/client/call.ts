@@ -273,7 +273,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
   #expire(): void {
     const wasConnected = this.#connection?.wasReady === true
     const cause = wasConnected ? undefined : this.#deps.dialer.timeoutCause
-    const errorOptions = { cause, ...this.#unprocessedOption() }
+    const errorOptions = { cause, isPartial: this.#hasData, ...this.#unprocessedOption() }
     this.end(new RpcError(Status.deadlineExceeded, 'context deadline exceeded', errorOptions))
   }
 
