@@ -1,5 +1,5 @@
-// This module runs a cluster of real etcd members. Their peer traffic can pass through loopback
-// proxies, so that a test can cut a member off from its peers while it still serves clients.
+// This module runs a cluster of processes, by default of etcd. Their peer traffic can pass through
+// loopback proxies, so that a test can cut a member off from its peers while it serves clients.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import net from 'node:net'
@@ -9,6 +9,7 @@ import {
   createProcessCluster,
   eventually,
   type ProcessCluster,
+  type Program,
   waitForLeader,
   withMember,
 } from '../cluster.js'
@@ -27,6 +28,9 @@ interface ClusterOptions {
    * must then use `resign` before it stops a member.
    */
   readonly avoidsElections: boolean
+  readonly program?: Program
+  /** Returns further flags for the first start of one of the three original members. */
+  readonly flagsOf?: (member: ClusterMember, index: number) => readonly string[]
 }
 
 export class PartitionableCluster implements AsyncDisposable {
@@ -51,9 +55,10 @@ export class PartitionableCluster implements AsyncDisposable {
   }
 
   static async start(options: ClusterOptions): Promise<PartitionableCluster> {
+    const { program = 'etcd', flagsOf } = options
     const cluster = new PartitionableCluster(
       await createProcessCluster({
-        programs: ['etcd', 'etcd', 'etcd'],
+        programs: [program, program, program],
         // The check would refuse every change of the membership during the first five seconds.
         flags: [
           '--unsafe-no-fsync',
@@ -64,7 +69,7 @@ export class PartitionableCluster implements AsyncDisposable {
       options,
     )
     try {
-      await Promise.all(cluster.members.map((member) => cluster.start(member)))
+      await Promise.all(cluster.members.map((it, index) => cluster.start(it, flagsOf?.(it, index))))
     } catch (error) {
       await cluster[Symbol.asyncDispose]()
       throw error
