@@ -5,6 +5,7 @@ import { isAccessRefused } from '../../../src/connection/login.js'
 import { connected } from '../../connection/connecting.js'
 import {
   type ClusterMember,
+  type ClusterOptions,
   eventually,
   longElectionTimeoutFlag,
   type ProcessCluster,
@@ -55,16 +56,17 @@ interface MembersOptions {
   readonly isOpen: boolean
   /** Whether the scenario creates root and enables authentication itself. */
   readonly enablesAuth: boolean
+  readonly overrides?: Partial<ClusterOptions>
 }
 
 /** The user root also exists without a login, so that the users are the same with every login. */
 export async function startMembers(options: MembersOptions): Promise<Members> {
-  const { server, login, isOpen, enablesAuth } = options
+  const { server, login, isOpen, enablesAuth, overrides } = options
   // A scenario that enables authentication prints a token and uses it, and cannot renew it.
   const tokenFlags = login.hasShortTokens ? [jwtFlag(enablesAuth ? '10m' : '3s')] : []
   const flags = [...commonFlags, ...tokenFlags]
   const programs = [server, server, server]
-  const cluster = await createEmbeddedCluster({ programs, flags, ...timingFlags })
+  const cluster = await createEmbeddedCluster({ programs, flags, ...timingFlags, ...overrides })
   const members: Member[] = []
   async function close(): Promise<void> {
     await Promise.all(members.map(({ connection }) => connection.close()))
