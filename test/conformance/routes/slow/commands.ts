@@ -86,7 +86,6 @@ export const slowCommands: readonly SlowCommand[] = [
   command('alarm list', /^$/),
   command('member list', /m3/),
   command('user list', /root/),
-  command('role add', /created/, ({ key }) => `role add ${key}`),
   command('endpoint status', /(.+\n){3}/),
   command('endpoint health', /^/),
   command('status', /3 of 3/, () => 'status', {
@@ -94,6 +93,8 @@ export const slowCommands: readonly SlowCommand[] = [
     adaptsItsTimeout: true,
     runsAlone: true,
   }),
+  // A change of the roles invalidates the tokens of other commands.
+  command('role add', /created/, ({ key }) => `role add ${key}`, { runsAlone: true }),
   command('move-leader', /transferred/, ({ follower }) => `move-leader ${follower}`, {
     runsAlone: true,
   }),

@@ -126,11 +126,12 @@ const killAfterMs = 90_000
 
 /**
  * Returns a function that runs the command, whose shell already waits for a line of input. Starting
- * a process blocks this one, and so would stall the links. tsctl is a process for its fast path.
+ * a process blocks this one, and so would stall the links, as would commands without `nice`.
+ * tsctl runs as a process, because only that uses its fast path.
  */
 function prepareProcess(argv: readonly string[]) {
   const env = { PATH: process.env.PATH }
-  const child = spawn('sh', ['-c', 'read -r _ && exec "$@"', 'sh', ...argv], { env })
+  const child = spawn('sh', ['-c', 'read -r _ && exec nice "$@"', 'sh', ...argv], { env })
   const ended = Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
   return async (stdin: string) => {
     child.stdin.on('error', () => {}).end(`\n${stdin}`)
