@@ -24,13 +24,20 @@ function defineTests(program: Program): void {
   for (const [index, fault] of faults.entries()) {
     for (const isSecure of repetitions({ always: [index % 3 === 0], all: [false, true] })) {
       const name = `is served when ${fault.name}${isSecure ? ', with TLS and a password' : ''}`
-      test.concurrent(name, async ({ expect }) => {
+      // Many bundled servers that start at once starve a small machine.
+      test(name, { concurrent: program === 'etcd' }, async ({ expect }) => {
         const sizes = { clientCount: 1, ttlSeconds, timeoutMs: 60_000 }
         const outcomes = await runFailover({ program, fault, isSecure, builds: [client], ...sizes })
         const calls = outcomes.flatMap(({ reads, grants }) => [...reads, ...grants])
         const errors = calls.flatMap((call) => call.errors)
-        expect(calls.filter(({ durationMs }) => durationMs === Infinity)).toEqual([])
-        expect(errors.filter((error) => lastResorts.test(error))).toEqual([])
+        expect(
+          calls.filter(({ durationMs }) => durationMs === Infinity),
+          `${errors}`,
+        ).toEqual([])
+        expect(
+          errors.filter((error) => lastResorts.test(error)),
+          `${errors}`,
+        ).toEqual([])
         expect(outcomes).toMatchObject([{ lostLeaseCount: 0, grantedLeaseCount: 1 }])
       })
     }
