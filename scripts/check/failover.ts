@@ -1,5 +1,5 @@
 // This script compares the failover of this checkout's built client with that of the last release.
-// Both meet the same faults of test/support/failover.ts at the same moment, on the etcd on the PATH.
+// Both meet the same faults of test/support/failover.ts at once, on the etcd on the PATH.
 // It exits with 1 if this checkout fares worse beyond noise.
 //
 //     npx tsx scripts/check/failover.ts [--rounds N] [PATTERN]

@@ -8,7 +8,7 @@ import { describeWithEtcd } from '../support/real-etcd.js'
 import { repetitions } from '../support/repetitions.js'
 
 /**
- * A renewal is due after a third of this time, and the rest outlasts a stall of the machine. Without
+ * A renewal is due after a third of this time, and the rest outlasts a stall. Without
  * failover the lease is lost, because an unanswered keepalive ping takes 16 s to end a connection.
  */
 const ttlSeconds = 12
