@@ -60,16 +60,20 @@ export const doctorCommand = defineCommand({
         parseShortDurationMs,
       )
       .option(...metricsEndpointsFlag)
-      .option(
-        '--timeout <duration>',
-        'timeout for each request to a member (default 1s, or more on a slow link)',
-        parseShortDurationMs,
+      .addOption<{ timeout: number }>(
+        command
+          .createOption(
+            '--timeout <duration>',
+            'timeout for each request to a member; the default grows on a slow link',
+          )
+          .default(defaultTimeoutMs, '1s')
+          .argParser(parseShortDurationMs),
       ),
-  options(flags, args) {
+  options(flags, args, line) {
     if (args.length > 0) throw new UsageError('doctor takes no arguments')
     if (flags.from === '') throw new UsageError('--from needs a directory, a file or a cluster')
     const { strict, all: printsAll, from, walDir } = flags
-    const timeout = timeoutFromFlag(flags.timeout, defaultTimeoutMs)
+    const timeout = timeoutFromFlag(flags.timeout, line)
     if (walDir !== undefined && from === undefined) throw new UsageError('--wal-dir needs --from')
     const others = { copies: flags.memberDir ?? [], lost: flags.lost ?? [] }
     if (asksForRecovery(others) && from === undefined)

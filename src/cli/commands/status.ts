@@ -44,15 +44,19 @@ export const statusCommand = defineCommand({
         'wait until the cluster is healthy; exit with code 7 after this time',
         parseShortDurationMs,
       )
-      .option(
-        '--timeout <duration>',
-        'time to wait for each member to respond (default 800ms, or more on a slow link)',
-        parseShortDurationMs,
+      .addOption<{ timeout: number }>(
+        command
+          .createOption(
+            '--timeout <duration>',
+            'time to wait for each member to respond; the default grows on a slow link',
+          )
+          .default(defaultTimeoutMs, '800ms')
+          .argParser(parseShortDurationMs),
       ),
-  options({ watch: isWatch, wait: waitMs, timeout: timeoutMs }) {
+  options({ watch: isWatch, wait: waitMs, timeout: timeoutMs }, _args, line) {
     if (isWatch && waitMs !== undefined) throw new UsageError('--watch cannot be used with --wait')
     if (waitMs !== undefined && waitMs < 0) throw new UsageError('--wait must not be negative')
-    return { isWatch, waitMs, timeout: timeoutFromFlag(timeoutMs, defaultTimeoutMs) }
+    return { isWatch, waitMs, timeout: timeoutFromFlag(timeoutMs, line) }
   },
   formats: 'rows',
   rows: { columns: statusColumns },

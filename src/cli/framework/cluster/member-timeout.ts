@@ -2,7 +2,7 @@
 // limit is short, so that a dead member is reported quickly, and grows if the cluster is distant.
 
 import type { StatusQueryDeps } from '../../../connection/diagnosis/cluster-view.js'
-import type { CommandContext } from '../command.js'
+import type { CommandContext, CommandLine } from '../command.js'
 import { originOf } from '../flags/settings.js'
 import { transportFromFlags } from './connect-options.js'
 
@@ -16,9 +16,9 @@ export interface MemberTimeout {
 }
 
 /** Returns the limit of a command that has its own --timeout. */
-export const timeoutFromFlag = (flagMs: number | undefined, defaultMs: number): MemberTimeout => ({
-  timeoutMs: flagMs ?? defaultMs,
-  isExact: flagMs !== undefined,
+export const timeoutFromFlag = (timeoutMs: number, line: CommandLine): MemberTimeout => ({
+  timeoutMs,
+  isExact: line.explicitFlags.has('timeout'),
 })
 
 /**
