@@ -134,15 +134,18 @@ export class RenewalQueue {
     const stream: RenewalStream = new RenewalStream(this.#calls, {
       deadline: this.#options.deadline,
       onResponse: () => this.#dispatch(),
-      onOverdue: (requests) => this.#handleOverdue(stream, requests),
+      onOverdue: (requests, cause) => this.#handleOverdue(stream, requests, cause),
       onFailure: (error, requests) => this.#handleFailure(stream, error, requests),
     })
     this.#streams.add(stream)
     return stream
   }
 
-  #handleOverdue(stream: RenewalStream, requests: RenewalRequest[]): void {
+  #handleOverdue(stream: RenewalStream, requests: RenewalRequest[], cause: OverdueCause): void {
     if (!this.#streams.delete(stream)) return
+    // A race on a distant cluster can outlast the lease, and a leader with a slow disk serves
+    // probes but holds renewals. The repeat therefore goes to another member.
+    if (cause.hasTimedOut && stream.isNeeded) this.#calls.switchAddress()
     // At the limit, the oldest streams are kept, because a slow member responds to them first.
     const isKept = stream.isNeeded && this.#overdueStreams.size < this.#options.getMaxStreams()
     if (isKept) this.#overdueStreams.add(stream)
@@ -170,11 +173,16 @@ export class RenewalQueue {
   }
 }
 
+interface OverdueCause {
+  /** Otherwise the channel has reported a lost race or a new term, and has chosen the member. */
+  readonly hasTimedOut: boolean
+}
+
 interface RenewalStreamDeps {
   readonly deadline: number | undefined
   onResponse(): void
   /** Receives the unanswered requests, oldest first. */
-  onOverdue(requests: RenewalRequest[]): void
+  onOverdue(requests: RenewalRequest[], cause: OverdueCause): void
   /** Receives the unanswered requests, oldest first. It is not called after `close()`. */
   onFailure(error: unknown, requests: RenewalRequest[]): void
 }
@@ -240,7 +248,7 @@ class RenewalStream {
         signal,
         needsLeader: true,
         deadlineMs: deadline === undefined ? undefined : deadline - this.#calls.clock.now(),
-        onRepeat: () => this.#reportOverdue(),
+        onRepeat: () => this.#reportOverdue({ hasTimedOut: false }),
       })
       for (const request of this.#unsent.splice(0)) if (!request.isSettled) this.add(request)
       for await (const message of this.#stream) this.#receive(message)
@@ -266,8 +274,11 @@ class RenewalStream {
     this.#deps.onResponse()
   }
 
-  #reportOverdue(): void {
-    this.#deps.onOverdue(this.#sent.map(({ request }) => request))
+  #reportOverdue(cause: OverdueCause): void {
+    this.#deps.onOverdue(
+      this.#sent.map(({ request }) => request),
+      cause,
+    )
   }
 
   /** Reports the stream as overdue, unless the member is still responding to the other renewals. */
@@ -277,7 +288,7 @@ class RenewalStream {
     renewal.timer = clock.after(delayMs, () => {
       const remainingMs = this.#lastResponseAtMs + repeatAfterMs - clock.now()
       if (remainingMs > 0) this.#startTimer(renewal, remainingMs)
-      else this.#reportOverdue()
+      else this.#reportOverdue({ hasTimedOut: true })
     })
   }
 }

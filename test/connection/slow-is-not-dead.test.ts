@@ -167,6 +167,11 @@ test('a second silent member only delays the failover by one step', async () => 
   expect(await run(read())).toEqual({ value: '2', elapsedMs: 675 })
 })
 
+test('a distant member that freezes costs no lease', async () => {
+  const cluster = await start({ roundTripMs: 500 })
+  expect(await keepsLease(cluster, 1000, () => cluster.states.fill('frozen', 0, 1))).toBe(true)
+})
+
 test('a distant member that freezes is left too', async () => {
   const { run, read, states } = await start({ roundTripMs: 600 })
   states[0] = 'frozen'

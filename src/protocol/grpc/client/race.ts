@@ -123,10 +123,13 @@ export class Race<Connection extends Contestant> {
   #scheduleStep(): void {
     const { clock, getProgress } = this.#deps
     const progress = getProgress()
+    // Once there is a winner, the silent server has already had time for a round trip.
+    const roundTripMs = this.#winner === undefined ? (this.#own.roundTripMs ?? 0) : 0
+    const stepMs = Math.max(minStepMs, 1.5 * roundTripMs)
     this.#timer?.cancel()
     // If the event loop was blocked, the timer fires before pending input is read. `setImmediate`
     // lets the sockets read that input first.
-    const timer = clock.after(Math.max(minStepMs, 2 * (this.#own.roundTripMs ?? 0)), () =>
+    const timer = clock.after(stepMs, () =>
       setImmediate(() => {
         if (timer !== this.#timer || this.#controller.signal.aborted) return
         this.#step({ hasProgressed: getProgress() !== progress })
