@@ -25,7 +25,9 @@ export function ensureInstalled() {
   console.error('installing packages (once) ...')
   // --ignore-scripts keeps this package's own scripts from building what the caller is about to
   // build. --no-global overrides the setting inherited from `npm install --global` with a git URL.
-  runNpm('ci --ignore-scripts --no-global --no-audit --no-fund --loglevel=error', outputToStderr)
+  // --include=dev overrides NODE_ENV=production, with which npm would install nothing.
+  const options = '--ignore-scripts --no-global --include=dev --no-audit --no-fund'
+  runNpm(`ci ${options} --loglevel=error`, outputToStderr)
 }
 
 /** Builds dist/ unless it is newer than all of its sources. */

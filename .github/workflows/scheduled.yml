@@ -52,10 +52,10 @@ jobs:
           apt-get update -qq
           apt-get install -y -qq busybox-static chromium haproxy hyperfine iproute2 nginx procps tmux
         env: { DEBIAN_FRONTEND: noninteractive }
-      - if: matrix.step == 'suite'
+      - if: contains(fromJSON('["suite", "executable", "install"]'), matrix.step)
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: { init-shell: none }
-      - if: matrix.step == 'suite'
+      - if: contains(fromJSON('["suite", "executable", "install"]'), matrix.step)
         name: Install the programs of CI, and let no test be skipped for lack of one
         run: |
           .ci/install-programs

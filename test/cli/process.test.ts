@@ -3,7 +3,15 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -114,6 +122,13 @@ test.each(repetitions({ always: ['version'], all: ['version', 'server --help'] }
     expect(withCaches).toMatchObject({ code: 0, stderr: '' })
     const { versions, platform, arch } = process
     const caches = path.join(copy, `dist/cli/cache-${versions.v8}-${platform}-${arch}`)
+    // Another version of Node may have made the build, and its caches are then damaged for this
+    // one.
+    if (!existsSync(caches)) {
+      const cli = path.dirname(caches)
+      const built = readdirSync(cli).find((name) => name.startsWith('cache-'))
+      cpSync(path.join(cli, built), caches, { recursive: true })
+    }
     for (const name of readdirSync(caches)) writeFileSync(path.join(caches, name), 'not a cache')
     expect(await runCopy()).toEqual(withCaches)
     rmSync(caches, { recursive: true })

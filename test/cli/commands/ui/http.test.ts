@@ -80,10 +80,14 @@ describe('an API request is', () => {
 
 test('the number of live streams is limited, and closed streams free their slots', async () => {
   const controller = new AbortController()
+  // A response that is garbage collected closes its stream.
+  const responses: Response[] = []
   const listen = async (signal?: AbortSignal): Promise<number> => {
     const headers = { 'x-tsctl-token': page.token }
     const options = { method: 'POST', headers, body: '{}', ...(signal && { signal }) }
-    return (await fetch(`${page.origin}/stream/live`, options)).status
+    const response = await fetch(`${page.origin}/stream/live`, options)
+    responses.push(response)
+    return response.status
   }
   const all = await Promise.all(Array.from({ length: 40 }, () => listen(controller.signal)))
   expect(all.filter((status) => status === 200)).toHaveLength(32)

@@ -32,7 +32,7 @@ async function runWithPager(
 ) {
   const file = path.join(dir, 'paged')
   await rm(file, { force: true })
-  const PAGER = pager ?? `{ echo "$LESS"; cat; } > ${file}`
+  const PAGER = pager ?? `{ echo "$LESS"; cat; } > '${file}'`
   const env = {
     ETCDCTL_ENDPOINTS: server.endpoint,
     PATH: process.env.PATH ?? '',
