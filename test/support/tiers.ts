@@ -23,22 +23,24 @@ const modes: Readonly<Record<string, Selector>> = {
   test: (name) => suffixOf(name) !== 'scheduled',
 }
 
-/** The keys are the values of USING, which limits a run to the files that need a program. */
-const supportModules: Readonly<Record<string, RegExp>> = {
-  etcd: /\/(real-etcd|etcd-version)\.js$/,
-  kine: /\/real-kine\.js$/,
+/** The keys are the values of USING, which limits a run to the files that need something. */
+const needs: Readonly<Record<string, (text: string) => boolean>> = {
+  etcd: (text) => imports(text, /\/(real-etcd|etcd-version)\.js$/),
+  kine: (text) => imports(text, /\/real-kine\.js$/),
   // The built program, or the single executable if TSCTL_BINARY names one.
-  program: /\/program\.js$/,
+  program: (text) => imports(text, /\/program\.js$/),
+  // A file imports `needsRoot`, or gives a reason of its own for skipping.
+  root: (text) => /^import [^']*\bneedsRoot\b|'only root (may|can) /m.test(text),
 }
 
 /** Returns the files of a run, relative to test/ and with forward slashes. */
 export function listTestFiles({ mode, using }: { mode: string; using?: string }): string[] {
   const isInMode = lookUp(modes, { option: '--mode', key: mode })
-  const pattern = using ? lookUp(supportModules, { option: 'USING', key: using }) : undefined
+  const isNeededBy = using ? lookUp(needs, { option: 'USING', key: using }) : undefined
   return readdirSync(testDir, { recursive: true, encoding: 'utf8' })
     .map((name) => name.replaceAll(path.sep, '/'))
     .filter((name) => name.endsWith('.test.ts') && isInMode(name))
-    .filter((name) => pattern === undefined || someModule(name, (text) => imports(text, pattern)))
+    .filter((name) => isNeededBy === undefined || someModule(name, isNeededBy))
 }
 
 function lookUp<T>(
