@@ -22,14 +22,11 @@ type Unary = (request: Buffer, call: ServerCall) => Uint8Array | Promise<Uint8Ar
 
 export interface FakeHandlers {
   unary?: Readonly<Record<string, Unary>>
-  /** Handles the probes of a race. By default, the server is healthy and serves them. */
+  /** Handles the probes of a race. Their methods must be in `unary`. By default they are served. */
   probe?: Unary
   maxConcurrentStreams?: number
   streams?: Readonly<Record<string, (stream: ServerStream) => Promise<void>>>
 }
-
-/** The methods of the probes, which every server needs. */
-const unimplemented = { 'KV/Range': undefined, 'KV/Txn': undefined }
 
 const isProbe = (request: Buffer, { path, metadata }: ServerCall): boolean =>
   metadata.token === undefined &&
@@ -48,10 +45,9 @@ export async function startFakeServer({
 }: FakeHandlers): Promise<FakeServer> {
   const calls: ServerCall[] = []
   const handlers = new Map()
-  for (const [path, handle] of Object.entries({ ...unimplemented, ...unary })) {
+  for (const [path, handle] of Object.entries(unary ?? {})) {
     const recordingHandler: Unary = (request, call) => {
       if (isProbe(request, call)) return probe(request, call)
-      if (handle === undefined) throw status('unimplemented', `unknown method ${path}`)
       calls.push(call)
       return handle(request, call)
     }

@@ -77,6 +77,7 @@ export async function startScriptedCluster(setting: ClusterSetting = {}) {
       },
       unary: {
         'Auth/Authenticate': method('Authenticate', () => propose(() => ({ token: 'abc.5' }))),
+        'KV/Txn': method('Txn', async () => ({})),
         'KV/Put': method('Put', () => propose(() => ({}))),
         'KV/Range': method('Range', async ({ key, serializable }) => {
           if (!serializable) await awaitQuorum()
