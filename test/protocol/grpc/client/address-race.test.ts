@@ -31,8 +31,11 @@ const lookup: LookupFunction = (_host, _options, callback) => callback(null, add
 
 afterEach(() => void vi.restoreAllMocks())
 
-/** Makes the first socket that resolves both addresses hang. Returns all sockets that connect. */
-function holdFirstAttempt() {
+/**
+ * Makes the first socket that resolves both addresses hang. Returns all sockets that connect to
+ * `port`. Other sockets are left alone, because test files share their process.
+ */
+function holdFirstAttempt(port: number) {
   const { connect } = net.Socket.prototype
   const attempts = { sockets: [] as net.Socket[], timeoutMs: 0, release: () => {} }
   vi.spyOn(net.Socket.prototype, 'connect').mockImplementation(function (
@@ -40,6 +43,7 @@ function holdFirstAttempt() {
     ...args
   ) {
     const [options] = args.flat()
+    if (Number(options.port) !== port) return connect.apply(this, args)
     if (attempts.sockets.push(this) > 1 && !options.autoSelectFamilyAttemptTimeout)
       return connect.apply(this, args)
     const { lookup: resolve } = options
@@ -57,7 +61,7 @@ function holdFirstAttempt() {
 
 test('keeps the first attempt running after a later one has failed', async () => {
   const port = await rawServer(() => {})
-  const attempts = holdFirstAttempt()
+  const attempts = holdFirstAttempt(port)
   const clock = createManualClock()
   const socket = dial({ host: 'far.test', port }, { lookup, clock })
   const connected = new Promise<void>((resolve) => socket.once('connect', resolve))
@@ -72,9 +76,10 @@ test('keeps the first attempt running after a later one has failed', async () =>
 })
 
 test('ends all attempts when the socket is destroyed', async () => {
-  const attempts = holdFirstAttempt()
+  const port = await deadPort()
+  const attempts = holdFirstAttempt(port)
   const clock = createManualClock()
-  const socket = dial({ host: 'far.test', port: await deadPort() }, { lookup, clock })
+  const socket = dial({ host: 'far.test', port }, { lookup, clock })
   await clock.waitForTimer()
   clock.advance(250)
   socket.destroy()
@@ -92,7 +97,7 @@ test('reports a refused connection if every address refuses it', async () => {
 test.each([false, true])('a call uses the later address (TLS: %s)', async (isSecure) => {
   const at = { host: '127.0.0.1', port: 0, ...(isSecure && { tls: serverTls }) }
   const { port } = await serve({ '/echo': echo }, { at })
-  const attempts = holdFirstAttempt()
+  const attempts = holdFirstAttempt(port)
   const channel = open({ host: 'localhost', port }, { lookup, ...(isSecure && { tls: clientTls }) })
   expect(`${await channel.unary('/echo', Buffer.from('hello'))}`).toBe('hello')
   expect(attempts.sockets.map((it) => it.destroyed)).toEqual([true, false])
@@ -101,7 +106,7 @@ test.each([false, true])('a call uses the later address (TLS: %s)', async (isSec
 test('a tunnel uses the later address of its proxy', async () => {
   const { address } = await serve({ '/echo': echo })
   await using proxy = await startSocksProxy()
-  holdFirstAttempt()
+  holdFirstAttempt(proxy.port)
   const url = new ProxyUrl(`socks5://proxy.test:${proxy.port}`)
   const channel = open(address, routeThrough(parseProxyUrl(url), { lookup }))
   expect(`${await channel.unary('/echo', Buffer.from('hello'))}`).toBe('hello')
@@ -111,7 +116,7 @@ test('an HTTP probe uses the later address', async () => {
   const server = http.createServer((_request, response) => response.end())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestEnd(() => void server.close())
-  holdFirstAttempt()
+  holdFirstAttempt(portOf(server))
   const address = { host: 'far.test', port: portOf(server) }
   const request = startHttpRequest(address, { path: '/', route: { lookup }, tlsOptions: undefined })
   const [response] = await once(request, 'response')
