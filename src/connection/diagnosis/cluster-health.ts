@@ -21,15 +21,10 @@ import { hexId } from '../../protocol/etcd/ids.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { isKineHeader } from '../known-server.js'
 import { isSameAddress, routeAdvice } from '../reach-member.js'
-import {
-  type EndpointView,
-  hasNoId,
-  isUnlisted,
-  type MemberView,
-  type StatusResult,
-} from './cluster-view.js'
+import { isUnlisted, type MemberView } from './cluster-view.js'
 import { type MemberQuotas, spaceOf } from './database-space.js'
 import { diagnosisTable, type Observation, type Symptom } from './diagnosis.js'
+import { type EndpointView, hasNoId, type StatusResult } from './endpoint-query.js'
 import { type Alarm, alarmsIn, isVoter, memberLabel, shortageOf } from './member-status.js'
 
 export interface ClusterReports {

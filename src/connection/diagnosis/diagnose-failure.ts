@@ -42,8 +42,8 @@ import {
 import { openEnd } from '../key-range.js'
 import { ProxyError } from '../proxy/proxy-error.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
-import { LoginTimeoutError } from './cluster-view.js'
 import { diagnose, type Observation, type Symptom } from './diagnosis.js'
+import { LoginTimeoutError } from './endpoint-query.js'
 import { diagnoseOverHttp } from './http-probe.js'
 import {
   type DiagnoseDeps,

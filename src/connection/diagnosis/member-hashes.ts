@@ -6,7 +6,8 @@ import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type MemberTarget, reachMember } from '../reach-member.js'
 import { pause } from '../retry.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
-import { type MemberView, type StatusQueryDeps, targetOf } from './cluster-view.js'
+import { type MemberView, targetOf } from './cluster-view.js'
+import type { StatusQueryDeps } from './endpoint-query.js'
 import { memberLabel } from './member-status.js'
 
 export interface MemberHashes {

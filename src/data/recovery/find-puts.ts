@@ -1,6 +1,6 @@
 // This module checks whether the history of a running member has the writes of a stopped one.
 import type { Connection } from '../../connection/connect.js'
-import type { StatusQueryDeps } from '../../connection/diagnosis/cluster-view.js'
+import type { StatusQueryDeps } from '../../connection/diagnosis/endpoint-query.js'
 import { type MemberTarget, reachMember } from '../../connection/reach-member.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'

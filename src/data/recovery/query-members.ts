@@ -1,14 +1,14 @@
 // This module finds out which members of a failed cluster respond, at the client URLs in its files
 // and at the endpoints that the operator has named.
+import { findPermanentProblem } from '../../connection/diagnosis/cluster-view.js'
+import { diagnose } from '../../connection/diagnosis/diagnosis.js'
 import {
   type EndpointView,
-  findPermanentProblem,
   hasNoId,
   LoginTimeoutError,
   queryEndpoint,
   type StatusQueryDeps,
-} from '../../connection/diagnosis/cluster-view.js'
-import { diagnose } from '../../connection/diagnosis/diagnosis.js'
+} from '../../connection/diagnosis/endpoint-query.js'
 import { withoutScheme } from '../../connection/reach-member.js'
 import { errorMessage } from '../../platform/error-message.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'

@@ -1,7 +1,8 @@
 // This module selects the members for `defrag --cluster`.
 
 import { assessCluster } from '../../../connection/diagnosis/cluster-health.js'
-import { hasNoId, targetOf } from '../../../connection/diagnosis/cluster-view.js'
+import { targetOf } from '../../../connection/diagnosis/cluster-view.js'
+import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
 import { memberLabel } from '../../../connection/diagnosis/member-status.js'
 import { shortTimeoutMs } from '../../framework/cluster/connect-options.js'
 import type { EndpointTarget } from '../../framework/cluster/endpoints.js'

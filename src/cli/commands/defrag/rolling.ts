@@ -8,8 +8,9 @@
 // defragment. If --min-free has skipped all others, the pause is unknown, and the leader transfers.
 
 import type { AssessedMember, ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
-import { hasNoId, targetOf } from '../../../connection/diagnosis/cluster-view.js'
+import { targetOf } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
 import { isVoter, nameOrId } from '../../../connection/diagnosis/member-status.js'
 import { pause } from '../../../connection/retry.js'
 import { errorMessage } from '../../../platform/error-message.js'

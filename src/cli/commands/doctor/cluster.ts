@@ -6,19 +6,18 @@ import {
   diagnoseUnformedCluster,
   explainTimeout,
 } from '../../../connection/diagnosis/cluster-health.js'
-import {
-  type EndpointView,
-  isUnlisted,
-  type MemberView,
-  queryEndpoint,
-  type StatusQueryDeps,
-} from '../../../connection/diagnosis/cluster-view.js'
+import { isUnlisted, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import {
   diagnoseNoSpaceAlarm,
   type MemberQuotas,
   spacesOf,
 } from '../../../connection/diagnosis/database-space.js'
 import type { DiagnosisStep, Observation } from '../../../connection/diagnosis/diagnosis.js'
+import {
+  type EndpointView,
+  queryEndpoint,
+  type StatusQueryDeps,
+} from '../../../connection/diagnosis/endpoint-query.js'
 import { transportFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 import { DatabaseRemedies } from '../../framework/hints/database-remedies.js'

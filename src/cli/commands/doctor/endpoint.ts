@@ -2,12 +2,6 @@
 // version. It connects as any other command does, so it sees the same failures. The lower layers
 // (DNS, TCP, TLS) are probed separately for details.
 import { isIP } from 'node:net'
-import {
-  type EndpointView,
-  queryEndpoint,
-  type StatusQueryDeps,
-  type StatusResult,
-} from '../../../connection/diagnosis/cluster-view.js'
 import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
 import {
   type DiagnosisStep,
@@ -15,6 +9,12 @@ import {
   diagnosisSteps,
   type Observation,
 } from '../../../connection/diagnosis/diagnosis.js'
+import {
+  type EndpointView,
+  queryEndpoint,
+  type StatusQueryDeps,
+  type StatusResult,
+} from '../../../connection/diagnosis/endpoint-query.js'
 import type { PortInfo } from '../../../connection/diagnosis/http-probe.js'
 import { isTimeout } from '../../../connection/errors.js'
 import type { ForwardProxy } from '../../../connection/proxy/proxy-url.js'

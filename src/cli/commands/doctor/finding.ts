@@ -1,13 +1,13 @@
 // This module defines a finding: the result of one `doctor` check, with a remedy if there is a
 // problem.
 
-import { isLoginTimeout } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnoseError } from '../../../connection/diagnosis/diagnose-failure.js'
 import {
   type DiagnosisStep,
   diagnose,
   type Observation,
 } from '../../../connection/diagnosis/diagnosis.js'
+import { isLoginTimeout } from '../../../connection/diagnosis/endpoint-query.js'
 import { serverMessageOf } from '../../../connection/errors.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { CommandContext } from '../../framework/command.js'

@@ -7,17 +7,19 @@ import {
   type ClusterHealth,
 } from '../../../connection/diagnosis/cluster-health.js'
 import {
-  type EndpointView,
-  hasNoId,
   indexEndpointViews,
   isUnlisted,
   queryEndpoints,
   queryKnownMembers,
   queryMembers,
-  type StatusQueryDeps,
 } from '../../../connection/diagnosis/cluster-view.js'
 import { confirmHealth } from '../../../connection/diagnosis/confirm-health.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import {
+  type EndpointView,
+  hasNoId,
+  type StatusQueryDeps,
+} from '../../../connection/diagnosis/endpoint-query.js'
 import {
   describeRouteRemedy,
   describeTolerance,

@@ -1,12 +1,9 @@
 // This module chooses the member whose database `snapshot save` stores. As in etcdctl, a user who
 // lists endpoints must list exactly one. A context, however, names all members of its cluster.
 
-import {
-  detectMixedClusters,
-  type EndpointView,
-  queryEndpoint,
-} from '../../../connection/diagnosis/cluster-view.js'
+import { detectMixedClusters } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import { type EndpointView, queryEndpoint } from '../../../connection/diagnosis/endpoint-query.js'
 import { alarmsIn } from '../../../connection/diagnosis/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { createQueryDeps } from '../../framework/cluster/member-timeout.js'

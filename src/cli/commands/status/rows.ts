@@ -6,9 +6,10 @@ import type {
   ClusterHealth,
   MemberState,
 } from '../../../connection/diagnosis/cluster-health.js'
-import { hasNoId, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import { spaceOf } from '../../../connection/diagnosis/database-space.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
 import { nameOrId } from '../../../connection/diagnosis/member-status.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { hexId } from '../../../protocol/etcd/ids.js'

@@ -1,7 +1,7 @@
 // This module decides how long a member has to respond before a command counts it as down. The
 // limit is short, so that a dead member is reported quickly, and grows if the cluster is distant.
 
-import type { StatusQueryDeps } from '../../../connection/diagnosis/cluster-view.js'
+import type { StatusQueryDeps } from '../../../connection/diagnosis/endpoint-query.js'
 import type { CommandContext, CommandLine } from '../command.js'
 import { originOf } from '../flags/settings.js'
 import { transportFromFlags } from './connect-options.js'

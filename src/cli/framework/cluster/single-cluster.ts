@@ -22,7 +22,7 @@ export const probeTimeout: MemberTimeout = { timeoutMs: 1000 }
 export async function requireSingleCluster(ctx: CommandContext): Promise<readonly EndpointProbe[]> {
   const endpoints = await ctx.endpoints()
   if (endpoints.length < 2) return []
-  const { queryEndpoint } = await import('../../../connection/diagnosis/cluster-view.js')
+  const { queryEndpoint } = await import('../../../connection/diagnosis/endpoint-query.js')
   const probeDeps = createQueryDeps(ctx, probeTimeout)
   const probe = async (endpoint: string) => {
     const { result } = await queryEndpoint(endpoint, probeDeps)

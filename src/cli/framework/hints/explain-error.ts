@@ -10,8 +10,6 @@ import {
   explainTimeout,
 } from '../../../connection/diagnosis/cluster-health.js'
 import {
-  type EndpointView,
-  isLoginTimeout,
   type MemberView,
   queryEndpoints,
   queryKnownMembers,
@@ -19,6 +17,7 @@ import {
 import { diagnoseNoSpaceAlarm, spacesOf } from '../../../connection/diagnosis/database-space.js'
 import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
 import { formatExplanation, type Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { type EndpointView, isLoginTimeout } from '../../../connection/diagnosis/endpoint-query.js'
 import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { routeThrough } from '../../../connection/proxy/tunnel.js'
 import { clusterOf } from '../../../platform/operating-error.js'
