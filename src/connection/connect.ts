@@ -53,7 +53,8 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
   const connection = createConnection(calls, channel, settings)
   if (deps.logsInLazily) return connection
   try {
-    await connection.login({ deadlineMs: dialTimeoutMs > 0 ? dialTimeoutMs : undefined })
+    const deadlineMs = dialTimeoutMs > 0 ? dialTimeoutMs : undefined
+    await connection.login({ deadlineMs, signal: options.loginSignal })
   } catch (error) {
     await connection.close()
     throw error

@@ -62,6 +62,8 @@ export interface ConnectOptions {
    * Each call waits for that, and for any later login, until its own deadline.
    */
   dialTimeoutMs: number
+  /** @internal Ends the first login before `dialTimeoutMs`. */
+  loginSignal?: AbortSignal | undefined
   /**
    * The interval between pings while a call is in progress. Values below 10 s are raised to 10 s,
    * and 0 disables pings.

@@ -63,6 +63,8 @@ interface Attempt {
 export interface SharedLogin {
   /** The last attempt for each list of endpoints. */
   attempts?: Map<string, Attempt>
+  /** How long the last successful attempt took. */
+  durationMs?: number
 }
 
 export interface AttemptOptions {
@@ -90,10 +92,10 @@ export interface LoginDeps {
 const maxSharedAgeMs = 10_000
 
 /**
- * How long to wait for another connection's login before logging in separately. That login may be
- * stuck on an unresponsive member.
+ * Returns how long to wait for another connection's login before logging in separately. That login
+ * may be stuck on an unresponsive member.
  */
-const sharedWaitMs = 500
+const sharedWaitMs = ({ durationMs = 0 }: SharedLogin): number => Math.max(500, 2 * durationMs)
 
 /** The limit of a login for a caller without a deadline. etcd gives up after 7 s by default. */
 const unlimitedLoginMs = 30_000
@@ -323,12 +325,16 @@ export class Login {
     const isRecent = other !== undefined && startedAtMs - other.startedAtMs < maxSharedAgeMs
     if (isRecent && other !== this.#lastAttempt) {
       this.#lastAttempt = other
-      const token = await waitAtMost(other.token, { clock, ms: sharedWaitMs }).catch(() => {})
+      const ms = sharedWaitMs(shared)
+      const token = await waitAtMost(other.token, { clock, ms }).catch(() => {})
       if (token?.text !== undefined) return token
     }
     this.#lastAttempt = { token: this.#authenticateOrRefresh(options), startedAtMs }
     attempts.set(key, this.#lastAttempt)
-    return this.#lastAttempt.token
+    const sentAtMs = clock.now()
+    const token = await this.#lastAttempt.token
+    shared.durationMs = clock.now() - sentAtMs
+    return token
   }
 
   /** A password may be rotated while a long-running command uses it. */

@@ -1,5 +1,6 @@
 // Tests unary calls of the connection layer against a scripted server: retries, deadlines,
 // authentication and size limits.
+
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { expect, test } from 'vitest'
@@ -20,6 +21,7 @@ import { toClientError } from '../../src/sdk/client/errors.js'
 import { createManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure, onManualClock, untilUnreachable } from './connecting.js'
 import { respondInOrder, startFakeServer, status } from './fake-server.js'
+import { timeUntil } from './pass-time.js'
 import { frozenClock } from './timeout-clocks.js'
 
 const key = Buffer.from('k')
@@ -327,6 +329,23 @@ test('a new connection does not reuse an old shared login', async () => {
     clock.advance(elapsedMs)
     await (await connect(options, { clock, random: systemRandom, sharedLogin })).close()
   }
+  expect(server.calls).toHaveLength(2)
+})
+
+test('connections wait for a shared login that is as slow as the last one', async () => {
+  const clock = createManualClock()
+  await using server = await startFakeServer({
+    unary: {
+      'Auth/Authenticate': () =>
+        new Promise((resolve) => clock.after(3000, () => resolve(tokenResponse('token')))),
+    },
+  })
+  const user = { name: 'root', password: new Secret('secret') }
+  const deps = { clock, sharedLogin: {} }
+  const logIn = async () => (await connected(server.endpoint, { user }, deps)).close()
+  await timeUntil(clock, logIn())
+  clock.advance(10_000)
+  await timeUntil(clock, Promise.all([logIn(), logIn(), logIn()]))
   expect(server.calls).toHaveLength(2)
 })
 

@@ -29,6 +29,7 @@ import {
   queryEndpoint,
   type StatusQueryDeps,
   type StatusResult,
+  slowTimeoutOf,
 } from './endpoint-query.js'
 
 /** The result of querying one member through any of its endpoints. */
@@ -296,11 +297,13 @@ export function findPermanentProblem(error: unknown): Observation | undefined {
   return diagnose(observation).isPermanent ? observation : undefined
 }
 
-function describeProblem([view]: readonly EndpointView[], { timeoutMs }: StatusQueryDeps): string {
+function describeProblem([view]: readonly EndpointView[], deps: StatusQueryDeps): string {
   if (view === undefined) return 'not started yet'
   const { result, error } = view
   if (result !== undefined) return `another member responds at ${view.endpoint}`
+  if (!isTimeout(error)) return errorMessage(error)
   // Replace Go's "context deadline exceeded", which means nothing to most users.
-  if (isTimeout(error)) return `no response within ${timeoutMs / 1000}s`
-  return errorMessage(error)
+  return view.members.every(hasNoId)
+    ? `no response within ${deps.timeoutMs / 1000}s`
+    : `it lists the members, but returned no status within ${slowTimeoutOf(deps) / 1000}s`
 }

@@ -1,14 +1,17 @@
 // This module queries the status of one endpoint, on connections of its own. It tries without a
 // user first, because a login needs a leader and a write to the log.
 
+import { setMaxListeners } from 'node:events'
 import type { Clock } from '../../platform/clock.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Connection, ConnectOptions } from '../connection.js'
-import { ConnectionError, isTimeout, serverMessageOf } from '../errors.js'
+import { ConnectionError, ContextError, isTimeout, serverMessageOf } from '../errors.js'
+import { isAccessRefused } from '../login.js'
 import { abortOnClosedPort, type OpenConnection } from '../reach-member.js'
 import { waitAtMost } from '../retry.js'
+import type { EndpointCluster } from '../single-cluster-channel.js'
 import { checkRead, type ReadCheck } from './read-check.js'
 
 export interface StatusQueryDeps {
@@ -21,7 +24,12 @@ export interface StatusQueryDeps {
    * may be merely distant, so it waits for a while longer for the first response.
    */
   readonly waitForRoundTrip?: (connection: Connection) => Promise<void>
-  /** The timeout of a second login, if the first timed out although there is a leader. */
+  /**
+   * A longer timeout for a member that has responded, and so is slow rather than dead. Its login
+   * waits for the disks of a quorum, and since etcd 3.6 its status waits for its own disk.
+   */
+  readonly slowTimeoutMs?: number
+  /** Replaces `slowTimeoutMs` for the login. */
   readonly slowLoginTimeoutMs?: number
   /** If set, a voter that names a leader also gets a linearizable read. */
   readonly readCheck?: ReadCheck
@@ -73,15 +81,70 @@ export async function queryEndpoint(
   // With authentication enabled, Status requires a user. Log in only in that case, because a login
   // needs a leader.
   const needsUser = isEtcdError(anonymousView.error, 'userEmpty')
-  if (!needsUser) return anonymousView
-  let view = await fetchStatusAsUser(endpoint, deps, deps.timeoutMs)
-  if (!isLoginTimeout(view.error)) return view
-  const hasLeader = await reportsLeader(endpoint, deps)
-  if (hasLeader && deps.slowLoginTimeoutMs !== undefined) {
-    view = await fetchStatusAsUser(endpoint, deps, deps.slowLoginTimeoutMs)
-    if (!isLoginTimeout(view.error)) return view
+  return needsUser ? queryWithLogin(endpoint, deps) : anonymousView
+}
+
+export interface EndpointIdentity extends EndpointCluster {
+  /** It is undefined if it needs a user. A `clusterId` is then that of a voter with a leader. */
+  readonly status: StatusResponse | undefined
+}
+
+/** Finds the cluster of an endpoint without a login. */
+export async function identifyEndpoint(
+  endpoint: string,
+  deps: StatusQueryDeps,
+): Promise<EndpointIdentity> {
+  const { result, error } = await fetchStatusAnonymously(endpoint, deps)
+  const status = result?.status
+  const header = isAccessRefused(error) ? await readHeader(endpoint, deps) : status?.header
+  return { endpoint, clusterId: header?.cluster_id, status }
+}
+
+/** An empty transaction needs no permission. A learner or a member without a leader rejects it. */
+async function readHeader(endpoint: string, deps: StatusQueryDeps) {
+  const connection = await deps.open({ endpoints: [endpoint], ...anonymous })
+  const send = (signal: AbortSignal) =>
+    connection.kv.txn({}, { deadlineMs: slowTimeoutOf(deps), signal }).catch(() => undefined)
+  return (await runWhileLeaderExists(send, endpoint, deps).finally(() => connection.close()))
+    ?.header
+}
+
+export const slowTimeoutOf = ({ timeoutMs, slowTimeoutMs = 0 }: StatusQueryDeps): number =>
+  Math.max(timeoutMs, slowTimeoutMs)
+
+async function queryWithLogin(endpoint: string, deps: StatusQueryDeps): Promise<EndpointView> {
+  const dialTimeoutMs = Math.max(slowTimeoutOf(deps), deps.slowLoginTimeoutMs ?? 0)
+  const query = async (loginSignal: AbortSignal): Promise<EndpointView> => {
+    const view = await fetchStatusAsUser(endpoint, deps, { dialTimeoutMs, loginSignal })
+    const isAborted = loginSignal.aborted && view.error instanceof ConnectionError
+    if (!isAborted && !isLoginTimeout(view.error)) return view
+    const hasLeader = !isAborted && (await reportsLeader(endpoint, deps))
+    const cause = new ContextError('deadlineExceeded')
+    const timeout = isAborted ? new ConnectionError(cause.message, { cause }) : view.error
+    return { ...view, error: new LoginTimeoutError({ hasLeader }, timeout) }
   }
-  return { ...view, error: new LoginTimeoutError({ hasLeader }, view.error) }
+  return runWhileLeaderExists(query, endpoint, deps)
+}
+
+/** Aborts `work` if it takes longer than `deps.timeoutMs` and the member has no leader. */
+async function runWhileLeaderExists<T>(
+  work: (signal: AbortSignal) => Promise<T>,
+  endpoint: string,
+  deps: StatusQueryDeps,
+): Promise<T> {
+  const controller = new AbortController()
+  const { signal } = controller
+  // Behind a balancer, many connections log in.
+  setMaxListeners(0, signal)
+  const timer = deps.clock.after(deps.timeoutMs, async () => {
+    if (!(await reportsLeader(endpoint, deps, signal))) controller.abort()
+  })
+  try {
+    return await work(signal)
+  } finally {
+    timer.cancel()
+    controller.abort()
+  }
 }
 
 /** A timeout that grows by less than this factor was long enough for the distance already. */
@@ -99,14 +162,14 @@ async function fetchStatusAnonymously(endpoint: string, deps: StatusQueryDeps) {
 async function fetchStatusAsUser(
   endpoint: string,
   deps: StatusQueryDeps,
-  dialTimeoutMs: number,
+  login: Pick<ConnectOptions, 'dialTimeoutMs' | 'loginSignal'>,
 ): Promise<EndpointView> {
-  const view = await fetchEndpointStatus(endpoint, deps, { dialTimeoutMs })
+  const view = await fetchEndpointStatus(endpoint, deps, login)
   if (!isRefusedByLearner(view.error)) return view
   let cluster: Connection | undefined
   try {
-    cluster = await deps.open({ dialTimeoutMs })
-    await cluster.login({ deadlineMs: dialTimeoutMs })
+    cluster = await deps.open(login)
+    await cluster.login({ deadlineMs: login.dialTimeoutMs, signal: login.loginSignal })
     return await fetchEndpointStatus(endpoint, deps, { user: undefined, token: cluster.token })
   } catch (error) {
     return { ...view, error }
@@ -124,15 +187,21 @@ const anonymous = { user: undefined, token: undefined }
  * Returns false if the member says that it has no leader. It rejects a call that requires one
  * before it checks the user, so this needs no login.
  */
-async function reportsLeader(endpoint: string, { open, timeoutMs }: StatusQueryDeps) {
-  const connection = await open({ endpoints: [endpoint], ...anonymous })
+async function reportsLeader(
+  endpoint: string,
+  { open, timeoutMs }: StatusQueryDeps,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  let connection: Connection | undefined
   try {
-    await connection.maintenance.status({ deadlineMs: timeoutMs, metadata: { hasleader: 'true' } })
+    connection = await open({ endpoints: [endpoint], ...anonymous })
+    const metadata = { hasleader: 'true' }
+    await connection.maintenance.status({ deadlineMs: timeoutMs, metadata, signal })
     return true
   } catch (error) {
     return !isNoLeader(error)
   } finally {
-    await connection.close()
+    await connection?.close()
   }
 }
 
@@ -143,32 +212,40 @@ const isNoLeader = (error: unknown): boolean =>
 
 async function fetchEndpointStatus(
   endpoint: string,
-  { open, clock, timeoutMs, waitForRoundTrip, readCheck: check }: StatusQueryDeps,
+  deps: StatusQueryDeps,
   overrides: Partial<ConnectOptions>,
 ): Promise<EndpointView> {
+  const { open, clock, timeoutMs, waitForRoundTrip, readCheck: check } = deps
   let connection: Connection | undefined
   const { signal, timer: portCheckTimer } = abortOnClosedPort(clock, () => connection)
-  const callOptions = { deadlineMs: timeoutMs, signal }
   let membersPromise: Promise<readonly Member[]> | undefined
   try {
     const openedAtMs = clock.now()
     connection = await open({ endpoints: [endpoint], dialTimeoutMs: timeoutMs, ...overrides })
     const login = connection.userName === undefined ? {} : { loginMs: clock.now() - openedAtMs }
     const { maintenance, cluster } = connection
-    membersPromise = cluster.memberList({ linearizable: false }, callOptions).then(
+    const hasResponded = connection.userName !== undefined && connection.roundTripMs !== undefined
+    const listTimeoutMs = hasResponded ? slowTimeoutOf(deps) : timeoutMs
+    const listing = cluster.memberList(
+      { linearizable: false },
+      { deadlineMs: listTimeoutMs, signal },
+    )
+    membersPromise = listing.then(
       ({ members }) => members,
       () => [],
     )
     // The list goes first, so that the time of the status excludes connecting. A member of a new
     // cluster withholds its list, so the status does not wait for long.
-    const headStartMs = timeoutMs / 2
-    const isListed = await waitAtMost(membersPromise, { clock, ms: headStartMs })
-    const untimed = isListed
+    const listWaitMs = timeoutMs / 2
+    const listed = hasResponded ? [] : await waitForList(listing, { clock, ms: listWaitMs })
+    const untimed = listed
       ? undefined
-      : await maintenance.status({ deadlineMs: timeoutMs - headStartMs, signal })
+      : await maintenance.status({ deadlineMs: timeoutMs - listWaitMs, signal })
+    // A proxy lists itself, without an ID, even if no member is running.
+    const isRunning = hasResponded || listed?.some((member) => !hasNoId(member))
     const start = clock.now()
     const status = await maintenance
-      .status(callOptions)
+      .status({ deadlineMs: isRunning ? slowTimeoutOf(deps) : timeoutMs, signal })
       .catch((error: unknown) => untimed ?? Promise.reject(error))
     const roundTripMs = Math.round((clock.now() - start) * 1000) / 1000
     // The read shares the connection, so that a load balancer sends it to the same member.
@@ -189,6 +266,19 @@ async function fetchEndpointStatus(
   } finally {
     portCheckTimer.cancel()
     await connection?.close()
+  }
+}
+
+/** Returns undefined after `limit`. Throws if the list needs a user, as the status then does. */
+async function waitForList(
+  listing: Promise<{ members: readonly Member[] }>,
+  limit: { clock: Clock; ms: number },
+): Promise<readonly Member[] | undefined> {
+  try {
+    return (await waitAtMost(listing, limit))?.members
+  } catch (error) {
+    if (isEtcdError(error, 'userEmpty')) throw error
+    return []
   }
 }
 

@@ -36,7 +36,11 @@ const statusResponse = (ID: string, more: Parameters<typeof StatusResponse.fromP
 function runStatus(
   args: readonly string[],
   status: (ID: string, options: { deadlineMs: number }) => Promise<StatusResponse>,
-  { onMemberList = () => {}, read = (_ID: string, _deadlineMs: number) => {}, list = members } = {},
+  {
+    onMemberList = (_ID: string) => {},
+    read = (_ID: string, _deadlineMs: number) => {},
+    list = members,
+  } = {},
 ): Promise<Run> {
   return run(['--endpoints=http://10.0.0.1:2379,http://10.0.0.2:2379', 'status', ...args], {
     clock: skippingClock(),
@@ -49,7 +53,7 @@ function runStatus(
         },
         cluster: {
           async memberList() {
-            onMemberList()
+            onMemberList(ID)
             return MemberListResponse.fromPartial({ members: list })
           },
         },
@@ -68,14 +72,18 @@ test('queries all members concurrently, each with its own timeout', async () => 
   const allQueried = new Promise<void>((resolve) => {
     onAllQueried = resolve
   })
-  const { code, stdout } = await runStatus([], async (ID, { deadlineMs }) => {
-    limits.push(deadlineMs)
+  const onMemberList = (ID: string): void => {
+    if (ID === '3') throw new ContextError('deadlineExceeded')
+  }
+  const status = async (ID: string, { deadlineMs }: { deadlineMs: number }) => {
+    if (ID === '3') limits.push(deadlineMs)
     if (!events.includes(`ask ${ID}`)) events.push(`ask ${ID}`)
     if (events.length === members.length) onAllQueried()
     await allQueried // No member responds until all have been queried.
     if (ID === '3') throw new ContextError('deadlineExceeded')
     return statusResponse(ID)
-  })
+  }
+  const { code, stdout } = await runStatus([], status, { onMemberList })
   expect(events).toEqual(['ask 1', 'ask 2', 'ask 3'])
   // Including startup, the command must take less than 1.5 seconds.
   expect(Math.max(...limits)).toBeLessThanOrEqual(800)

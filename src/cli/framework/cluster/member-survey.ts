@@ -4,12 +4,14 @@ import type { ConnectOptions } from '../../../connection/connect.js'
 import { assessCluster, type ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
 import {
   detectMixedClusters,
+  type EndpointViews,
   type MemberView,
   queryEndpoints,
   queryMembers,
 } from '../../../connection/diagnosis/cluster-view.js'
 import { confirmHealth } from '../../../connection/diagnosis/confirm-health.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import { LoginTimeoutError } from '../../../connection/diagnosis/endpoint-query.js'
 import type { ReadCheck } from '../../../connection/diagnosis/read-check.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
@@ -62,7 +64,8 @@ export async function surveyMembers(
   const { readCheck = 'brief' } = options
   const probeDeps = Object.assign(createQueryDeps(ctx, options), { readCheck })
   const endpointProbes = queryEndpoints(await ctx.endpoints(), probeDeps)
-  const views = await queryMembers(await listMembers(ctx, options), endpointProbes, probeDeps)
+  const members = await listMembers(ctx, options, endpointProbes)
+  const views = await queryMembers(members, endpointProbes, probeDeps)
   const given = await Promise.all(endpointProbes.values())
   const clusterMismatch = detectMixedClusters(given)
   if (clusterMismatch !== undefined) throw new CommandError(diagnose(clusterMismatch).cause)
@@ -81,10 +84,14 @@ export async function findRouteProblem(
   return view?.hasNoRoute ? view.problem : undefined
 }
 
-/** Lists the members with a serializable request, which works without a leader. */
+/**
+ * Lists the members with a serializable request, which works without a leader. If that needs a
+ * user, the list comes from `queries`, which log in anyway.
+ */
 export async function listMembers(
   ctx: CommandContext,
   { fallbackMembers, listTimeoutMs, ...timeout }: SurveyOptions,
+  queries: EndpointViews = new Map(),
 ): Promise<readonly Member[]> {
   // A closed port is retried until the deadline, which --command-timeout must not extend here.
   const briefMs = memberTimeoutMs(ctx, { ...timeout, ignoresCommandTimeout: true })
@@ -103,8 +110,10 @@ export async function listMembers(
   try {
     // List the members anonymously first, and log in only if that is rejected, because logging in
     // needs a leader.
-    return await listAs({ user: undefined, token: undefined }).catch((error) => {
+    return await listAs({ user: undefined, token: undefined }).catch(async (error) => {
       if (!isEtcdError(error, 'userEmpty')) throw error
+      const members = await findFirstList(queries)
+      if (members !== undefined) return members
       // A --dial-timeout of 0 means no limit.
       const { dialTimeoutMs } = ctx.globals
       const loginTimeoutMs = Math.max(dialTimeoutMs, memberTimeoutMs(ctx, timeout))
@@ -114,4 +123,17 @@ export async function listMembers(
     if (fallbackMembers === undefined) throw error
     return fallbackMembers
   }
+}
+
+/** Throws if there is no list because a login has timed out, which another one would do too. */
+async function findFirstList(queries: EndpointViews): Promise<readonly Member[] | undefined> {
+  const lists = [...queries.values()].map(async (query) => {
+    const { members, error } = await query
+    if (members.length === 0) throw error
+    return members
+  })
+  return Promise.any(lists).catch(({ errors }: AggregateError) => {
+    for (const error of errors) if (error instanceof LoginTimeoutError) throw error.cause
+    return undefined
+  })
 }

@@ -48,6 +48,16 @@ export function memberTimeoutMs(ctx: CommandContext, timeout: MemberTimeout): nu
   return Math.max(timeout.timeoutMs + proxyMs, distanceMs, commandMs)
 }
 
+/** This is the default of etcdctl's --command-timeout. */
+const slowMemberTimeoutMsMin = 5000
+
+/** Returns the timeout for a member that has already responded, and so is slow at worst. */
+export function slowMemberTimeoutMs(ctx: CommandContext, timeout: MemberTimeout): number {
+  const timeoutMs = memberTimeoutMs(ctx, timeout)
+  if (timeout.isExact) return timeoutMs
+  return Math.max(timeoutMs, slowMemberTimeoutMsMin, ctx.globals.dialTimeoutMs)
+}
+
 /**
  * Returns the dependencies of `queryEndpoint` for a command that may not have measured a round trip
  * yet. Their `timeoutMs` is a getter, so a copy of the object no longer follows the measurements.
@@ -63,6 +73,7 @@ export function createQueryDeps(ctx: CommandContext, timeout: MemberTimeout) {
     get timeoutMs() {
       return memberTimeoutMs(ctx, timeout)
     },
+    slowTimeoutMs: slowMemberTimeoutMs(ctx, timeout),
     async waitForRoundTrip({ cluster }) {
       const callOptions = { deadlineMs: endMs - clock.now(), signal: measured.signal }
       if (timeout.isExact || isMeasured() || callOptions.deadlineMs <= 0) return

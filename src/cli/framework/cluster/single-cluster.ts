@@ -3,14 +3,10 @@
 // put, del or txn is one RPC and does not need this check. Reads need no probe either, because
 // `single-cluster-channel.ts` checks their responses.
 
+import type { EndpointIdentity } from '../../../connection/diagnosis/endpoint-query.js'
 import type { EndpointCluster } from '../../../connection/single-cluster-channel.js'
-import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../command.js'
 import { createQueryDeps, type MemberTimeout } from './member-timeout.js'
-
-interface EndpointProbe extends EndpointCluster {
-  readonly status: StatusResponse | undefined
-}
 
 /** An endpoint that hangs delays the command by this long. A closed port fails immediately. */
 export const probeTimeout: MemberTimeout = { timeoutMs: 1000 }
@@ -19,16 +15,14 @@ export const probeTimeout: MemberTimeout = { timeoutMs: 1000 }
  * Compares the cluster IDs of the endpoints that respond.
  * @throws CommandError if they belong to different clusters; the message names them
  */
-export async function requireSingleCluster(ctx: CommandContext): Promise<readonly EndpointProbe[]> {
+export async function requireSingleCluster(
+  ctx: CommandContext,
+): Promise<readonly EndpointIdentity[]> {
   const endpoints = await ctx.endpoints()
   if (endpoints.length < 2) return []
-  const { queryEndpoint } = await import('../../../connection/diagnosis/endpoint-query.js')
+  const { identifyEndpoint } = await import('../../../connection/diagnosis/endpoint-query.js')
   const probeDeps = createQueryDeps(ctx, probeTimeout)
-  const probe = async (endpoint: string) => {
-    const { result } = await queryEndpoint(endpoint, probeDeps)
-    return { endpoint, clusterId: result?.status.header?.cluster_id, status: result?.status }
-  }
-  const probes = await Promise.all(endpoints.map(probe))
+  const probes = await Promise.all(endpoints.map((it) => identifyEndpoint(it, probeDeps)))
   const problem = await describeMixedClusters(probes)
   if (problem !== undefined) throw new CommandError(`nothing was changed: ${problem}`)
   return probes

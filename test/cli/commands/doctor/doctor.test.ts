@@ -118,10 +118,10 @@ test('--strict fails on a warning', async () => {
   expect(stderr).toMatch(/^Error: \d+ warnings?\n$/)
 })
 
-test('--timeout allows a member to take longer than a second', async () => {
+test('a member that responds may take longer than a second, unless --timeout forbids it', async () => {
   await using server = await startServer()
   server.faults.latency('Status', '1200ms')
   const codeWith = async (...flags: string[]): Promise<number> =>
     (await run(['doctor', `--endpoints=${server.endpoint}`, ...flags], { connection: 'real' })).code
-  expect(await Promise.all([codeWith(), codeWith('--timeout=1m')])).toEqual([1, 0])
+  expect(await Promise.all([codeWith('--timeout=1s'), codeWith()])).toEqual([1, 0])
 })

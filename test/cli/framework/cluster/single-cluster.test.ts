@@ -84,6 +84,22 @@ test('endpoints with the same ID and different data stop a plan, but not a repai
   expect(await runOn(both, 'alarm disarm')).toMatchObject({ code: 0 })
 })
 
+test('two clusters are told apart although the password is valid in only one', async () => {
+  await using first = await startEmbedded({ storage: 'memory' })
+  await using second = await startEmbedded({
+    storage: 'memory',
+    config: { initialClusterToken: 'b' },
+  })
+  const runOn = (endpoints: string, line: string) =>
+    run(line.split(' '), { env: { ...longTimeoutEnv, ETCDCTL_ENDPOINTS: endpoints }, ...probing })
+  for (const [index, { endpoint }] of [first, second].entries()) {
+    for (const line of [`user add root:${index}`, 'auth enable'])
+      expect(await runOn(endpoint, line)).toMatchObject({ code: 0 })
+  }
+  const { stderr } = await runOn(`${first.endpoint},${second.endpoint}`, 'role add r --user=root:0')
+  expect(stderr).toMatch(/^Error: nothing was changed: the endpoints belong to 2 clusters: /)
+})
+
 test('status reports the cluster of each endpoint', async () => {
   const { code, stdout, stderr } = await runOnBothClusters(['status', '--timeout=60s'])
   expect({ code, stdout: `${stdout}` }).toEqual({ code: 1, stdout: '' })

@@ -23,7 +23,7 @@ export interface SlowCommand {
   stdin?(fixture: Fixture): string
   /** The closest command of etcdctl, if it lacks this one. */
   etcdctlArgs?(fixture: Fixture): string
-  /** Set if the command must adapt to a slow network without `--command-timeout`. */
+  /** Set if the command must adapt to the setting without `--command-timeout`. */
   readonly adaptsItsTimeout?: true
   /**
    * Set if the command disturbs others or needs the advertised URLs. It runs after the others, and

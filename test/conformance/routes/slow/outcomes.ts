@@ -80,12 +80,11 @@ async function prepareRuns(
     }))
     // A snapshot is taken from exactly one endpoint.
     if (command.name === 'snapshot save') relays.length = 1
-    const hasDefaultTimeout = command.adaptsItsTimeout && setting.slowDisks === undefined
     const execute = prepareProcess([
       ...(tool === 'tsctl' ? programArgv() : ['etcdctl']),
       `--endpoints=${relays.map(({ port }) => `127.0.0.1:${port}`)}`,
       '--dial-timeout=30s',
-      ...(hasDefaultTimeout ? [] : ['--command-timeout=30s']),
+      ...(command.adaptsItsTimeout ? [] : ['--command-timeout=30s']),
       ...Object.entries(login.flags).map(([flag, value]) => `--${flag}=${value}`),
       ...(typeof args === 'string' ? args.split(' ') : args),
     ])
