@@ -361,18 +361,3 @@ describe('output', () => {
     expect(result.stderr).toBe('Error: strconv.ParseUint: parsing "z\\xff": invalid syntax\n')
   })
 })
-
-test('handles a signal once if it is delivered twice, as `timeout` does', async () => {
-  // Import a separate copy of the module. The shared one would stay marked as interrupted and stop
-  // explaining errors in later tests.
-  const copy = '../../src/cli/main.js?copy'
-  const { processIo } = (await import(copy)) as typeof import('../../src/cli/main.js')
-  const got: string[] = []
-  const stop = processIo().onInterrupt((signal) => {
-    got.push(signal)
-    stop()
-  })
-  // Without a listener, the second signal would terminate the process.
-  const isCaught = [1, 2].map(() => process.emit('SIGTERM', 'SIGTERM'))
-  expect({ got, isCaught }).toEqual({ got: ['SIGTERM'], isCaught: [true, true] })
-})

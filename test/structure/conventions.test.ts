@@ -15,7 +15,7 @@ const isSource = ({ name }: SourceFile): boolean => name.startsWith('src/')
 
 /** These files may use the process, the clock and randomness directly. */
 const isAtProcessBoundary = ({ name }: SourceFile): boolean =>
-  /^src\/cli\/(main|executable-cli|fast-path\/start)\.ts$|^src\/(platform|cli\/ui\/web)\//.test(
+  /^src\/cli\/(main|host\/(process-io|signals)|executable-cli|fast-path\/start)\.ts$|^src\/(platform|cli\/ui\/web)\//.test(
     name,
   )
 
@@ -33,7 +33,8 @@ const bans: readonly Ban[] = [
     pattern: /\bprocess\.exit\b/,
     advice: 'it drops unwritten output, so only an entry point may call it',
     appliesTo: (file) =>
-      isSource(file) && !/^src\/cli\/(main|fast-path\/start)\.ts$/.test(file.name),
+      isSource(file) &&
+      !/^src\/cli\/(host\/(process-io|signals)|fast-path\/start)\.ts$/.test(file.name),
   },
   {
     pattern:

@@ -4,12 +4,12 @@
 // standard error are held back until it exits.
 import type { ChildProcess } from 'node:child_process'
 import { Writable } from 'node:stream'
-import type { OutputStream } from '../../../platform/descriptor-output.js'
-import { isDumbTerminal } from '../../../platform/environment.js'
-import { spawn } from '../../../platform/spawn.js'
-import type { Environment } from '../command.js'
-import type { Io, OutputState } from '../command-run/io.js'
-import { createOutputWriter, type OutputWriter } from './output-writer.js'
+import type { OutputStream } from '../../platform/descriptor-output.js'
+import { isDumbTerminal } from '../../platform/environment.js'
+import { spawn } from '../../platform/spawn.js'
+import type { Environment } from '../framework/command.js'
+import type { Io, OutputState } from '../framework/command-run/io.js'
+import { createOutputWriter, type OutputWriter } from '../framework/terminal/output-writer.js'
 
 /** Returns the pager command, or undefined if output should go directly to the terminal. */
 export function pagerCommand(env: Environment): string | undefined {

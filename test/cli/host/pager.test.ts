@@ -4,10 +4,10 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { pagerCommand } from '../../../../src/cli/framework/terminal/pager.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { usePlatform } from '../../../support/other-systems.js'
-import { run } from '../run.js'
+import { pagerCommand } from '../../../src/cli/host/pager.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { usePlatform } from '../../support/other-systems.js'
+import { run } from '../framework/run.js'
 
 let server: EmbeddedServer
 let dir: string

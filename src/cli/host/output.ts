@@ -1,0 +1,63 @@
+// This module connects the output of a command to the standard streams or a pager, and flushes it.
+
+import { terminalColumns } from '../../platform/terminal-size.js'
+import { argToBytes } from '../framework/command.js'
+import { isTsctl } from '../framework/command-run/appearance.js'
+import type { Io, OutputState } from '../framework/command-run/io.js'
+import { createOutputWriter, type OutputWriter } from '../framework/terminal/output-writer.js'
+import { noPaint, type Paint, renderSpans, type StyledText } from '../output/colors.js'
+import { escapeForTerminal } from '../output/display-text.js'
+import { formatPlainNotice, formatTerminalNotice, type Notice } from '../output/notice.js'
+import { interruptSignal } from './signals.js'
+
+/**
+ * The maximum number of bytes that are buffered for standard error if its reader stalls. Further
+ * messages are dropped, so that a server keeps running.
+ */
+const stderrBufferBytesMax = 1024 * 1024
+
+/** How long an interrupted process waits for a stalled reader to accept the remaining output. */
+export const flushTimeoutMs = 1000
+
+export function writeRawStderr({ stderr }: Io, text: string): void {
+  if ((stderr.writableLength ?? 0) < stderrBufferBytesMax) stderr.write(argToBytes(text))
+}
+
+export function createOutput(io: Io): OutputState {
+  // Messages repeat keys, names and servers' errors, which must not control the terminal.
+  const writeStyledStderr = (spans: StyledText, paint: Paint): void =>
+    writeRawStderr(io, renderSpans(spans, paint, io.stderr.isTTY ? escapeForTerminal : undefined))
+  const writeStderr = (text: string): void => writeStyledStderr([text], noPaint)
+  const notify = (notice: Notice): void => {
+    const isLabeled = io.stderr.isTTY === true && isTsctl(io)
+    if (isLabeled) writeRawStderr(io, formatTerminalNotice(notice, terminalColumns(io.stderr)))
+    else writeStderr(formatPlainNotice(notice))
+  }
+  let writer: OutputWriter | undefined
+  return {
+    // Standard output is opened lazily, because the kind of stream depends on the command.
+    get writer() {
+      writer ??= createOutputWriter(io.stdout)
+      return writer
+    },
+    set writer(replacement) {
+      writer = replacement
+    },
+    writeStderr,
+    writeStyledStderr,
+    notify,
+    isDebug: false,
+  }
+}
+
+/** Sends the output through a pager, if it goes to a terminal. */
+export async function pageOutput(io: Io, output: OutputState): Promise<void> {
+  if (io.stdout.isTTY) (await import('./pager.js')).startPager(io, output)
+}
+
+export async function flushOutput({ clock }: Io, { writer, isPaged }: OutputState): Promise<void> {
+  // The timeout never applies to a pager, which runs until the user closes it.
+  if (interruptSignal === undefined || isPaged) return writer.flush()
+  const timeout = new Promise<void>((resolve) => clock.after(flushTimeoutMs, resolve).hold?.())
+  await Promise.race([writer.flush(), timeout])
+}
