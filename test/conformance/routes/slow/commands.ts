@@ -1,6 +1,7 @@
 // This module lists the commands that run in each slow setting, with tsctl and with etcdctl.
 import type { Connection } from '../../../../src/connection/connection.js'
 import { hexId } from '../../../../src/protocol/etcd/ids.js'
+import type { SlowSetting } from './settings.js'
 
 /** The data of one run of a command. No other run uses its key or its lease. */
 export interface Fixture {
@@ -23,8 +24,8 @@ export interface SlowCommand {
   stdin?(fixture: Fixture): string
   /** The closest command of etcdctl, if it lacks this one. */
   etcdctlArgs?(fixture: Fixture): string
-  /** Set if the command must adapt to the setting without `--command-timeout`. */
-  readonly adaptsItsTimeout?: true
+  /** Returns whether the command must adapt to the setting without `--command-timeout`. */
+  hasDefaultTimeout?(setting: SlowSetting): boolean
   /**
    * Set if the command disturbs others or needs the advertised URLs. It runs after the others, and
    * its link listens at those URLs.
@@ -68,7 +69,8 @@ export const slowCommands: readonly SlowCommand[] = [
   }),
   command('export', /"\/large\/599"/, () => 'export /large', {
     etcdctlArgs: () => 'get --prefix /large/ --command-timeout=60s',
-    adaptsItsTimeout: true,
+    // A smaller page is no faster on a slow disk.
+    hasDefaultTimeout: ({ link }) => link !== undefined,
   }),
   command('get --prefix', /^\/large\/599$/m, () => 'get --prefix /large/'),
   command('snapshot save', /saved/, ({ file }) => ['snapshot', 'save', file]),
@@ -90,7 +92,7 @@ export const slowCommands: readonly SlowCommand[] = [
   command('endpoint health', /^/),
   command('status', /3 of 3/, () => 'status', {
     etcdctlArgs: () => 'endpoint health',
-    adaptsItsTimeout: true,
+    hasDefaultTimeout: () => true,
     runsAlone: true,
   }),
   // A change of the roles invalidates the tokens of other commands.

@@ -84,7 +84,7 @@ async function prepareRuns(
       ...(tool === 'tsctl' ? programArgv() : ['etcdctl']),
       `--endpoints=${relays.map(({ port }) => `127.0.0.1:${port}`)}`,
       '--dial-timeout=30s',
-      ...(command.adaptsItsTimeout ? [] : ['--command-timeout=30s']),
+      ...(command.hasDefaultTimeout?.(setting) ? [] : ['--command-timeout=30s']),
       ...Object.entries(login.flags).map(([flag, value]) => `--${flag}=${value}`),
       ...(typeof args === 'string' ? args.split(' ') : args),
     ])
