@@ -5,8 +5,10 @@ import { causeChain, hasErrorCode, OperatingError } from '../platform/operating-
 import { formatFileError, originalError } from '../platform/system-error.js'
 import { loadTimeZone } from '../platform/time-zone.js'
 import { table } from './commands/table.js'
+import { checkConflicts } from './framework/arguments/declaration.js'
 import { ParseError, parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
 import {
+  endsWithChildCommand,
   type Program,
   type ResolvedCommand,
   resolveCommand,
@@ -19,7 +21,6 @@ import type { OutputState } from './framework/command-run/io.js'
 import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
 import { exitCodeOf } from './framework/errors.js'
-import { isLongRunning, startsChildren } from './framework/process/command-needs.js'
 import type { ProgramName } from './framework/process/program.js'
 import { OutputClosed, OutputError } from './framework/terminal/output-writer.js'
 import { createOutput, flushOutput, pageOutput, writeRawStderr } from './host/output.js'
@@ -103,8 +104,6 @@ async function runCommandLine(
     const { formatHelp } = await import('./framework/manual/help.js')
     return output.writer.write(await formatHelp(resolved, table))
   }
-  if (startsChildren(resolved.path, parsed)) await io.recordInheritance?.()
-  if (isLongRunning(resolved.path, parsed.values)) await io.useNonBlockingOutput?.()
   const { explicitFlags, values, positionalsBeforeSeparator, positionals } = parsed
   const { env, program = 'tsctl' } = io
   const line: CommandLine = {
@@ -118,7 +117,11 @@ async function runCommandLine(
   const { isTsctlOnly } = resolved
   const command = resolved.node
   const flags = localFlags(resolved, values)
-  const run = command.prepare(flags, positionals, line)
+  checkConflicts(resolved.declaredFlags, values)
+  const { run, isLongRunning, startsChildren } = command.prepare(flags, positionals, line)
+  if (isLongRunning || startsChildren || endsWithChildCommand(resolved, parsed))
+    await io.recordInheritance?.()
+  if (isLongRunning) await io.useNonBlockingOutput?.()
   const getCurrentContext = isServer
     ? () => undefined
     : await loadCurrentContext({ parsed, env, program })

@@ -70,6 +70,8 @@ interface SettingOptions extends Partial<SettingDescription> {
   readonly wasExperimental?: boolean
   /** The allowed values of a `choice` setting. */
   readonly options?: readonly string[]
+  /** If true, the names of a `names` setting may be paths. */
+  readonly isPath?: boolean
   /** If true, an empty string selects the default. */
   readonly isEmptyDefault?: boolean
   /** If true, zero or a negative number selects the default, because it is not a usable value. */

@@ -288,6 +288,7 @@ export const logSettings = withFlags({
   outputs: names(['default'], 'log destinations: stderr, stdout or file paths', {
     flag: 'log-outputs',
     former: ['log-output'],
+    isPath: true,
     isEmptyDefault: true,
   }),
   format: choice(['json', 'console'])('json', '"json", or "console" for human-readable lines', {

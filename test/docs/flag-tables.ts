@@ -3,6 +3,7 @@
 import type { Option } from 'commander'
 import { allSettings } from '../../src/cli/commands/server/setting.js'
 import { envVariableName, globalFlags } from '../../src/cli/framework/flags/global-flags.js'
+import { describeOption } from '../../src/cli/framework/manual/help.js'
 
 export function globalFlagsSection(): string {
   const rows = globalFlags.map(({ name, short, defaultText, description }) => {
@@ -69,9 +70,10 @@ const formatNames = (options: readonly Option[]): string =>
 const formatTable = (rows: readonly string[]): string =>
   `| flag | meaning |\n| --- | --- |\n${rows.join('')}`
 
-function rowOf({ flags, description, defaultValue, defaultValueDescription }: Option): string {
+function rowOf(option: Option): string {
+  const { flags, defaultValue, defaultValueDescription } = option
   const defaultText = defaultValueDescription ?? String(defaultValue ?? '')
-  return formatRow({ flags, description, defaultText })
+  return formatRow({ flags, description: describeOption(option), defaultText })
 }
 
 function formatRow(flag: { flags: string; description: string; defaultText: string }): string {

@@ -96,7 +96,7 @@ export const authCommand = defineGroup({
     isTsctlOnly: true,
     declareArgs: (command) =>
       command
-        .argument('<file>')
+        .argument('<file>', 'path')
         .option('--prune', 'delete users and roles that are not in the file', false)
         .option(...forceFlag)
         .option('--reset-passwords', 'also set the passwords of existing users', false)

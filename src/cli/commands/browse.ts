@@ -11,7 +11,7 @@ import { openSessions, uiEncryptionConfigFlag, uiManagedFieldsFlag } from './ui/
 export const browseCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[key|prefix]')
+      .argument('[key|prefix]', 'key')
       .option(...fromFlag)
       .option(...uiEncryptionConfigFlag)
       .option(...uiManagedFieldsFlag),

@@ -1,7 +1,9 @@
 // `check perf` and `check datascale` run load tests against a cluster and evaluate the results.
 
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
-import { defineGroup, subcommand, UsageError } from '../framework/command.js'
+import { ownValue } from '../../platform/own-value.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
+import { defineGroup, subcommand } from '../framework/command.js'
+import { etcdctlChoice } from '../framework/flags/etcdctl-choice.js'
 import { type DatascaleOptions, runDatascale } from './check/datascale.js'
 import { type PerfOptions, runPerf } from './check/perf.js'
 import type { CheckOptions } from './check/setup.js'
@@ -10,16 +12,13 @@ export type CheckFlags = FlagsOf<ReturnType<typeof declareCheckFlags>>
 
 type LoadName = 'small' | 'medium' | 'large' | 'huge'
 
-const loadNames: ReadonlyMap<string, LoadName> = new Map([
-  ['s', 'small'],
-  ['small', 'small'],
-  ['m', 'medium'],
-  ['medium', 'medium'],
-  ['l', 'large'],
-  ['large', 'large'],
-  ['xl', 'huge'],
-  ['xLarge', 'huge'],
-])
+const loadSize = etcdctlChoice({
+  flag: '--load',
+  values: { s: 'small', m: 'medium', l: 'large', xl: 'huge' },
+  normalize: (text) =>
+    ownValue({ small: 's', medium: 'm', large: 'l', xLarge: 'xl' }, text) ?? text,
+  describeError: (text) => `unknown load option ${text}`,
+})
 
 type Loads<Options> = Readonly<Record<LoadName, Omit<Options, keyof CheckOptions>>>
 
@@ -39,24 +38,22 @@ const datascaleLoads: Loads<DatascaleOptions> = {
 
 const declareCheckFlags = (prefix: string) => (command: ArgsDeclaration) =>
   command
-    .option('--load <string>', 'workload size: s(mall), m(edium), l(arge) or xl (xLarge)', 's')
+    .option(
+      '--load <string>',
+      'workload size: s(mall), m(edium), l(arge) or xl (xLarge)',
+      loadSize,
+      's',
+    )
     .option('--prefix <string>', 'prefix of the keys that the check writes', prefix)
     .option('--auto-compact', 'compact the history of the whole cluster afterwards', false)
     .option('--auto-defrag', 'defragment the endpoints afterwards', false)
 
-/** Returns the load that --load selects. An unknown name is an error with exit code 4. */
-function selectLoad<L>(loads: Readonly<Record<LoadName, L>>, text: string): L {
-  const name = loadNames.get(text)
-  if (name === undefined) throw new UsageError(`unknown load option ${text}`, 'unsupportedValue')
-  return loads[name]
-}
-
 export function parsePerfOptions({ load, ...checkOptions }: CheckFlags): PerfOptions {
-  return { ...selectLoad(perfLoads, load), ...checkOptions }
+  return { ...perfLoads[loadSize.resolve(load)], ...checkOptions }
 }
 
 export function parseDatascaleOptions({ load, ...checkOptions }: CheckFlags): DatascaleOptions {
-  return { ...selectLoad(datascaleLoads, load), ...checkOptions }
+  return { ...datascaleLoads[loadSize.resolve(load)], ...checkOptions }
 }
 
 export const checkCommand = defineGroup({

@@ -4,7 +4,8 @@
 import { parseS3Location } from '../../data/s3/location.js'
 import { absolutePath } from '../../platform/absolute-path.js'
 import { listWithoutUserInfo } from '../../platform/user-info.js'
-import type { ArgsDeclaration } from '../framework/arguments/parse.js'
+import type { ArgsDeclaration } from '../framework/arguments/declaration.js'
+import { textOf } from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   defineGroup,
@@ -41,10 +42,15 @@ const declareContextFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
   command
     .option('--read-only', 'reject all writes to this cluster')
     .option('--protect <prefix>', 'reject deletions under this prefix (repeatable)', appendPrefixes)
-    .option('--password-command <command>', 'command that prints the password of the user')
+    .option(
+      '--password-command <command>',
+      'command that prints the password of the user',
+      textOf('path'),
+    )
     .option(
       '--backup <folder>',
       'folder or S3 URL of the continuous backup, which --from uses to read past times',
+      textOf('path'),
     )
 
 /** Persisted format: the fields of a saved context that are not global flags. */
@@ -275,7 +281,7 @@ function buildEffectiveRows({ settings }: CommandContext): ShowRow[] {
 
 export const contextCommand = defineGroup({
   set: subcommand('Creates or updates a context', {
-    declareArgs: (command) => declareContextFlags(command.argument('<name>')),
+    declareArgs: (command) => declareContextFlags(command.argument('<name>', 'context')),
     options(flags, args, line) {
       const fields: ContextFields = { ...fieldsFromFlags(line), ...toStoredFields(flags) }
       return { name: parseNewContextName(args), fields }
@@ -294,7 +300,7 @@ export const contextCommand = defineGroup({
   }),
   use: subcommand('Sets the default context', {
     declareArgs: (command) =>
-      command.argument('[name]').option('--none', 'clear the default context', false),
+      command.argument('[name]', 'context').option('--none', 'clear the default context', false),
     options({ none }, args) {
       if (!none) return { name: requireContextName(args) }
       if (args.length > 0) throw new UsageError('--none takes no name')
@@ -319,7 +325,7 @@ export const contextCommand = defineGroup({
   show: subcommand('Prints the settings of a context, or where each setting comes from', {
     declareArgs: (command) =>
       command
-        .argument('[name]')
+        .argument('[name]', 'context')
         .option('--effective', 'print the effective value and origin of every setting', false),
     options({ effective }, args): ShowOptions {
       const [name, ...rest] = args
@@ -334,7 +340,7 @@ export const contextCommand = defineGroup({
     run: runShow,
   }),
   remove: subcommand('Removes a context', {
-    declareArgs: (command) => command.argument('<name>'),
+    declareArgs: (command) => command.argument('<name>', 'context'),
     options: (_flags: unknown, args) => ({ name: requireContextName(args) }),
     formats: 'any',
     async run(ctx, { name }) {
@@ -350,8 +356,8 @@ export const contextCommand = defineGroup({
     declareArgs: (command) =>
       declareContextFlags(
         command
-          .argument('<kubeadm>')
-          .argument('[folder]')
+          .argument('<kubeadm>', ['kubeadm'])
+          .argument('[folder]', 'path')
           .option('--name <name>', 'name of the context', 'kubernetes'),
       ),
     options({ name, ...flags }, args) {

@@ -27,7 +27,7 @@ import {
   defineCommand,
   UsageError,
 } from '../framework/command.js'
-import { separatorFlag } from '../framework/flags/source-flag.js'
+import { parseClusterFlag, separatorFlag } from '../framework/flags/source-flag.js'
 import {
   declarePlanFlags,
   executePlan,
@@ -38,12 +38,7 @@ import {
 } from '../framework/plans/execute-plan.js'
 import { type Destination, openDestination } from '../framework/sources/destination.js'
 import { type Location, resolveLocation } from '../framework/sources/location.js'
-import {
-  fromFlag,
-  parseSeparator,
-  parseSourceFlag,
-  withSource,
-} from '../framework/sources/sources.js'
+import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
 import { displayText } from '../output/display-text.js'
 
 export interface CopyOptions extends PlanFlags {
@@ -72,10 +67,10 @@ export const copyCommand = defineCommand({
   declareArgs: (command) =>
     declarePlanFlags(
       command
-        .argument('<prefix>')
-        .argument('[new-prefix]')
+        .argument('<prefix>', 'key')
+        .argument('[new-prefix]', 'key')
         .option(...fromFlag)
-        .option('--to <cluster>', 'copy into this cluster (URL or context)', parseSourceFlag)
+        .option('--to <cluster>', 'copy into this cluster (URL or context)', parseClusterFlag)
         .option('--move', 'rename the keys: delete each one as its copy is written', false)
         .option('--if-absent', 'skip keys that already exist', false)
         .option('--prune', 'delete keys under the new prefix that are not in the source', false)

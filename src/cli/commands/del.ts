@@ -2,7 +2,7 @@
 // two keys, so a range without --range is deleted only after a warning and a two-second delay.
 
 import type { KeyRange } from '../../connection/key-range.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
 import {
   type CommandContext,
   CommandError,

@@ -52,8 +52,8 @@ export const diffCommand = defineCommand({
   isPaged: true,
   declareArgs: (command) =>
     command
-      .argument('[prefix]')
-      .argument('[other-prefix]')
+      .argument('[prefix]', 'key')
+      .argument('[other-prefix]', 'key')
       .option(
         '--from <source>',
         'state to compare from: a revision, a backup (FILE@REV), a file to import, or a cluster',

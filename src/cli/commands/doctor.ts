@@ -5,7 +5,7 @@
 
 import { detectMixedClusters } from '../../connection/diagnosis/cluster-view.js'
 import { diagnosisSteps } from '../../connection/diagnosis/diagnosis.js'
-import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
+import { parseShortDurationMs, textOf, withKind } from '../framework/arguments/flag-values.js'
 import {
   createQueryDeps,
   type MemberTimeout,
@@ -40,12 +40,17 @@ export const doctorCommand = defineCommand({
       .option(
         '--from <source>',
         'check a data directory, snapshot or backup; for a cluster, check its Kubernetes objects',
+        textOf('source'),
       )
-      .option('--wal-dir <dir>', "with --from, the member's WAL if it is not in its data directory")
+      .option(
+        '--wal-dir <dir>',
+        "with --from, the member's WAL if it is not in its data directory",
+        textOf('path'),
+      )
       .option(
         '--member-dir <name=dir>',
         "with --from, plan a recovery with a copy of another member's directory; repeatable",
-        addMemberCopy,
+        withKind('path', addMemberCopy),
       )
       .option(
         '--lost <name>',

@@ -14,7 +14,7 @@ import { humanSize } from '../output/numbers.js'
 export const duCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[prefix]')
+      .argument('[prefix]', 'key')
       .option('--depth <int>', 'number of levels to print', parseWholeNumber, 1)
       .option(...fromFlag)
       .option(...separatorFlag),

@@ -24,7 +24,7 @@ import { detectSyntax, type ValueSyntax } from './edit/value-syntax.js'
 export const editCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('<key>')
+      .argument('<key>', 'key')
       .option(
         '--decode',
         'pretty-print single-line JSON for editing, and store it on one line again',
@@ -34,6 +34,7 @@ export const editCommand = defineCommand({
     return { key: requireOneArg(args, 'edit needs one key'), isDecoded: decode }
   },
   formats: 'any',
+  startsChildren: true,
   async run(ctx, options) {
     const { key: name, isDecoded } = options
     const key = argToBytes(name)

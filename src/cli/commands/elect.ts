@@ -44,6 +44,7 @@ export const electCommand = defineCommand({
       .option('-l, --listen', 'print each leader instead of campaigning', false),
   options: parseElectOptions,
   outcome: { kind: 'get' },
+  isLongRunning: true,
   async run(ctx, { name, proposal }) {
     const connection = await ctx.connect()
     using _outages = reportOutages(ctx, connection)

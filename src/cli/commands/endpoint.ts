@@ -203,19 +203,14 @@ export const endpointCommand = defineGroup(
   {
     health: subcommand('Checks whether each endpoint can commit a request', {
       declareArgs: (command) =>
-        command.option(
-          '--local',
-          'check only that the member is alive; needs no credentials or leader',
-          false,
-        ),
-      options({ local: isLocal }, _args, line) {
-        if (isLocal && line.explicitFlags.has('cluster')) {
-          throw new UsageError(
-            '--local checks only the given endpoints, so it cannot be used with --cluster',
+        command
+          .option(
+            '--local',
+            'check only that the member is alive; needs no credentials or leader',
+            false,
           )
-        }
-        return { ...parseEndpointOptions(line), isLocal }
-      },
+          .conflicts(['cluster'], 'checks only the given endpoints'),
+      options: ({ local: isLocal }, _args, line) => ({ ...parseEndpointOptions(line), isLocal }),
       rows: { kind: 'endpointHealth' },
       async run(ctx, options) {
         if (options.isLocal) return (await import('./endpoint/local-health.js')).runLocalHealth(ctx)

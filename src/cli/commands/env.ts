@@ -13,8 +13,8 @@ import { fromFlag, parseSeparator, withSource } from '../framework/sources/sourc
 export const envCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('<prefix>')
-      .argument('[-- command…]')
+      .argument('<prefix>', 'key')
+      .argument('[-- command…]', 'childCommand')
       .option(...fromFlag)
       .option('--only <names>', 'set only these variables, separated by commas', appendNames)
       .option(...separatorFlag),
@@ -31,6 +31,7 @@ export const envCommand = defineCommand({
     return { directory, from: flags.from, only, command }
   },
   formats: 'any',
+  startsChildren: true,
   async run(ctx, options) {
     const { directory, from, only, command } = options
     const variables = await withSource(ctx, from, async (source) => {

@@ -15,7 +15,7 @@ import { readRanges } from '../../data/keyspace/sources/read-ranges.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
-import { parseChoice, parseLocalPath } from '../framework/arguments/flag-values.js'
+import { parseChoice, parseLocalPath, textOf } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/flags/deleted-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
@@ -32,7 +32,7 @@ type ExportFormat = (typeof formats)[number]
 export const exportCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[prefix]')
+      .argument('[prefix]', 'key')
       .option(...fromFlag)
       .option(
         '--format <format>',
@@ -40,6 +40,7 @@ export const exportCommand = defineCommand({
         parseChoice(formats),
       )
       .option('--nested', 'write nested YAML for editing and `import --to-prefix`', false)
+      .conflicts(['to-dir', 'manifest'])
       .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
       .option(
         '--manifest',
@@ -72,14 +73,17 @@ export const exportCommand = defineCommand({
         'with --manifest: instead of exporting, list the objects that the export skips',
         false,
       )
+      .conflicts(['field-managers', 'to-dir'])
       .option(
         '--field-managers',
         'with --manifest: instead of exporting, print kubectl commands that restore managedFields',
         false,
       )
+      .conflicts(['to-dir'])
       .option(
         '--encryption-provider-config <file>',
         "with --manifest: the API server's encryption configuration file",
+        textOf('path'),
       )
       .option(...separatorFlag),
   options(flags, args, line) {
@@ -94,7 +98,9 @@ export const exportCommand = defineCommand({
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
     if (folder === '') throw new UsageError('--to-dir needs a directory name')
     checkDeletedFlags(flags)
-    if (flags.nested) checkNestedFlags({ prefix, format, folder, isManifest })
+    if (flags.nested && format && format !== 'yaml')
+      throw new UsageError('--nested always writes YAML')
+    if (flags.nested && prefix === '') throw new UsageError('--nested needs a prefix argument')
     if (isManifest) {
       if (format !== undefined) throw new UsageError('--manifest always writes YAML')
       const manifest = {
@@ -225,7 +231,6 @@ interface ManifestFlags {
   readonly all: boolean
   readonly listLeftOut: boolean
   readonly fieldManagers: boolean
-  readonly toDir?: string | undefined
 }
 
 function parseManifestFlags(flags: ManifestFlags, prefix: string) {
@@ -244,29 +249,9 @@ function parseManifestFlags(flags: ManifestFlags, prefix: string) {
         'for an earlier one, replace --deleted and --since with --from and a moment before it',
     )
   }
-  const outputFlags = [
-    listLeftOut && '--list-left-out',
-    fieldManagers && '--field-managers',
-    flags.toDir !== undefined && '--to-dir',
-  ].filter(Boolean)
-  if (outputFlags.length > 1)
-    throw new UsageError(outputFlags.slice(0, 2).join(' cannot be used with '))
   const output = listLeftOut ? 'left-out' : fieldManagers ? 'field-managers' : 'manifests'
   const deleted = flags.deleted ? { since } : undefined
   return { namespace, definition, deleted, keepsAll: flags.all, output } as const
-}
-
-function checkNestedFlags(flags: {
-  prefix: string
-  format: ExportFormat | undefined
-  folder: string | undefined
-  isManifest: boolean
-}): void {
-  const { prefix, format = 'yaml', folder, isManifest } = flags
-  if (format !== 'yaml') throw new UsageError('--nested always writes YAML')
-  if (folder !== undefined) throw new UsageError('--nested cannot be used with --to-dir')
-  if (isManifest) throw new UsageError('--nested cannot be used with --manifest')
-  if (prefix === '') throw new UsageError('--nested needs a prefix argument')
 }
 
 interface ExportEncoder {

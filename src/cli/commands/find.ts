@@ -41,7 +41,7 @@ export const findCommand = defineCommand({
   isPaged: true,
   declareArgs: (command) =>
     command
-      .argument('[prefix]')
+      .argument('[prefix]', 'key')
       .option(
         '--name <glob>',
         'match the last path segment, or the whole key if the glob contains a /',

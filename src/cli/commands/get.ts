@@ -4,10 +4,13 @@
 
 import { errorMessage } from '../../platform/error-message.js'
 import { hasErrorCode } from '../../platform/operating-error.js'
-import type { RangeRequest } from '../../protocol/etcd/gen/rpc.js'
+import {
+  RangeRequest_SortOrder as SortOrder,
+  RangeRequest_SortTarget as SortTarget,
+} from '../../protocol/etcd/gen/rpc.js'
 import { locateField, rangeTag } from '../../protocol/etcd/wire.js'
-import { parseInt64 } from '../framework/arguments/flag-values.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
+import { parseInt64, textOf } from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   CommandError,
@@ -17,12 +20,12 @@ import {
   goQuote,
   UsageError,
 } from '../framework/command.js'
-import { isSerializable } from '../framework/flags/consistency-flag.js'
 import {
   encryptionConfigFlag,
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
+import { consistency, etcdctlChoice } from '../framework/flags/etcdctl-choice.js'
 import {
   checkRangeFlags,
   type KeyArgs,
@@ -54,11 +57,21 @@ interface GetCommandOptions extends GetOptions, Pick<GetFlags, 'decode' | 'exitC
 
 const declareArgs = (command: ArgsDeclaration) =>
   command
-    .argument('<key>')
-    .argument('[range_end]')
-    .option('--consistency <string>', 'read consistency: l (linearizable) or s (serializable)', 'l')
-    .option('--order <string>', 'sort order: ASCEND or DESCEND', '')
-    .option('--sort-by <string>', 'sort field: CREATE, KEY, MODIFY, VALUE or VERSION', '')
+    .argument('<key>', 'key')
+    .argument('[range_end]', 'key')
+    .option(
+      '--consistency <string>',
+      'read consistency: l (linearizable) or s (serializable)',
+      consistency,
+      'l',
+    )
+    .option('--order <string>', 'sort order: ASCEND or DESCEND', sortOrder, '')
+    .option(
+      '--sort-by <string>',
+      'sort field: CREATE, KEY, MODIFY, VALUE or VERSION',
+      sortTarget,
+      '',
+    )
     .option('--limit <int>', 'maximum number of keys (0 means no limit)', parseInt64, 0n)
     .option('--prefix', 'select all keys with the given prefix', false)
     .option('--from-key', 'select all keys greater than or equal to the given key', false)
@@ -92,7 +105,12 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option(...encryptionConfigFlag)
     .option(...managedFieldsFlag)
     .option(...fromFlag)
-    .option('--snapshot <file>', 'read from this snapshot file or backup instead of a server', '')
+    .option(
+      '--snapshot <file>',
+      'read from this snapshot file or backup instead of a server',
+      textOf('path'),
+      '',
+    )
 
 export const getCommand = defineCommand({
   declareArgs,
@@ -199,7 +217,7 @@ export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOp
     const message = '`--keys-only` and `--count-only` cannot be set at the same time, choose one'
     throw new UsageError(message)
   }
-  const serializable = isSerializable(flags.consistency)
+  const serializable = !consistency.resolve(flags.consistency).linearizable
   const range = keyRangeFromArgs(flags, key, end)
   const request = {
     ...range,
@@ -221,43 +239,28 @@ export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOp
   return { request, countOnly, valuesOnly, stream, snapshot, ...(from && { from }) }
 }
 
-/** The values of --order, mapped to the protobuf enum RangeRequest.SortOrder. */
-const sortOrders = new Map([
-  ['', 0],
-  ['ASCEND', 1],
-  ['DESCEND', 2],
-] as const)
+const sortOrder = etcdctlChoice({
+  flag: '--order',
+  values: { '': SortOrder.NONE, ASCEND: SortOrder.ASCEND, DESCEND: SortOrder.DESCEND },
+  normalize: (text) => text.toUpperCase(),
+  describeError: (text) => `bad sort order ${text}`,
+})
 
-/** The values of --sort-by, mapped to the protobuf enum RangeRequest.SortTarget. */
-const sortTargets = new Map([
-  ['', 0],
-  ['KEY', 0],
-  ['VERSION', 1],
-  ['CREATE', 2],
-  ['MODIFY', 3],
-  ['VALUE', 4],
-] as const)
+const { CREATE, KEY, MOD: MODIFY, VALUE, VERSION } = SortTarget
 
-function parseSortFields({
-  order,
-  sortBy,
-}: GetFlags): Pick<RangeRequest, 'sort_order' | 'sort_target'> {
-  const sortOrder = parseChoice(order, sortOrders, { flag: '--order', noun: 'sort order' })
-  const target = parseChoice(sortBy, sortTargets, { flag: '--sort-by', noun: 'sort target' })
+const sortTarget = etcdctlChoice({
+  flag: '--sort-by',
+  values: { '': KEY, KEY, VERSION, CREATE, MODIFY, VALUE },
+  normalize: (text) => text.toUpperCase(),
+  describeError: (text) => `bad sort target ${text}`,
+})
+
+function parseSortFields(flags: GetFlags): Request {
+  const order = sortOrder.resolve(flags.order)
+  const target = sortTarget.resolve(flags.sortBy)
   // Ascending key order is the default, and requesting it would only make the server sort again.
-  return { sort_target: target, sort_order: target === 0 && sortOrder === 1 ? 0 : sortOrder }
-}
-
-/** Looks up a name case-insensitively. */
-function parseChoice<V>(
-  name: string,
-  choices: ReadonlyMap<string, V>,
-  { flag, noun }: { flag: string; noun: string },
-): V {
-  const value = choices.get(name.toUpperCase())
-  if (value !== undefined) return value
-  const hint = `${flag} is one of ${[...choices.keys()].filter(Boolean).join(', ')}`
-  throw new UsageError(`bad ${noun} ${name}`, 'unsupportedValue', hint)
+  const isDefault = target === SortTarget.KEY && order === SortOrder.ASCEND
+  return { sort_target: target, sort_order: isDefault ? SortOrder.NONE : order }
 }
 
 function parseRevisionFilters(flags: GetFlags): Request {

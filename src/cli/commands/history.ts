@@ -51,7 +51,7 @@ export const historyCommand = defineCommand({
   isPaged: true,
   declareArgs: (command) =>
     command
-      .argument('<key|prefix/>')
+      .argument('<key|prefix/>', 'key')
       .option('--diff', 'print a diff of the value for each change', false)
       .option('--decode', decodeFlagHelp, false)
       .option(...encryptionConfigFlag)

@@ -56,7 +56,7 @@ export const importCommand = defineCommand({
   declareArgs: (command) =>
     declarePlanFlags(
       command
-        .argument('<file>')
+        .argument('<file>', 'path')
         .option('--to-prefix <prefix>', 'write the keys under this prefix instead of the original')
         .option('--if-absent', 'skip keys that already exist', false)
         .option('--prune', 'delete keys under the prefix that are not in the file', false)

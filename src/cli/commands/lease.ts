@@ -59,6 +59,7 @@ export const leaseCommand = defineGroup({
       once,
     }),
     outcome: { kind: 'leaseKeepAlive' },
+    isLongRunning: true,
     run: runKeepAlive,
   }),
   list: subcommand('Prints the IDs of all leases', {

@@ -64,7 +64,7 @@ export const lockCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('<lockname>')
-      .argument('[exec-command arg1 arg2 ...]')
+      .argument('[exec-command arg1 arg2 ...]', 'childCommand')
       .option(
         '--ttl <int>',
         'time until the lock is freed if its holder dies: seconds, or 30s, 5m',
@@ -79,6 +79,7 @@ export const lockCommand = defineCommand({
       .option('--stdin', 'pass standard input to the command, which otherwise gets none'),
   options: parseLockOptions,
   outcome: { kind: 'get' },
+  isLongRunning: true,
   async run(ctx, options) {
     const { name, command, ttlSeconds, waitMs } = options
     // Without --wait, the login has only the dial timeout, as in etcdctl.

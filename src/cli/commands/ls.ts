@@ -19,7 +19,7 @@ interface ListingRow extends DirectoryEntry {
 export const lsCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[prefix]')
+      .argument('[prefix]', 'key')
       .option('-l, --long', 'also print the number of keys under each entry', false)
       .option('--depth <int>', 'number of levels to print, as a tree', parseWholeNumber, 1)
       .option(...fromFlag)

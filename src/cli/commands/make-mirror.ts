@@ -14,8 +14,8 @@ import { Secret } from '../../platform/secret.js'
 import { withoutUserInfo } from '../../platform/user-info.js'
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
-import { parseInt64, parseUint64 } from '../framework/arguments/flag-values.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
+import { parseInt64, parseUint64, textOf } from '../framework/arguments/flag-values.js'
 import { resolveCredentials } from '../framework/cluster/connect-options.js'
 import {
   argToBytes,
@@ -68,9 +68,24 @@ const declareFlags = (command: ArgsDeclaration) =>
     )
     .option('--dest-prefix <string>', 'prefix that replaces --prefix in the destination', '')
     .option('--no-dest-prefix', 'copy the keys without their prefix', false)
-    .option('--dest-cert <string>', 'client certificate file for the destination (PEM)', '')
-    .option('--dest-key <string>', 'client private key file for the destination (PEM)', '')
-    .option('--dest-cacert <string>', 'CA certificate file for verifying the destination', '')
+    .option(
+      '--dest-cert <string>',
+      'client certificate file for the destination (PEM)',
+      textOf('path'),
+      '',
+    )
+    .option(
+      '--dest-key <string>',
+      'client private key file for the destination (PEM)',
+      textOf('path'),
+      '',
+    )
+    .option(
+      '--dest-cacert <string>',
+      'CA certificate file for verifying the destination',
+      textOf('path'),
+      '',
+    )
     .option('--dest-insecure-transport', 'disable TLS if the destination has no URL scheme', true)
     .option('--dest-user <string>', 'username[:password] for the destination', '')
     .option(

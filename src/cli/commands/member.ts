@@ -4,7 +4,8 @@
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { ArgsDeclaration } from '../framework/arguments/parse.js'
+import type { ArgsDeclaration } from '../framework/arguments/declaration.js'
+import { textOf } from '../framework/arguments/flag-values.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {
   type CommandContext,
@@ -15,7 +16,7 @@ import {
   subcommand,
   UsageError,
 } from '../framework/command.js'
-import { isSerializable } from '../framework/flags/consistency-flag.js'
+import { consistency } from '../framework/flags/etcdctl-choice.js'
 import { isProxyList, proxyListMessage } from './member/grpc-proxy.js'
 import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 import type { MembershipChange } from './member/quorum-impact.js'
@@ -117,9 +118,10 @@ export const memberCommand = defineGroup({
       command.option(
         '--consistency <string>',
         'read consistency: l for linearizable, s for serializable',
+        consistency,
         'l',
       ),
-    options: ({ consistency }) => ({ linearizable: !isSerializable(consistency) }),
+    options: (flags) => consistency.resolve(flags.consistency),
     rows: { kind: 'memberList' },
     async run(ctx, options) {
       const budget = ctx.startCommandTimeout()
@@ -130,7 +132,7 @@ export const memberCommand = defineGroup({
     },
   }),
   promote: subcommand('Promotes a learner to a voting member', {
-    declareArgs: (command) => command.argument('<memberID>'),
+    declareArgs: (command) => command.argument('<memberID>', 'member'),
     options: parseMemberOptions,
     outcome: { kind: 'memberPromote' },
     async run(ctx, options) {
@@ -150,7 +152,7 @@ export const memberCommand = defineGroup({
     isTsctlOnly: true,
     declareArgs: (command) =>
       command
-        .argument('<memberID>')
+        .argument('<memberID>', 'member')
         .option(
           '--yes',
           'do not prompt if the member is healthy or the quorum would be lost',
@@ -161,8 +163,16 @@ export const memberCommand = defineGroup({
           'comma-separated peer URLs of the new member; default: the old URLs',
           '',
         )
-        .option('--data-dir <dir>', "empty the member's data directory, and keep its old files")
-        .option('--wal-dir <dir>', "with --data-dir, the member's WAL if it is elsewhere"),
+        .option(
+          '--data-dir <dir>',
+          "empty the member's data directory, and keep its old files",
+          textOf('path'),
+        )
+        .option(
+          '--wal-dir <dir>',
+          "with --data-dir, the member's WAL if it is elsewhere",
+          textOf('path'),
+        ),
     options(flags, args, line) {
       const peerUrlList = flags.peerUrls === '' ? [] : parsePeerUrls(flags.peerUrls)
       const { dataDir, walDir } = flags
@@ -187,7 +197,7 @@ export const memberCommand = defineGroup({
     },
   }),
   remove: subcommand('Removes a member from the cluster', {
-    declareArgs: (command) => withYesFlag(command.argument('<memberID>')),
+    declareArgs: (command) => withYesFlag(command.argument('<memberID>', 'member')),
     options: parseMemberRemoveOptions,
     outcome: { kind: 'memberRemove' },
     async run(ctx, options) {
@@ -215,7 +225,7 @@ export const memberCommand = defineGroup({
     },
   }),
   update: subcommand('Changes the peer URLs of a member', {
-    declareArgs: (command) => withPeerUrlsFlag(command.argument('<memberID>')),
+    declareArgs: (command) => withPeerUrlsFlag(command.argument('<memberID>', 'member')),
     options(flags, args, line) {
       return {
         ...parseMemberOptions(flags, args, line),

@@ -21,7 +21,7 @@ import {
 import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 
 export const moveLeaderCommand = defineCommand({
-  declareArgs: (command) => command.argument('<transferee-member-id>'),
+  declareArgs: (command) => command.argument('<transferee-member-id>', 'member'),
   options(_flags, args, line): MemberRef {
     const text = requireOneArg(args, 'move-leader command needs 1 argument')
     return parseMemberRef(text, line, describeInvalidId)

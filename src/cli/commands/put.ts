@@ -2,8 +2,14 @@
 // used as the value, so `cat file | tsctl put k` keeps binary files intact.
 import { isRegularFile } from '../../platform/small-file.js'
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
-import { parseInt64, parseShortDurationMs, ValueError } from '../framework/arguments/flag-values.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
+import {
+  parseBool,
+  parseInt64,
+  parseShortDurationMs,
+  ValueError,
+  withKind,
+} from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
   type CommandContext,
@@ -37,7 +43,7 @@ export interface PutOptions {
 
 const declareFlags = (command: ArgsDeclaration) =>
   command
-    .argument('<key>')
+    .argument('<key>', 'key')
     .argument('[value]')
     .option('--lease <string>', 'lease ID in hexadecimal to attach to the key', '0')
     .option('--prev-kv', 'print the previous key and value', false)
@@ -54,12 +60,18 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option(
       '--while',
       'create the key, run a command, then delete the key: put <key> <value> --while -- command',
+      withKind('childCommand', parseBool),
+    )
+    .conflicts(
+      ['lease', 'prev-kv', 'ignore-value', 'ignore-lease', 'if-rev', 'if-value'],
+      'creates a new key with its own lease',
     )
 
 export const putCommand = defineCommand({
   declareArgs: declareFlags,
   options: parsePutOptions,
   outcome: { kind: 'put' },
+  isLongRunning: ({ command }) => command !== undefined,
   async run(ctx, options) {
     const { command, key, value } = options
     if (command !== undefined && value !== undefined) {
@@ -125,27 +137,10 @@ export function parsePutOptions(
   return ignoredArgs.length === 0 ? options : { ...options, ignoredArgs }
 }
 
-/** The flags of `put` that conflict with --while. */
-const flagsConflictingWithWhile = [
-  'lease',
-  'prev-kv',
-  'ignore-value',
-  'ignore-lease',
-  'if-rev',
-  'if-value',
-]
-
 function parseWhileCommand(
   command: readonly string[],
   line: Pick<CommandLine, 'positionalsBeforeSeparator' | 'explicitFlags'> | undefined,
 ): readonly string[] {
-  const conflictingFlag = flagsConflictingWithWhile.find((name) => line?.explicitFlags.has(name))
-  if (conflictingFlag !== undefined) {
-    throw new UsageError(
-      '--while creates a new key with its own lease, ' +
-        `so it cannot be used with --${conflictingFlag}`,
-    )
-  }
   if (line?.positionalsBeforeSeparator === 2 && command.length > 0) return command
   throw new UsageError('--while needs a value and a command: put <key> <value> --while -- command')
 }

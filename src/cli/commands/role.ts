@@ -106,7 +106,10 @@ export const roleCommand = defineGroup({
   }),
   'grant-permission': subcommand('Allows a role to read or write a key, or a range of keys', {
     declareArgs: (command) =>
-      declareRangeArgs(command.argument('<role name>').argument('<permission type>'), '[endkey]'),
+      declareRangeArgs(
+        command.argument('<role name>').argument('<permission type>', [...permissionTypes.keys()]),
+        '[endkey]',
+      ),
     options: parseGrantPermissionOptions,
     outcome: { kind: 'roleGrantPermission' },
     async run(ctx, { role, permType, range }) {

@@ -53,7 +53,7 @@ export const rollbackCommand = defineCommand({
   declareArgs: (command) =>
     declarePlanFlags(
       command
-        .argument('[prefix]')
+        .argument('[prefix]', 'key')
         .option(...fromFlag)
         .option(
           '--changes <revisions>',

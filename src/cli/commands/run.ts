@@ -7,7 +7,7 @@ import { startCluster, startServer } from '../../sdk/test-server/library.js'
 import type { KeysInput, LoadOptions } from '../../sdk/test-server/running-server.js'
 import type { ServerConfig } from '../../server/config.js'
 import { portTlsSettings } from '../../server/settings.js'
-import { parseSafeInt, ValueError } from '../framework/arguments/flag-values.js'
+import { parseSafeInt, textOf, ValueError, withKind } from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   type CommandLine,
@@ -170,7 +170,7 @@ export const runCommand = defineCommand({
   declareArgs: (command) =>
     declareServerFlags(
       command
-        .argument('<command>')
+        .argument('<command>', 'childCommand')
         .argument('[args...]')
         .option('--port <int>', 'port of the server; 0 picks a free port', parseSafeInt, 0)
         .option(
@@ -182,19 +182,23 @@ export const runCommand = defineCommand({
         .option(
           '--load-keys <source>',
           'import [PREFIX=]FILE before the command starts; repeatable',
-          appendKeysInput,
+          withKind('path', appendKeysInput),
         )
         .option(
           '--load-folder <source>',
           'import [PREFIX=]FOLDER, with one key for each file; repeatable',
-          appendKeysInput,
+          withKind('path', appendKeysInput),
         )
         .option(
           '--load-lists <rule>',
           'how to store arrays in --load-keys files: json (one key) or index (one key per item)',
           parseListRule,
         )
-        .option('--load-access <file>', 'import users and roles before the command starts')
+        .option(
+          '--load-access <file>',
+          'import users and roles before the command starts',
+          textOf('path'),
+        )
         .option(
           '--load-password-env <name>',
           'give every loaded user the password in this environment variable',
@@ -202,6 +206,7 @@ export const runCommand = defineCommand({
       { except: excludedFlags },
     ),
   options: parseRunOptions,
+  isLongRunning: true,
   async run(ctx, options) {
     const loader =
       options.load &&

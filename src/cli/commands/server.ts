@@ -18,6 +18,7 @@ import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
 import { effectiveConfigLogFields } from '../../server/effective-config.js'
 import { createSystemPlatform } from '../../server/platform.js'
 import { startServer } from '../../server/server.js'
+import { textOf } from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   CommandError,
@@ -58,7 +59,11 @@ export const serverCommand = defineCommand({
   isServer: true,
   declareArgs: (command) =>
     declareServerFlags(command)
-      .option('--config-file <file>', 'YAML configuration file; other flags are then ignored')
+      .option(
+        '--config-file <file>',
+        'YAML configuration file; other flags are then ignored',
+        textOf('path'),
+      )
       .option('--version', 'print the version and exit'),
   options: (flags: Readonly<Record<string, unknown>>, args, line) => () =>
     resolveServerAction(flags, args, line),
@@ -67,6 +72,7 @@ export const serverCommand = defineCommand({
    * parse in `options`, but parsing in `run` allows an invalid setting to be reported as a JSON log
    * line, like any other reason for exiting.
    */
+  isLongRunning: true,
   async run(ctx, resolveAction) {
     let options: ServerOptions
     try {

@@ -23,7 +23,7 @@ import { saveCommand } from './snapshot/save.js'
 export const hashKvCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('<filename>')
+      .argument('<filename>', 'path')
       .option('--rev <int>', 'hash the history up to this revision; 0 for all', parseInt64, 0n),
   options({ rev }, args) {
     const [file] = args
@@ -43,7 +43,7 @@ export const hashKvCommand = defineCommand({
 
 const offlineCommands = {
   status: subcommand('Prints the hash, revision, key count, size and version of a snapshot file', {
-    declareArgs: (command) => command.argument('<filename>'),
+    declareArgs: (command) => command.argument('<filename>', 'path'),
     options: (_flags, args) => requireOneArg(args, 'snapshot status requires exactly one argument'),
     rows: { kind: 'snapshotStatus' },
     async run(ctx, file) {
@@ -67,7 +67,7 @@ const offlineCommands = {
     hashKvCommand,
   ),
   verify: subcommand('Verifies the digest, pages and records of a snapshot file', {
-    declareArgs: (command) => command.argument('<filename>'),
+    declareArgs: (command) => command.argument('<filename>', 'path'),
     options: (_flags, args) => requireOneArg(args, 'snapshot verify requires exactly one argument'),
     rows: { kind: 'snapshotVerify', isSimpleText: true },
     async run(ctx, file) {

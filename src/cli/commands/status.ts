@@ -39,6 +39,7 @@ export const statusCommand = defineCommand({
   declareArgs: (command) =>
     command
       .option('--watch', 'refresh every 2 seconds until interrupted', false)
+      .conflicts(['wait'])
       .option(
         '--wait <duration>',
         'wait until the cluster is healthy; exit with code 7 after this time',
@@ -54,7 +55,6 @@ export const statusCommand = defineCommand({
           .argParser(parseShortDurationMs),
       ),
   options({ watch: isWatch, wait: waitMs, timeout: timeoutMs }, _args, line) {
-    if (isWatch && waitMs !== undefined) throw new UsageError('--watch cannot be used with --wait')
     if (waitMs !== undefined && waitMs < 0) throw new UsageError('--wait must not be negative')
     return { isWatch, waitMs, timeout: timeoutFromFlag(timeoutMs, line) }
   },

@@ -20,7 +20,7 @@ import { checkReportFormat, flatColumns, printReport } from './top/print.js'
 export const topCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[prefix]')
+      .argument('[prefix]', 'key')
       .option('--for <duration>', 'measure for this long and print one report', parseDurationMs)
       .option('--depth <int>', 'group keys by this many path segments', parseSafeInt, 2)
       .option(

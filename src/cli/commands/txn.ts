@@ -10,8 +10,8 @@
 //   put key2 "some extra key"
 
 import { ExitCode } from '../../platform/exit-codes.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
 import { readLines } from '../framework/arguments/input-lines.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/parse.js'
 import {
   type CommandContext,
   CommandError,

@@ -14,9 +14,10 @@ import { openSessions, uiEncryptionConfigFlag, uiManagedFieldsFlag } from './ui/
 export const uiCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[key|prefix]')
+      .argument('[key|prefix]', 'key')
       .option(...fromFlag)
       .option('--write', 'allow editing keys in the web UI, always with a preview', false)
+      .conflicts(['from'])
       .option('--port <int>', 'port to listen on at 127.0.0.1; 0 picks a free port', parsePort, 0)
       .option('--no-open', 'print the URL without opening a browser')
       .option(...uiEncryptionConfigFlag)
@@ -24,9 +25,6 @@ export const uiCommand = defineCommand({
   options(flags, args) {
     const [path = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('ui takes one key or prefix')
-    if (flags.write && flags.from !== undefined) {
-      throw new UsageError('--write cannot be used with --from')
-    }
     return { ...flags, path }
   },
   formats: 'any',

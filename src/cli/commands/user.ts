@@ -1,8 +1,8 @@
 // `tsctl user` manages users, their passwords and their roles.
 
 import { noSecret, Secret } from '../../platform/secret.js'
+import type { ArgsDeclaration } from '../framework/arguments/declaration.js'
 import { parseLocalPath } from '../framework/arguments/flag-values.js'
-import type { ArgsDeclaration } from '../framework/arguments/parse.js'
 import { requireNameArg, requireUtf8 } from '../framework/arguments/text-argument.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {

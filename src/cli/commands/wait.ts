@@ -32,10 +32,11 @@ export interface WaitOptions extends WaitGoal {
 export const waitCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('<key>')
+      .argument('<key>', 'key')
       .option('--prefix', 'wait for keys with the given prefix', false)
       .option('--count <int>', 'with --prefix: wait for at least this many keys', parseWholeNumber)
       .option('--deleted', 'wait until no matching key is left', false)
+      .conflicts(['value', 'count'])
       .option('--value <string>', 'wait until the key has this value')
       .addOption<{ timeout: number }>(
         command
@@ -46,13 +47,7 @@ export const waitCommand = defineCommand({
   options(flags, args, { explicitFlags }): WaitOptions {
     const key = requireOneArg(args, 'wait needs one key')
     const { prefix: isPrefix, count, deleted, value, timeout: timeoutMs } = flags
-    if (deleted && value !== undefined) {
-      throw new UsageError('--deleted and --value cannot be used together')
-    }
     if (count !== undefined && !isPrefix) throw new UsageError('--count needs --prefix')
-    if (count !== undefined && deleted) {
-      throw new UsageError('--deleted and --count cannot be used together')
-    }
     if (count !== undefined && count < 1) {
       throw new UsageError('--count must be at least 1; --deleted waits until no key is left')
     }

@@ -32,6 +32,7 @@ export const watchCommand = defineCommand({
     }
   },
   rows: async (flags) => (await import('./watch/rows.js')).declareRows(flags),
+  startsChildren: (options) => 'interactive' in options,
   async run(ctx, options) {
     const matches = options.hasConditions
       ? await (await import('./watch/rows.js')).loadEventFilter(ctx)

@@ -19,7 +19,8 @@ import type { RowResultKind } from '../output/result-tables.js'
 import type { Batches, RowList, SimpleRowWriter } from '../output/row-list.js'
 import type { RowSelection } from '../output/selection/select-rows.js'
 import { goQuote } from './arguments/argument.js'
-import type { ArgsDeclaration, ArgsDeclarer } from './arguments/parse.js'
+import { type ArgsDeclaration, type ArgsDeclarer, toArgsDeclarer } from './arguments/declaration.js'
+import { withKind } from './arguments/flag-values.js'
 import { UsageError } from './errors.js'
 import type { GlobalOptions, Settings } from './flags/global-flags.js'
 import type { SupportedFormats } from './flags/supported-formats.js'
@@ -262,6 +263,13 @@ export interface CommandSpec<Flags, Options> {
   readonly isServer?: boolean
   /** Whether the output may be long and should go through a pager on a terminal. */
   readonly isPaged?: boolean
+  /**
+   * Whether the command must keep working while the reader of its output stalls, because it holds a
+   * lease, serves clients or follows a cluster. Other commands use streams with more throughput.
+   */
+  readonly isLongRunning?: boolean | ((options: Options) => boolean)
+  /** Whether it may call `startChild` although `endsWithChildCommand` is false. */
+  readonly startsChildren?: boolean | ((options: Options) => boolean)
   /** Declares the positional arguments and flags. Omit it if the command has neither. */
   declareArgs?(command: ArgsDeclaration): ArgsDeclaration<Flags>
   /**
@@ -314,7 +322,7 @@ export interface DefinedCommand {
     flags: Readonly<Record<string, unknown>>,
     args: readonly string[],
     line: CommandLine,
-  ): (ctx: CommandContext) => Promise<void>
+  ): { isLongRunning: boolean; startsChildren: boolean; run(ctx: CommandContext): Promise<void> }
 }
 
 /**
@@ -354,7 +362,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
     },
     prepare(flags, args, line) {
       const options = spec.options(flags as Flags, args, line)
-      return async (ctx) => {
+      const run = async (ctx: CommandContext): Promise<void> => {
         const { formats } = spec
         const format = explicitFormat(line)
         if (formats !== undefined && format !== undefined) {
@@ -364,6 +372,13 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
         }
         return spec.run(ctx, options)
       }
+      const has = (need: typeof spec.isLongRunning = false): boolean =>
+        typeof need === 'function' ? need(options) : need
+      return {
+        run,
+        isLongRunning: has(spec.isLongRunning),
+        startsChildren: has(spec.startsChildren),
+      }
     },
   }
 }
@@ -371,15 +386,8 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
 const whereFlag = [
   '--where <condition>',
   'select by FIELD=TEXT or FIELD!=TEXT; repeat it for several conditions',
-  (text: string, previous: readonly string[] = []): readonly string[] => [...previous, text],
+  withKind('condition', (text: string, previous: readonly string[] = []) => [...previous, text]),
 ] as const
-
-const toArgsDeclarer =
-  (declare?: (command: ArgsDeclaration) => ArgsDeclaration): ArgsDeclarer =>
-  (command) => {
-    declare?.(command)
-    return command
-  }
 
 /** Defines a subcommand for `defineGroup`, in place or from a command that is defined elsewhere. */
 export function subcommand<Flags, Options>(

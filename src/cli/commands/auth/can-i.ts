@@ -8,7 +8,7 @@
 import type { KeyRange } from '../../../connection/key-range.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import type { ArgsDeclaration } from '../../framework/arguments/parse.js'
+import type { ArgsDeclaration } from '../../framework/arguments/declaration.js'
 import {
   type CommandContext,
   CommandExit,
@@ -29,7 +29,7 @@ export interface PermissionQuery {
 }
 
 export const declarePermissionArgs = <Flags>(command: ArgsDeclaration<Flags>) =>
-  declareRangeArgs(command.argument('<read|write>'))
+  declareRangeArgs(command.argument('<read|write>', ['read', 'write']))
 
 /**
  * Returns the `options` function for `auth can-i` or `auth who-can`. `command` is used in error

@@ -55,7 +55,7 @@ export const followCommand = defineCommand({
   declareArgs: (command) =>
     declareLogFlags(
       command
-        .argument('<folder>')
+        .argument('<folder>', 'path')
         .option(
           '--snapshot-every <duration>',
           'interval between snapshots (default 1d)',
@@ -79,6 +79,7 @@ export const followCommand = defineCommand({
     ),
   options: parseFollowOptions,
   formats: 'any',
+  isLongRunning: true,
   async run(ctx, options) {
     // A signal is the normal way to stop the agent. Catch it, so that the changes received so far
     // are synced before the process exits.

@@ -25,7 +25,7 @@ import { openFolder, optionalFolderArg } from './folder.js'
 export const pruneCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[folder]')
+      .argument('[folder]', 'path')
       .option('--keep-for <duration>', 'retention period (e.g. 14d, 12h)', parseLongDurationMs)
       .option('--dry-run', 'list the files without removing them', false),
   options(flags, args, line) {

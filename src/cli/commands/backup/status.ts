@@ -24,7 +24,7 @@ interface StatusRow extends BackupStatus {
 export const backupStatusCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[folder]')
+      .argument('[folder]', 'path')
       .option(
         '--max-lag <duration>',
         'fail if the backup is further behind than this (e.g. 1m), or cannot be restored',

@@ -22,7 +22,7 @@ import { formatRangesTable } from './ranges.js'
 export const verifyCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[folder]')
+      .argument('[folder]', 'path')
       .option('--live', 'also compare the backup with the running cluster by hash', false),
   options: ({ live }, args, line) => ({
     folder: optionalFolderArg(args, 'verify'),

@@ -8,8 +8,9 @@ import {
   UnknownUseError,
 } from '../../../data/snapshot/member/stopped-member.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import type { ArgsDeclaration } from '../../framework/arguments/declaration.js'
 import { parseLocalPath } from '../../framework/arguments/flag-values.js'
-import { type ArgsDeclaration, ParseError } from '../../framework/arguments/parse.js'
+import { ParseError } from '../../framework/arguments/parse.js'
 import {
   type CommandContext,
   CommandError,

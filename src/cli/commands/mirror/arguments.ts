@@ -4,11 +4,12 @@ import { isUtf8 } from 'node:buffer'
 import { destinationPrefix, startsWith } from '../../../data/keyspace/key-directory.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import type { MirrorRequest } from '../../../data/mirror/lookup.js'
-import { type MirrorSettings, positionDirectory } from '../../../data/mirror/mirror.js'
-import { ValueError } from '../../framework/arguments/flag-values.js'
-import type { ArgsDeclaration } from '../../framework/arguments/parse.js'
+import { positionDirectory } from '../../../data/mirror/mirror.js'
+import type { ArgsDeclaration } from '../../framework/arguments/declaration.js'
+import { parseChoice } from '../../framework/arguments/flag-values.js'
 import { argToBytes, UsageError } from '../../framework/command.js'
-import { parseSeparator, parseSourceFlag } from '../../framework/sources/sources.js'
+import { parseClusterFlag } from '../../framework/flags/source-flag.js'
+import { parseSeparator } from '../../framework/sources/sources.js'
 
 interface DestinationFlags {
   to?: SourceSpec | undefined
@@ -23,29 +24,23 @@ export interface MirrorOptions extends MirrorRequest {
 
 export const declareDestinationFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
   command
-    .option('--to <cluster>', 'the destination cluster (URL or context)', parseSourceFlag)
+    .option('--to <cluster>', 'the destination cluster (URL or context)', parseClusterFlag)
     .option(
       '--position-key <key>',
       'key of the position (default /.tsctl/mirror/ + destination prefix)',
     )
 
 export const declareMirrorArgs = <Flags>(command: ArgsDeclaration<Flags>) =>
-  declareDestinationFlags(command.argument('<prefix>').argument('[new-prefix]')).option(
-    '--separator <string>',
-    'separator between key path segments (default: as before, or /)',
-  )
+  declareDestinationFlags(
+    command.argument('<prefix>', 'key').argument('[new-prefix]', 'key'),
+  ).option('--separator <string>', 'separator between key path segments (default: as before, or /)')
 
 export const declareLeasesFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
   command.option(
     '--leases <rule>',
     'for leased keys: skip, or drop their lease (default: as before, or skip)',
-    parseMirrorLeases,
+    parseChoice(['skip', 'drop']),
   )
-
-function parseMirrorLeases(text: string): MirrorSettings['leases'] {
-  if (text === 'skip' || text === 'drop') return text
-  throw new ValueError('must be skip (leave out leased keys) or drop (copy them without a lease)')
-}
 
 export function parseDestinationOptions({
   to,

@@ -55,6 +55,7 @@ export const mirrorFollowCommand = defineCommand({
     log: resolveAgentLog(flags),
   }),
   formats: 'any',
+  isLongRunning: true,
   run: (ctx, options) =>
     runWithLog(ctx, { name: 'mirror agent', config: options.log }, (log) =>
       follow(ctx, options, log),

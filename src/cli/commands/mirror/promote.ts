@@ -15,12 +15,7 @@ import { assessMirror, formatLag, requireAllowed } from '../../../data/mirror/st
 import { errorMessage } from '../../../platform/error-message.js'
 import { formatCount } from '../../../platform/plural.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
-import {
-  type CommandContext,
-  CommandError,
-  defineCommand,
-  UsageError,
-} from '../../framework/command.js'
+import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
 import { markOutcomeReported } from '../../framework/hints/unknown-outcome.js'
 import { openDestination } from '../../framework/sources/destination.js'
 import { explainDenial, explainFailure, formatAssessment } from './advice.js'
@@ -35,15 +30,13 @@ export const promoteCommand = defineCommand({
     declareMirrorArgs(command)
       .option('--dry-run', 'make every check, but do not end the mirror', false)
       .option('--force', 'promote the copy as it is, without contacting the source', false)
+      .conflicts(['timeout'], 'does not wait')
       .option(
         '--timeout <duration>',
         'how long to wait for the last changes (default 1m)',
         parseLongDurationMs,
       ),
   options({ dryRun, force, timeout, ...flags }, args) {
-    if (force && timeout !== undefined) {
-      throw new UsageError('--force does not wait, so it cannot be used with --timeout')
-    }
     const mirror = parseMirrorOptions(flags, args)
     // A single prefix is that of the destination, as for `mirror status`.
     const sourcePrefix = mirror.hasNewPrefix ? mirror.sourcePrefix : undefined

@@ -46,7 +46,7 @@ interface StatusRow
 
 export const mirrorStatusCommand = defineCommand({
   declareArgs: (command) =>
-    declareDestinationFlags(command.argument('[prefix]')).option(
+    declareDestinationFlags(command.argument('[prefix]', 'key')).option(
       '--max-lag <duration>',
       'fail if a mirror is promoted, or further behind than this (e.g. 1m)',
       parseLongDurationMs,

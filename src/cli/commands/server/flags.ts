@@ -4,8 +4,8 @@
 import type { LogLevel } from '../../../platform/log.js'
 import { listWithoutUserInfo } from '../../../platform/user-info.js'
 import { type ConfigOf, defaultsOf, type Settings } from '../../../server/setting.js'
-import { parseBool, ValueError } from '../../framework/arguments/flag-values.js'
-import type { ArgsDeclaration } from '../../framework/arguments/parse.js'
+import type { ArgsDeclaration } from '../../framework/arguments/declaration.js'
+import { parseBool, textOf, ValueError } from '../../framework/arguments/flag-values.js'
 import { UsageError } from '../../framework/command.js'
 import {
   allSettings,
@@ -20,7 +20,7 @@ import {
   type UnsupportedSetting,
   unsupportedSettings,
 } from './setting.js'
-import { formatDefault, helpPlaceholder, parseSettingValue } from './setting-values.js'
+import { formatDefault, helpPlaceholder, parseSettingValue, valueKindOf } from './setting-values.js'
 
 export interface ServerSettings {
   /** The settings that were specified by a flag or an environment variable. */
@@ -45,6 +45,8 @@ export function declareServerFlags<Flags>(
       'kind' in setting ? helpPlaceholder(setting) : 'isSwitch' in setting ? '' : ' <string>'
     const option = command.createOption(`--${flag}${placeholder}`, about)
     if ('kind' in setting && except === undefined) option.default(undefined, formatDefault(setting))
+    const valueKind = 'kind' in setting ? valueKindOf(setting) : undefined
+    if (valueKind !== undefined) option.argParser(textOf(valueKind))
     // An unsupported boolean flag accepts any value instead of only a boolean, like the flags that
     // etcd itself ignores.
     if ('isSwitch' in setting) option.argParser((text) => text)

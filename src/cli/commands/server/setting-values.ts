@@ -12,6 +12,7 @@ import {
   parseSafeInt,
   parseSafeUint,
   ValueError,
+  type ValueKind,
 } from '../../framework/arguments/flag-values.js'
 import { oneOf, parseLogLevel } from '../../framework/log/log-settings.js'
 import type { FlagLookup, Setting, SettingValues, TokenConfig } from './setting.js'
@@ -60,6 +61,11 @@ const kinds: {
 export function helpPlaceholder({ kind }: Setting): string {
   const name = kind === 'choice' ? 'string' : kinds[kind][0]
   return name === '' ? '' : ` <${name}>`
+}
+
+export function valueKindOf({ kind, options, isPath }: Setting): ValueKind | undefined {
+  if (kind === 'directory' || kind === 'file' || isPath) return 'path'
+  return kind === 'level' ? parseLogLevel.kind : options
 }
 
 /**

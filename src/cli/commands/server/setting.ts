@@ -14,7 +14,7 @@ export type {
   TokenConfig,
 } from '../../../server/setting.js'
 
-import { camelCase } from '../../framework/arguments/parse.js'
+import { camelCase } from '../../framework/arguments/declaration.js'
 
 export type { LogSettings, ServerConfig } from '../../../server/settings.js'
 export { logSettings, settings, type UnsupportedSetting, unsupportedSettings }

@@ -17,8 +17,8 @@ import {
   clockRevisionAt,
 } from '../../../data/snapshot/member/start-revision.js'
 import { absolutePath } from '../../../platform/absolute-path.js'
+import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
 import { parseLocalPath, parseUint64, ValueError } from '../../framework/arguments/flag-values.js'
-import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/parse.js'
 import {
   type CommandContext,
   CommandError,
@@ -50,7 +50,7 @@ const memoryMapBytes = 10n * 1024n ** 3n
 
 const declareFlags = (command: ArgsDeclaration) =>
   command
-    .argument('<filename>')
+    .argument('<filename>', 'path')
     .option(
       '--data-dir <string>',
       'data directory to create; default: NAME.etcd',

@@ -16,7 +16,8 @@ import {
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { isBucketPath } from '../../../platform/url-scheme.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/parse.js'
+import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
+import { textOf } from '../../framework/arguments/flag-values.js'
 import { isFatalError } from '../../framework/cluster/endpoints.js'
 import {
   type CommandContext,
@@ -53,7 +54,7 @@ const standardOutput = '-'
 
 const declareFlags = (command: ArgsDeclaration) =>
   command
-    .argument('<filename>')
+    .argument('<filename>', 'path')
     .option(
       '--from <source>',
       'read from a backup (FOLDER@14:05), the data directory of a stopped member, or a snapshot',
@@ -63,6 +64,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option(
       '--wal-dir <dir>',
       'with --salvage, a WAL outside the data directory, or one that continues the snapshot',
+      textOf('path'),
     )
     .option(
       '--include-uncommitted',

@@ -2,13 +2,9 @@
 // validation and exit codes as the `put`, `get` or `del` command, but without global flags.
 
 import type { DeepPartial, RequestOp } from '../../../protocol/etcd/gen/rpc.js'
+import { collectFlags, defaultFlagValues } from '../../framework/arguments/declaration.js'
 import { SyntaxProblem, stripTokens, tokenize } from '../../framework/arguments/input-lines.js'
-import {
-  collectFlags,
-  defaultFlagValues,
-  ParseError,
-  parseCommandLine,
-} from '../../framework/arguments/parse.js'
+import { ParseError, parseCommandLine } from '../../framework/arguments/parse.js'
 import {
   argToBytes,
   type CommandContext,

@@ -7,6 +7,7 @@ import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import { summarizeCluster } from '../../../connection/diagnosis/health-summary.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
+import { textOf } from '../../framework/arguments/flag-values.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import { once } from '../../framework/command-run/once.js'
@@ -25,6 +26,7 @@ import { buildStatusRows, type StatusRow, statusColumns } from '../status/rows.j
 export const uiEncryptionConfigFlag = [
   '--encryption-provider-config <file>',
   "decrypt values with the Kubernetes API server's encryption configuration file",
+  textOf('path'),
 ] as const
 export const uiManagedFieldsFlag = [
   '--show-managed-fields',

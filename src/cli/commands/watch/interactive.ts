@@ -5,14 +5,13 @@
 
 import type { Watch } from '../../../connection/connect.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
-import { readLines, SyntaxProblem, tokenize } from '../../framework/arguments/input-lines.js'
 import {
   collectFlags,
   defaultFlagValues,
-  type Flag,
-  ParseError,
-  parseCommandLine,
-} from '../../framework/arguments/parse.js'
+  toArgsDeclarer,
+} from '../../framework/arguments/declaration.js'
+import { readLines, SyntaxProblem, tokenize } from '../../framework/arguments/input-lines.js'
+import { type Flag, ParseError, parseCommandLine } from '../../framework/arguments/parse.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 import { showsHints } from '../../framework/hints/shows-hints.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
@@ -47,7 +46,7 @@ export async function runInteractiveWatch(
   ctx: CommandContext,
   { environment, explicitFlags, matches }: InteractiveOptions,
 ) {
-  const allFlags = collectFlags(declareWatchFlags)
+  const allFlags = collectFlags(toArgsDeclarer(declareWatchFlags))
   for (const { name } of allFlags) {
     if (!explicitFlags.has(name) || name === 'interactive' || sessionFlags.includes(name)) continue
     const isLineFlag = lineFlags.includes(name)

@@ -7,13 +7,14 @@ import { cancellationError, cancelReason } from '../../../connection/errors.js'
 import { prefixRange } from '../../../connection/key-range.js'
 import { isCausedBySlowReader, slowReaderMessage } from '../../../connection/watch/slow-reader.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
 import {
+  parseChoice,
   parseInt64,
   parseShortDurationMs,
   parseWholeNumber,
-  ValueError,
+  textOf,
 } from '../../framework/arguments/flag-values.js'
-import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/parse.js'
 import {
   argToBytes,
   type CommandContext,
@@ -56,9 +57,9 @@ export interface WatchEnvironment {
 
 export const declareWatchFlags = (command: ArgsDeclaration) =>
   command
-    .argument('[key or prefix]')
-    .argument('[range_end]')
-    .argument('[-- command…]')
+    .argument('[key or prefix]', 'key')
+    .argument('[range_end]', 'key')
+    .argument('[-- command…]', 'childCommand')
     .option('-i, --interactive', 'read watches from standard input', false)
     .option('--prefix', 'watch all keys with the given prefix', false)
     .option('--rev <revision>', 'start at this revision instead of now', parseInt64, 0n)
@@ -70,8 +71,16 @@ export const declareWatchFlags = (command: ArgsDeclaration) =>
     .option(...managedFieldsFlag)
     .option('--time', 'print the time at which each change was received')
     .option('--initial', 'start with the existing keys, each as a put', false)
-    .option('--state <file>', 'save the last revision to this file and resume from it next time')
-    .option('--only <event>', 'print only this event type: put or delete', parseEventType)
+    .option(
+      '--state <file>',
+      'save the last revision to this file and resume from it next time',
+      textOf('path'),
+    )
+    .option(
+      '--only <event>',
+      'print only this event type: put or delete',
+      parseChoice(['put', 'delete']),
+    )
     .option('--count <events>', 'exit after this many events', parseWholeNumber)
     .option(
       '--timeout <duration>',
@@ -79,11 +88,6 @@ export const declareWatchFlags = (command: ArgsDeclaration) =>
       parseShortDurationMs,
     )
     .option('--for <duration>', 'same as --timeout', parseShortDurationMs)
-
-function parseEventType(text: string): 'put' | 'delete' {
-  if (text === 'put' || text === 'delete') return text
-  throw new ValueError('must be put or delete')
-}
 
 export function parseWatchEnvironment(env: Environment): WatchEnvironment {
   const key = env.ETCDCTL_WATCH_KEY ?? ''

@@ -21,6 +21,22 @@ export class ValueError extends OperatingError {
   shownValue?: string
 }
 
+/**
+ * What the value of a flag or argument is. A list is a fixed set of choices. A `source` is a path
+ * or a context, and a boolean flag of the kind `childCommand` announces a command after `--`.
+ */
+export type ValueKind =
+  | ('key' | 'path' | 'source' | 'context' | 'member' | 'columns' | 'condition')
+  | ('childCommand' | 'commandName')
+  | readonly string[]
+
+/** Returns a copy of `parse` that declares the kind of its value. */
+export const withKind = <Args extends unknown[], T>(kind: ValueKind, parse: (...args: Args) => T) =>
+  Object.assign((...args: Args): T => parse(...args), { kind })
+
+/** Returns a parser that declares a kind, and leaves the validation of the text to the command. */
+export const textOf = (kind: ValueKind) => withKind(kind, (text: string) => text)
+
 const booleanLiterals: Readonly<Record<string, boolean>> = {
   '1': true,
   t: true,
@@ -47,11 +63,11 @@ export function parseBool(text: string): boolean {
  * Returns a local path unchanged and rejects a URL. It is for files that are modified in place,
  * which S3 does not allow, and for paths that are made absolute before they are used.
  */
-export function parseLocalPath(text: string): string {
+export const parseLocalPath = withKind('path', (text: string): string => {
   if (isBucketPath(text)) throw new ValueError('must be a local path, not an S3 URL')
   if (urlSchemeOf(text) !== undefined) throw new ValueError('must be a local path, not a URL')
   return text
-}
+})
 
 /**
  * Parses a signed 64-bit integer in Go syntax: decimal, hexadecimal (0x), octal (0o or a leading 0)
@@ -201,10 +217,9 @@ const csvError = (index: number, cause: string): ValueError =>
   new ValueError(`parse error on line 1, column ${index + 1}: ${cause}`)
 
 /** Returns the parser of a flag whose value must be one of `choices`. */
-export const parseChoice =
-  <Choice extends string>(choices: readonly Choice[]) =>
-  (text: string): Choice => {
+export const parseChoice = <const Choice extends string>(choices: readonly Choice[]) =>
+  withKind(choices, (text: string): Choice => {
     const choice = choices.find((candidate) => candidate === text)
     if (choice !== undefined) return choice
     throw new ValueError(`must be one of ${choices.join(', ')}`)
-  }
+  })

@@ -4,11 +4,10 @@
 // The etcd server uses Go's standard flag package, in which `-name` means `--name`;
 // `parseServerArgs` accepts that form too.
 
-import { Command, type Option } from 'commander'
 import { OperatingError } from '../../../platform/operating-error.js'
 import type { FailureCode } from '../errors.js'
 import { goQuote } from './argument.js'
-import { parseBool, ValueError } from './flag-values.js'
+import { ValueError, type ValueKind } from './flag-values.js'
 
 /** What the parser needs to know about a flag, whether it is global or declared by a command. */
 export interface Flag {
@@ -20,9 +19,9 @@ export interface Flag {
   readonly isBoolean: boolean
   /**
    * Parses one value of the flag. `previous` is the result for its previous occurrence, or
-   * undefined for the first.
+   * undefined for the first. See `withKind` for its `kind`.
    */
-  parse(text: string, previous: unknown): unknown
+  readonly parse: { (text: string, previous: unknown): unknown; readonly kind?: ValueKind }
 }
 
 export interface ParsedArgs {
@@ -188,104 +187,4 @@ function unknownShorthandError(
     unknownFlag: { name: longFlag?.name ?? letter, value },
     isText: !/[a-z]/i.test(letter),
   })
-}
-
-/** A flag that a command declares, as opposed to a global flag. */
-export interface DeclaredFlag extends Flag {
-  /** The value of the flag if it is not set. */
-  readonly defaultValue: unknown
-}
-
-/**
- * A commander Command, typed so that the flag types are inferred from the calls that declare them.
- * `Flags` accumulates the flags declared so far and is what `options()` receives.
- */
-export interface ArgsDeclaration<Flags = unknown> {
-  /** A field that only carries the type `Flags` for `FlagsOf`. It is never set. */
-  readonly flags?: Flags
-  argument(syntax: string): ArgsDeclaration<Flags>
-  option<F extends string>(
-    syntax: F,
-    description: string,
-  ): ArgsDeclaration<Flags & FlagProperty<F, RawValue<F> | undefined>>
-  option<F extends string>(
-    syntax: F,
-    description: string,
-    defaultValue: RawValue<F>,
-  ): ArgsDeclaration<Flags & FlagProperty<F, RawValue<F>>>
-  option<F extends string, Value>(
-    syntax: F,
-    description: string,
-    parseValue: (text: string, previous: Value | undefined) => Value,
-  ): ArgsDeclaration<Flags & FlagProperty<F, Value | undefined>>
-  option<F extends string, Value>(
-    syntax: F,
-    description: string,
-    parseValue: (text: string, previous: Value) => Value,
-    defaultValue: Value,
-  ): ArgsDeclaration<Flags & FlagProperty<F, Value>>
-  /**
-   * Creates an option for `addOption`. Use it when help should show the default differently from
-   * how it is stored, such as `10s` for 10000.
-   */
-  createOption(syntax: string, description: string): Option
-  addOption<Other>(option: Option): ArgsDeclaration<Flags & Other>
-}
-
-/** The type of the flags that the function `Declare` declares, as `options()` receives them. */
-export type FlagsOf<Declare extends (command: ArgsDeclaration) => ArgsDeclaration> = NonNullable<
-  ReturnType<Declare>['flags']
->
-
-/** Maps a flag's syntax to its property: `-l, --sort-by <string>` becomes `{ sortBy: Value }`. */
-type FlagProperty<Form extends string, Value> = Form extends `${string}--${infer Name}`
-  ? Record<CamelCase<Name extends `${infer Bare} ${string}` ? Bare : Name>, Value>
-  : never
-
-type CamelCase<Name extends string> = Name extends `${infer First}-${infer Rest}`
-  ? `${First}${Capitalize<CamelCase<Rest>>}`
-  : Name
-
-/** The value type of a flag without a parser: string if it takes a value, otherwise boolean. */
-type RawValue<Form extends string> = Form extends `${string}<${string}` ? string : boolean
-
-/** A function that declares the positional arguments and flags on `command` and returns it. */
-export type ArgsDeclarer = <To extends ArgsDeclaration>(command: To) => To
-
-/**
- * Runs `declareArgs` on a new commander Command and returns the declared flags in the form that
- * `parseCommandLine` needs.
- */
-export function collectFlags(
-  declareArgs: (command: ArgsDeclaration) => ArgsDeclaration,
-): readonly DeclaredFlag[] {
-  const command = new Command()
-  declareArgs(command)
-  return command.options.map(toDeclaredFlag)
-}
-
-/** Returns the default value of each flag, by key. */
-export const defaultFlagValues = (flags: readonly DeclaredFlag[]): Record<string, unknown> =>
-  Object.fromEntries(flags.map(({ key, defaultValue }) => [key, defaultValue]))
-
-/** Converts the name of a flag to camel case: `prev-kv` becomes `prevKv`. */
-export const camelCase = (name: string): string =>
-  name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())
-
-/** Returns the letter of a flag. Every --yes has -y, without declaring it. */
-export const shorthandOf = ({ short, long }: Option): string | undefined =>
-  long === '--yes' ? 'y' : short?.slice(1)
-
-function toDeclaredFlag(option: Option): DeclaredFlag {
-  const isBoolean = !option.required && !option.optional
-  return {
-    name: option.name(),
-    short: shorthandOf(option),
-    // commander treats `--no-password` as the negation of `--password`. pflag has no negation, so
-    // it is a separate flag with the key `noPassword`.
-    key: camelCase(option.name()),
-    isBoolean,
-    defaultValue: option.defaultValue,
-    parse: option.parseArg ?? (isBoolean ? parseBool : (text) => text),
-  }
 }

@@ -1,13 +1,15 @@
 // This module determines which command a command line refers to. The command names are the first
 // positional arguments. Flags may appear between them, so the search must know which flags take a
 // value. The name of a command that etcdctl also has may be abbreviated to an unambiguous prefix.
+import { type Argument, Command } from 'commander'
 import { OperatingError } from '../../../platform/operating-error.js'
 import type { CommandNode, DefinedCommand, DefinedGroup } from '../command.js'
 import { globalFlags } from '../flags/global-flags.js'
 import { declareProgramFlags } from '../flags/program-flags.js'
 import type { ProgramName } from '../process/program.js'
+import { collectFlags, type DeclaredFlag, kindOf, toDeclaredFlag } from './declaration.js'
 import { parseBool } from './flag-values.js'
-import { collectFlags, type DeclaredFlag, type Flag } from './parse.js'
+import type { Flag, ParsedArgs } from './parse.js'
 
 /** The command that a command line refers to, with its flags and remaining arguments. */
 export interface ResolvedCommand {
@@ -30,6 +32,7 @@ export interface ResolvedCommand {
    * program.
    */
   readonly declaredFlags: readonly DeclaredFlag[]
+  readonly declaredArgs: readonly Argument[]
   /** Every flag that is valid on this command line. */
   readonly flags: readonly Flag[]
   /** The arguments that remain after removing the command names. */
@@ -92,14 +95,15 @@ export async function resolveCommand(
   const index = findCommandIndex(args, [...rootFlags, versionFlag])
   const commandName = index === undefined ? undefined : args[index]
   if (index === undefined || commandName === undefined) {
-    const root = { path: [], summary: '', node: undefined, group: undefined }
+    const root = { path: [], summary: '', node: undefined, group: undefined, declaredArgs: [] }
     const flags = [...rootFlags, versionFlag]
     return { ...root, program, declaredFlags: programFlags, flags, remainingArgs: args }
   }
   const entry = findByName(commandName, table)
   if (entry === undefined) throw new UnknownCommandError(commandName)
   const node = await entry.load()
-  const ownFlags = collectFlags(node.declareArgs)
+  const { options, registeredArguments: declaredArgs } = node.declareArgs(new Command())
+  const ownFlags = options.map(toDeclaredFlag)
   const isServer = node.kind === 'command' && node.isServer
   const resolved: ResolvedCommand = {
     program,
@@ -108,6 +112,7 @@ export async function resolveCommand(
     isTsctlOnly: entry.isTsctlOnly,
     node,
     group: undefined,
+    declaredArgs,
     declaredFlags: [...programFlags, ...ownFlags],
     // Server commands do not accept the global flags, which configure a client. Otherwise a server
     // would accept a flag such as --discovery-srv and silently ignore it.
@@ -129,7 +134,8 @@ function resolveSubcommand(resolvedGroup: ResolvedCommand, node: DefinedGroup): 
   const entry = findByName(commandName, entries)
   if (entry === undefined) return resolvedGroup
   const command: DefinedCommand = entry.command
-  const ownFlags = collectFlags(command.declareArgs)
+  const { options, registeredArguments: declaredArgs } = command.declareArgs(new Command())
+  const ownFlags = options.map(toDeclaredFlag)
   return {
     program: resolvedGroup.program,
     path: [...resolvedGroup.path, entry.name],
@@ -137,6 +143,7 @@ function resolveSubcommand(resolvedGroup: ResolvedCommand, node: DefinedGroup): 
     isTsctlOnly: resolvedGroup.isTsctlOnly || entry.isTsctlOnly,
     node: command,
     group: node,
+    declaredArgs,
     declaredFlags: [...collectFlags(node.declareArgs), ...ownFlags],
     flags: [...resolvedGroup.flags, ...ownFlags],
     remainingArgs: resolvedGroup.remainingArgs.toSpliced(index, 1),
@@ -166,6 +173,17 @@ function findCommandIndex(args: readonly string[], flags: readonly Flag[]): numb
     index++
   }
   return undefined
+}
+
+/** Returns whether the last positional argument belongs to a command for a child process. */
+export function endsWithChildCommand(
+  { declaredArgs, flags }: ResolvedCommand,
+  { values, positionals, positionalsBeforeSeparator }: Omit<ParsedArgs, 'explicitFlags'>,
+): boolean {
+  const index = declaredArgs.findIndex((argument) => kindOf(argument) === 'childCommand')
+  const needsSeparator = declaredArgs[index]?.name().startsWith('--') ?? true
+  if (positionalsBeforeSeparator === undefined) return !needsSeparator && positionals.length > index
+  return index >= 0 || flags.some(({ key, parse }) => parse.kind === 'childCommand' && values[key])
 }
 
 /** Finds an entry by its exact name, or else by an unambiguous prefix. */

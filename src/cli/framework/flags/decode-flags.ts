@@ -4,6 +4,7 @@
 
 import type { Files } from '../../../platform/files.js'
 import type { ValueDecoder } from '../../output/decode.js'
+import { textOf } from '../arguments/flag-values.js'
 import { UsageError } from '../command.js'
 
 export interface DecodeFlags {
@@ -20,6 +21,7 @@ export interface DecodeOptions {
 export const encryptionConfigFlag = [
   '--encryption-provider-config <file>',
   "with --decode: the API server's encryption configuration file",
+  textOf('path'),
 ] as const
 
 /** The arguments of `option()` that declare --show-managed-fields. */

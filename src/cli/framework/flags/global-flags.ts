@@ -24,7 +24,9 @@ import {
   parseLocalPath,
   parseSafeInt,
   parseSafeUint,
+  textOf,
   ValueError,
+  withKind,
 } from '../arguments/flag-values.js'
 import type { Flag } from '../arguments/parse.js'
 import { UserArg } from './user-arg.js'
@@ -181,6 +183,10 @@ const endpointsKind = {
   parse: (arg: string, previous: unknown) => listKind().parse(listWithoutUserInfo(arg), previous),
 }
 
+const columnsKind = { ...listKind(), parse: withKind('columns', listKind().parse) }
+
+const contextKind = { ...stringKind(), parse: textOf('context') }
+
 const enumKind = (choices: readonly string[]) => ({
   placeholder: 'string',
   parse: parseChoice(choices),
@@ -191,7 +197,7 @@ const enumKind = (choices: readonly string[]) => ({
 /** Like `enumKind`, but the default is the empty string, which also overrides a context's value. */
 const optionalEnumKind = (choices: readonly string[]) => ({
   ...stringKind(),
-  parse: (arg: string): string => (arg === '' ? arg : enumKind(choices).parse(arg)),
+  parse: withKind(choices, (arg: string) => arg && parseChoice(choices)(arg)),
 })
 
 export const globalFlags: readonly GlobalFlag[] = [
@@ -199,7 +205,7 @@ export const globalFlags: readonly GlobalFlag[] = [
   valueFlag(
     'write-out',
     'writeOut',
-    stringKind('simple'),
+    { ...stringKind('simple'), parse: textOf(formatNames.toSorted()) },
     `output format (${formatNames.toSorted().join(', ')})`,
     { short: 'w' },
   ),
@@ -292,7 +298,7 @@ export const globalFlags: readonly GlobalFlag[] = [
     enumKind(['ascii', 'unicode']),
     'table border style: ascii, unicode',
   ),
-  valueFlag('columns', 'columns', listKind(), 'columns to print, in order (e.g. key,value.host)'),
+  valueFlag('columns', 'columns', columnsKind, 'columns to print, in order (e.g. key,value.host)'),
   valueFlag(
     'width',
     'width',
@@ -336,11 +342,11 @@ export const globalFlags: readonly GlobalFlag[] = [
     'server-side encryption of uploads to S3: AES256, aws:kms, aws:kms:dsse',
   ),
   valueFlag('s3-kms-key', 's3KmsKey', stringKind(), 'KMS key that encrypts uploads to S3'),
-  valueFlag('context', 'context', stringKind(), 'name of the context to use (see "help context")'),
+  valueFlag('context', 'context', contextKind, 'name of the context to use (see "help context")'),
 ]
 
 /** The flags whose value is a path, or else the PEM text itself. */
-export const fileKeys: readonly GlobalFlagKey[] = ['cacert', 'cert', 'key']
+export const fileKeys = globalFlags.filter((it) => it.parse.kind === 'path').map(({ key }) => key)
 
 /** Returns the name of the environment variable for a global flag. */
 export function envVariableName(name: string): string {

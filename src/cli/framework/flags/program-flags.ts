@@ -1,7 +1,7 @@
 // This module declares the flags that depend on the name under which the CLI was invoked.
 
+import type { ArgsDeclarer } from '../arguments/declaration.js'
 import { parseGoDurationMs } from '../arguments/flag-values.js'
-import type { ArgsDeclarer } from '../arguments/parse.js'
 import type { ProgramName } from '../process/program.js'
 
 /**

@@ -1,7 +1,7 @@
 // This module derives a key range from the positional arguments, --prefix and --from-key, as `get`
 // and `del` accept them.
 import { fromKeyRange, type KeyRange, prefixRange } from '../../../connection/key-range.js'
-import type { ArgsDeclaration } from '../arguments/parse.js'
+import type { ArgsDeclaration } from '../arguments/declaration.js'
 import { argToBytes, UsageError } from '../command.js'
 
 export interface RangeFlags {
@@ -30,8 +30,8 @@ export const toKeyArgs = (flags: RangeFlags, [key = '', end]: readonly string[])
  */
 export const declareRangeArgs = <Flags>(command: ArgsDeclaration<Flags>, end = '[range_end]') =>
   command
-    .argument('<key>')
-    .argument(end)
+    .argument('<key>', 'key')
+    .argument(end, 'key')
     .option('--prefix', 'select all keys with the given prefix', false)
     .option('--from-key', 'select all keys greater than or equal to the given key', false)
 

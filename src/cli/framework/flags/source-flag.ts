@@ -2,7 +2,7 @@
 // that `get` loads that code only if the flag is set.
 import { parseSourceSpec, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { isInvalidData } from '../../../platform/operating-error.js'
-import { ValueError } from '../arguments/flag-values.js'
+import { ValueError, withKind } from '../arguments/flag-values.js'
 
 /** The declaration of --separator. */
 export const separatorFlag = [
@@ -11,22 +11,25 @@ export const separatorFlag = [
   '/',
 ] as const
 
-/** The declaration of --from. */
-export const fromFlag = [
-  '--from <source>',
-  'read from a past revision or time, a backup, an export or a cluster (see "help sources")',
-  parseSourceFlag,
-] as const
-
 /**
  * Parses the value of --from or --to.
  * @throws ValueError
  */
-export function parseSourceFlag(text: string): SourceSpec {
+export const parseSourceFlag = withKind('source', (text: string): SourceSpec => {
   try {
     return parseSourceSpec(text)
   } catch (error) {
     if (isInvalidData(error)) throw new ValueError(error.message)
     throw error
   }
-}
+})
+
+/** Parses a --to that names a cluster. */
+export const parseClusterFlag = withKind('context', parseSourceFlag)
+
+/** The declaration of --from. */
+export const fromFlag = [
+  '--from <source>',
+  'read from a past revision or time, a backup, an export or a cluster (see "help sources")',
+  parseSourceFlag,
+] as const

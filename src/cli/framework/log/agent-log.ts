@@ -6,8 +6,8 @@
 import { errorMessage } from '../../../platform/error-message.js'
 import type { Log, LogFormat, LogLevel } from '../../../platform/log.js'
 import { formatFileError } from '../../../platform/system-error.js'
-import { parseCsvList } from '../arguments/flag-values.js'
-import type { ArgsDeclaration } from '../arguments/parse.js'
+import type { ArgsDeclaration } from '../arguments/declaration.js'
+import { parseCsvList, withKind } from '../arguments/flag-values.js'
 import { type CommandContext, CommandExit, UsageError } from '../command.js'
 import { exitCodeOf } from '../errors.js'
 import { type LogConfig, parseLogFormat, parseLogLevel, resolveLogConfig } from './log-settings.js'
@@ -22,7 +22,11 @@ export interface LogFlags {
 
 export const declareLogFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
   command
-    .option('--log-level <level>', 'debug, info (default), warn, error or fatal', parseLogLevel)
+    .option(
+      '--log-level <level>',
+      'debug, info (default), warn, error, panic or fatal',
+      parseLogLevel,
+    )
     .option('--log-format <format>', 'console (default) or json', parseLogFormat)
     .option('--log-outputs <names>', 'stderr (default), stdout or file paths', parseOutputs)
     .option('--enable-log-rotation', 'rotate the log file when it reaches its maximum size')
@@ -32,10 +36,10 @@ export const declareLogFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
     )
 
 /** As for the server, an empty list means the default. */
-function parseOutputs(text: string): readonly string[] | undefined {
+const parseOutputs = withKind('path', (text: string): readonly string[] | undefined => {
   const names = parseCsvList(text).flatMap((name) => name.trim() || [])
   return names.length === 0 ? undefined : names
-}
+})
 
 /** @throws UsageError */
 export function resolveAgentLog(flags: LogFlags): LogConfig {

@@ -5,7 +5,7 @@
 import { dayMs } from '../../../platform/durations.js'
 import type { LogFormat, LogLevel } from '../../../platform/log.js'
 import type { LogRotation } from '../../../platform/log-file.js'
-import { ValueError } from '../arguments/flag-values.js'
+import { ValueError, withKind } from '../arguments/flag-values.js'
 import { UsageError } from '../command.js'
 
 /** The values of the log flags. */
@@ -115,12 +115,14 @@ const levels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const
  * Parses a log level. `warning` is accepted for `warn`, and etcd's `panic` and `dpanic` map to
  * `error`.
  */
-export function parseLogLevel(text: string): LogLevel {
+export const parseLogLevel = withKind(levels, (text: string): LogLevel => {
   const level = oneOf(text.replace(/^dpanic$/i, 'panic').replace(/^warning$/i, 'warn'), levels)
   return level === 'panic' ? 'error' : level
-}
+})
 
-export const parseLogFormat = (text: string): LogFormat => oneOf(text, ['json', 'console'])
+const formats: readonly LogFormat[] = ['json', 'console']
+
+export const parseLogFormat = withKind(formats, (text: string) => oneOf(text, formats))
 
 /** Returns the allowed value that equals `text`, ignoring case. */
 export function oneOf<T extends string>(text: string, allowed: readonly T[]): T {

@@ -4,7 +4,7 @@
 // commands share are not listed; the last line refers to `tsctl options` for them.
 import { Command, type Option } from 'commander'
 import { Secret } from '../../../platform/secret.js'
-import { shorthandOf } from '../arguments/parse.js'
+import { kindOf, shorthandOf } from '../arguments/declaration.js'
 import {
   type CommandEntry,
   helpSections,
@@ -153,9 +153,17 @@ function toFlagRow(option: Option): FlagRow {
     short: shorthandOf(option),
     name: (option.long ?? '').replace(/^--/, ''),
     placeholder,
-    description: option.description,
+    description: describeOption(option),
     defaultText: option.defaultValueDescription ?? formatDefault(option.defaultValue),
   }
+}
+
+/** Adds the choices of a flag to its description, unless that already names all of them. */
+export function describeOption(option: Option): string {
+  const kind = kindOf(option)
+  const words = option.description.split(/[^\w.-]+/)
+  if (typeof kind !== 'object' || kind.every((it) => words.includes(it))) return option.description
+  return `${option.description} (${kind.join(', ')})`
 }
 
 const helpRow = (name: string): FlagRow => ({
@@ -214,7 +222,7 @@ export function formatGlobalFlags(): string {
 export const createHelpCommand = (table: readonly CommandEntry[]) =>
   defineCommand({
     isPaged: true,
-    declareArgs: (command) => command.argument('[command...]'),
+    declareArgs: (command) => command.argument('[command...]', 'commandName'),
     options: (_flags: unknown, args) => args,
     async run(ctx, topic) {
       const { program } = ctx

@@ -1,8 +1,9 @@
 // These tests pass every flag of `watch` to `watch -i`. On an input line, a flag must change the
 // request or be refused. A flag that is accepted without effect must cause a warning.
 import { expect, test } from 'vitest'
-import { declareWatchFlags } from '../../../../src/cli/commands/watch/single-watch.js'
-import { collectFlags, type Flag } from '../../../../src/cli/framework/arguments/parse.js'
+import { watchCommand } from '../../../../src/cli/commands/watch.js'
+import { collectFlags } from '../../../../src/cli/framework/arguments/declaration.js'
+import type { Flag } from '../../../../src/cli/framework/arguments/parse.js'
 import type { ProgramName } from '../../../../src/cli/framework/process/program.js'
 import type { WatchCreate } from '../../../../src/connection/connect.js'
 import { run } from '../../framework/run.js'
@@ -18,7 +19,7 @@ async function runSession(args: readonly string[], line: string, program: Progra
   return { code, requests, stderr: stderr.replace(/Error: .* EOF\n$/, '') }
 }
 
-const flags = collectFlags(declareWatchFlags)
+const flags = collectFlags(watchCommand.declareArgs).filter(({ name }) => name !== 'where')
 
 /** The flags that etcdctl 3.7 has, apart from --interactive. */
 const etcdctlFlags = ['prefix', 'rev', 'prev-kv', 'progress-notify']

@@ -7,15 +7,10 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { Command } from 'commander'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { table } from '../../../../src/cli/commands/table.js'
-import {
-  flagChoices,
-  flagChoicesByCommand,
-} from '../../../../src/cli/framework/completion/completion-candidates.js'
 import { shellNames } from '../../../../src/cli/framework/completion/typed-line.js'
-import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
+import { formatNames } from '../../../../src/cli/output/result.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { programFile } from '../../../support/program.js'
 import { repetitions } from '../../../support/repetitions.js'
@@ -31,31 +26,6 @@ test.each([
   expect(got.code).toBe(1)
   expect(got.stderr).toMatch(new RegExp(`^Error: ${message.replace(/[()]/g, '\\$&')}\nUsage:\n`))
   expect(got.stdout.toString()).toBe('')
-})
-
-test('every completed flag value appears in the help of that flag', async () => {
-  const descriptions = new Map(globalFlags.map(({ name, description }) => [name, [description]]))
-  for (const { name, load } of table) {
-    const definition = await load()
-    const subcommands = definition.kind === 'group' ? Object.values(definition.commands) : []
-    for (const { declareArgs } of [definition, ...subcommands.map(({ command }) => command)]) {
-      for (const { long, description } of declareArgs(new Command(name)).options) {
-        const flag = (long ?? '').slice(2)
-        const commandValues = flagChoicesByCommand[name]?.[flag]
-        for (const value of commandValues ?? [])
-          expect(description).toMatch(new RegExp(`\\b${value}\\b`))
-        if (commandValues !== undefined) continue
-        descriptions.set(flag, [...(descriptions.get(flag) ?? []), description])
-      }
-    }
-  }
-  for (const [flag, values] of Object.entries(flagChoices)) {
-    const texts = descriptions.get(flag) ?? []
-    expect(texts.length, flag).toBeGreaterThan(0)
-    for (const text of texts) {
-      for (const value of values) expect(text).toMatch(new RegExp(`\\b${value}\\b`))
-    }
-  }
 })
 
 const dir = mkdtempSync(path.join(tmpdir(), 'completion-'))
@@ -110,7 +80,7 @@ const completionCases: readonly (readonly [line: string, offered: readonly strin
   ['tsctl put --print', []],
   ['tsctl put mem', []],
   // Flag values are completed both as a separate argument and after `=`.
-  ['tsctl --write-out ', flagChoices['write-out'] ?? []],
+  ['tsctl --write-out ', formatNames.toSorted()],
   ['tsctl -w j', ['json', 'jsonl']],
   ['tsctl -w=y', ['-w=yaml']],
   ['tsctl --table-style u', ['unicode']],

@@ -8,7 +8,7 @@ import {
   type ArgsDeclarer,
   collectFlags,
   defaultFlagValues,
-} from '../../../../src/cli/framework/arguments/parse.js'
+} from '../../../../src/cli/framework/arguments/declaration.js'
 import { declareProgramFlags } from '../../../../src/cli/framework/flags/program-flags.js'
 
 function expectDistinctKeys(declareFlags: ArgsDeclarer): void {

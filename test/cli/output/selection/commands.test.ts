@@ -6,10 +6,8 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
 import { table } from '../../../../src/cli/commands/table.js'
-import {
-  defaultFlagValues,
-  parseCommandLine,
-} from '../../../../src/cli/framework/arguments/parse.js'
+import { defaultFlagValues } from '../../../../src/cli/framework/arguments/declaration.js'
+import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { loadDeclaredColumns } from '../../../../src/cli/framework/flags/row-flags.js'
 import { columnTitle } from '../../../../src/cli/output/column.js'
