@@ -2,13 +2,10 @@
 // response is left in its protobuf encoding if the output format can print that directly, so that
 // the speed of a large read is limited by the network and not by decoding.
 
-import { errorMessage } from '../../platform/error-message.js'
-import { hasErrorCode } from '../../platform/operating-error.js'
 import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
 } from '../../protocol/etcd/gen/rpc.js'
-import { locateField, rangeTag } from '../../protocol/etcd/wire.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
 import { parseInt64, textOf } from '../framework/arguments/flag-values.js'
 import {
@@ -26,34 +23,20 @@ import {
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
 import { consistency, etcdctlChoice } from '../framework/flags/etcdctl-choice.js'
-import {
-  checkRangeFlags,
-  type KeyArgs,
-  keyRangeFromArgs,
-  toKeyArgs,
-} from '../framework/flags/range-flags.js'
+import { checkRangeFlags, keyRangeFromArgs, toKeyArgs } from '../framework/flags/range-flags.js'
 import { fromFlag } from '../framework/flags/source-flag.js'
-import { showsHints } from '../framework/hints/shows-hints.js'
 import { hasColumns } from '../output/result.js'
+import { type HintOptions, withHints } from './get/hints.js'
 import { checkRawFlags, printRawValue } from './get/raw.js'
-import { type RangeReader, type ReadOptions, type Request, withRangeReader } from './get/read.js'
-
-export type GetFlags = FlagsOf<typeof declareArgs>
-
-export interface GetOptions extends ReadOptions {
-  countOnly: boolean
-  valuesOnly: boolean
-}
-
-/** The options of the command, which include those that a `get` in a transaction lacks. */
-interface GetCommandOptions extends GetOptions, Pick<GetFlags, 'decode' | 'exitCode' | 'raw'> {
-  keyArgs: KeyArgs
-  hasRevisionFilter: boolean
-  /** Whether --where is given. */
-  hasConditions: boolean
-  /** Whether --where or --columns is given. */
-  hasRowFlags: boolean
-}
+import {
+  hasKeys,
+  type Inspect,
+  type Request,
+  readInspected,
+  suggestStream,
+  withRangeReader,
+} from './get/read.js'
+import type { RowOptions } from './get/rows.js'
 
 const declareArgs = (command: ArgsDeclaration) =>
   command
@@ -112,80 +95,72 @@ const declareArgs = (command: ArgsDeclaration) =>
       '',
     )
 
+export type GetFlags = FlagsOf<typeof declareArgs>
+
+interface GetOptions extends HintOptions, RowOptions {
+  mode:
+    | 'plain' // One request to the server.
+    | 'chunked' // --stream, --from and --snapshot
+    | 'rows' // --where, and every format with columns
+    | 'raw' // --raw
+  hasRowFlags: boolean // Whether --where or --columns is given.
+}
+
 export const getCommand = defineCommand({
   declareArgs,
   options: parseCommandOptions,
-  formats: ({ raw }) => (raw ? ['simple'] : 'etcdctl'),
+  formats: ({ mode }) => (mode === 'raw' ? ['simple'] : 'etcdctl'),
   rows: async (flags) => (await import('./get/rows.js')).declareRows(flags),
   async run(ctx, options) {
-    const hasMatch = await (options.raw ? printRawValue : printResponse)(ctx, options).catch(
-      (error: unknown) => {
-        throw withBackupHint(ctx, options, error)
-      },
-    )
-    if (hasMatch || !(options.exitCode || options.raw)) return
-    // With --exit-code, the caller expects that the key may be missing.
-    const message = options.exitCode
-      ? ''
-      : `there is no key ${goQuote(String(options.request.key))}`
-    throw new CommandError(message, { code: 'conditionNotMet' })
+    // The options lack the format, because it may come from a variable or a context.
+    const mode = options.mode !== 'raw' && hasColumns(ctx.outputFormat) ? 'rows' : options.mode
+    const get = { plain: getPlain, chunked: getChunked, rows: getRows, raw: printRawValue }[mode]
+    const hasMatch = await withHints(ctx, options, (inspect) => get(ctx, options, inspect))
+    if (!hasMatch && (options.exitCode || mode === 'raw')) throw noMatchError(options)
   },
 })
 
-/** Prints the response in the output format, and returns whether any key matched. */
-async function printResponse(ctx: CommandContext, options: GetCommandOptions): Promise<boolean> {
-  const { request, valuesOnly, hasConditions } = options
-  const isForPeople = /^(simple|table)$/.test(ctx.outputFormat)
-  const printsValues = ctx.outputFormat === 'simple' || ctx.globals.columns.length === 0
-  const mayNeedDecoding = isForPeople && printsValues && !options.decode && !ctx.globals.hex
-  const values =
-    mayNeedDecoding && !request.keys_only && !options.countOnly && showsHints(ctx)
-      ? await import('../framework/hints/kubernetes-value.js')
-      : undefined
-  let hasKeys = false
-  let needsDecoding = false
-  async function* inspect(reader: RangeReader, sent: Request): AsyncGenerator<Buffer> {
-    for await (const message of reader.read(sent)) {
+/** Like the other modes, this returns whether any key has matched. */
+async function getPlain(ctx: CommandContext, options: GetOptions, inspect: Inspect) {
+  const { request, valuesOnly } = options
+  const budget = ctx.startCommandTimeout()
+  const connection = await ctx.connect()
+  const response = await connection.rangeRaw(request, budget()).catch(suggestStream(request))
+  checkFormat(ctx, options)
+  inspect(response, request)
+  await ctx.printRange([response], { valuesOnly })
+  return hasKeys(response, request)
+}
+
+function getChunked(ctx: CommandContext, options: GetOptions, inspect: Inspect) {
+  return withRangeReader(ctx, options, async (reader) => {
+    let hasMatch = false
+    const responses = readInspected(reader, options.request, (response, request) => {
       checkFormat(ctx, options)
-      // The count ignores the revision filters, so it is used only if there are no key-values.
-      hasKeys ||= hasField(message, sent.count_only ? rangeTag.count : rangeTag.kvs)
-      needsDecoding ||= values?.hasKubernetesValue(message) === true
-      yield message
-    }
-  }
-  const printRows =
-    hasConditions || hasColumns(ctx.outputFormat)
-      ? await (await import('./get/rows.js')).prepareRows(ctx, options)
-      : undefined
-  const hasMatch = await withRangeReader(ctx, options, async (reader) => {
-    if (printRows) return (await printRows({ ...reader, read: (it) => inspect(reader, it) })) > 0
-    await ctx.printRange(inspect(reader, request), { valuesOnly })
-    return hasKeys
+      inspect(response, request)
+      hasMatch ||= hasKeys(response, request)
+    })
+    await ctx.printRange(responses, { valuesOnly: options.valuesOnly })
+    return hasMatch
   })
-  if (needsDecoding) ctx.hint('add --decode to print Kubernetes objects in a readable form')
-  const isEmpty = !hasKeys && !options.hasRevisionFilter && options.snapshot === undefined
-  if (isEmpty && isForPeople && !options.exitCode && showsHints(ctx)) {
-    const { explainNoKeys } = await import('../framework/hints/no-keys.js')
-    const revision = Number(request.revision)
-    const from = options.from ?? (revision > 0 ? { kind: 'cluster', revision } : undefined)
-    await explainNoKeys(ctx, { ...options.keyArgs, command: 'get', from })
-  }
-  return hasMatch
 }
 
-/** Adds a hint to the error for a compacted --rev, if the context has a backup. */
-function withBackupHint(ctx: CommandContext, { request }: GetOptions, error: unknown): unknown {
-  if (!hasErrorCode(error, 'compacted') || request.revision === '0') return error
-  if (ctx.settings.context?.backupLocation === undefined) return error
-  const hint = `to read the context's backup, replace --rev with --from ${request.revision}`
-  return new CommandError(errorMessage(error), { cause: error, hint })
+async function getRows(ctx: CommandContext, options: GetOptions, inspect: Inspect) {
+  const { printKeyRows } = await import('./get/rows.js')
+  const rowCount = await printKeyRows(ctx, options, (response, request) => {
+    checkFormat(ctx, options)
+    inspect(response, request)
+  })
+  return rowCount > 0
 }
 
-function parseCommandOptions(
-  flags: GetFlags,
-  args: readonly string[],
-  line: CommandLine,
-): GetCommandOptions {
+/** With --exit-code, the caller expects that the key may be missing, so there is no message. */
+function noMatchError({ exitCode, request }: GetOptions): CommandError {
+  const message = exitCode ? '' : `there is no key ${goQuote(String(request.key))}`
+  return new CommandError(message, { code: 'conditionNotMet' })
+}
+
+function parseCommandOptions(flags: GetFlags, args: readonly string[], line: CommandLine) {
   const { explicitFlags } = line
   const options = parseGetOptions(flags, args)
   const { decode, exitCode, raw } = flags
@@ -202,10 +177,13 @@ function parseCommandOptions(
   const hasConditions = explicitFlags.has('where')
   const hasRowFlags = hasConditions || explicitFlags.has('columns')
   const selection = { keyArgs: toKeyArgs(flags, args), hasRevisionFilter, hasConditions }
-  return { ...options, ...selection, decode, exitCode, raw, hasRowFlags }
+  const isChunked = options.stream || (options.from ?? options.snapshot) !== undefined
+  const mode = raw ? 'raw' : hasConditions ? 'rows' : isChunked ? 'chunked' : 'plain'
+  return { mode, ...options, ...selection, decode, exitCode, raw, hasRowFlags } satisfies GetOptions
 }
 
-export function parseGetOptions(flags: GetFlags, args: readonly string[]): GetOptions {
+/** Returns the options that a `get` in a transaction has too. */
+export function parseGetOptions(flags: GetFlags, args: readonly string[]) {
   const [key, end] = args
   if (key === undefined) {
     const message = 'get command needs one argument as key and an optional argument as range_end'
@@ -284,21 +262,11 @@ function checkRevisionBounds(name: string, min: bigint, max: bigint): void {
 /** Formats a revision for the request, where 0 means unset. Negative values become 0. */
 const revisionOrZero = (revision: bigint): string => (revision > 0n ? String(revision) : '0')
 
-/** Returns whether the message has the field. Protobuf omits a number that is 0. */
-function hasField(message: Buffer, tag: number): boolean {
-  const field = { tag: 0, from: 0, to: 0 }
-  for (let offset = 0; offset < message.length; offset = field.to) {
-    locateField(message, offset, message.length, field)
-    if (field.tag === tag) return true
-  }
-  return false
-}
-
 /**
  * Checks that the flags suit the output format. As in etcdctl, this happens after the response has
  * arrived.
  */
-function checkFormat(ctx: CommandContext, options: GetCommandOptions): void {
+function checkFormat(ctx: CommandContext, options: GetOptions): void {
   const { outputFormat } = ctx
   const isEtcdctlText = /^(simple|table|json|protobuf)$/.test(outputFormat)
   if (options.countOnly && isEtcdctlText && !options.hasRowFlags) {

@@ -1,10 +1,10 @@
 // `tsctl member` lists the members of the cluster, and adds, removes, replaces, updates and
 // promotes them.
 
+import type { Connection } from '../../connection/connect.js'
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { ArgsDeclaration } from '../framework/arguments/declaration.js'
 import { textOf } from '../framework/arguments/flag-values.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {
@@ -21,70 +21,17 @@ import { isProxyList, proxyListMessage } from './member/grpc-proxy.js'
 import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 import type { MembershipChange } from './member/quorum-impact.js'
 
-function parsePeerUrls(peerUrls: string): readonly string[] {
-  if (peerUrls === '') throw new UsageError('member peer urls not provided')
-  try {
-    return peerUrls.split(',').map((url) => parseMemberUrl(url).text)
-  } catch (error) {
-    if (!(error instanceof MemberUrlError)) throw error
-    throw new UsageError(error.message, 'failure')
-  }
-}
-
-/**
- * Shows an interactive user the risks of `change`, and throws if the user is prompted and declines.
- * It does nothing in a script, with --yes, or when the CLI is invoked as `etcdctl`.
- */
-async function confirmIfInteractive(
-  ctx: CommandContext,
-  change: MembershipChange,
-  { skipConfirmation }: { skipConfirmation: boolean },
-) {
-  if (!ctx.isInteractive || ctx.program !== 'tsctl' || skipConfirmation) return
-  const { confirmMembershipChange } = await import('./member/quorum-impact.js')
-  if (!(await confirmMembershipChange(ctx, change)))
-    throw new CommandError('nothing changed', { code: 'conditionNotMet' })
-}
-
-function parseMemberOptions(
-  _flags: unknown,
-  args: readonly string[],
-  line: CommandLine,
-): MemberRef {
-  const text = requireOneArg(args, 'member ID is not provided')
-  return parseMemberRef(text, line, describeInvalidId)
-}
-
-const describeInvalidId = (problem: string): string =>
-  `bad member ID arg (${problem}), expecting ID in Hex`
-
-async function resolveTargetMember(ctx: CommandContext, options: MemberRef): Promise<string> {
-  await requireSingleCluster(ctx)
-  return resolveMemberId(ctx, options, describeInvalidId)
-}
-
-const parseMemberRemoveOptions = (
-  { yes: skipConfirmation }: { yes: boolean },
-  args: readonly string[],
-  line: CommandLine,
-) => ({ ...parseMemberOptions(undefined, args, line), skipConfirmation })
-
-const withYesFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
-  command.option('--yes', 'do not prompt if the change would lose the quorum', false)
-
-const withPeerUrlsFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
-  command.option('--peer-urls <string>', 'comma-separated peer URLs of the member', '')
+const yesFlag = ['--yes', 'do not prompt if the change would lose the quorum', false] as const
+const urlsFlag = ['--peer-urls <string>', 'comma-separated peer URLs of the member', ''] as const
 
 export const memberCommand = defineGroup({
   add: subcommand('Adds a member to the cluster', {
     declareArgs: (command) =>
-      withYesFlag(
-        withPeerUrlsFlag(command.argument('<memberName>')).option(
-          '--learner',
-          'add as a learner, which does not vote until it is promoted',
-          false,
-        ),
-      ),
+      command
+        .argument('<memberName>')
+        .option(...urlsFlag)
+        .option('--learner', 'add as a learner, which does not vote until it is promoted', false)
+        .option(...yesFlag),
     options(flags, args) {
       const [name, ...rest] = args
       if (name === undefined) throw new UsageError('member name not provided')
@@ -94,13 +41,7 @@ export const memberCommand = defineGroup({
         throw new UsageError(`too many arguments${hints.join('')}`)
       }
       const { peerUrls, learner: isLearner, yes: skipConfirmation } = flags
-      return {
-        name,
-        peerUrls,
-        peerUrlList: parsePeerUrls(flags.peerUrls),
-        isLearner,
-        skipConfirmation,
-      }
+      return { name, peerUrls, peerUrlList: parsePeerUrls(peerUrls), isLearner, skipConfirmation }
     },
     outcome: { kind: 'memberAdd' },
     async run(ctx, options) {
@@ -180,15 +121,15 @@ export const memberCommand = defineGroup({
       if (walDir !== undefined && dataDir === undefined)
         throw new UsageError('--wal-dir needs --data-dir')
       const dirs = dataDir === undefined ? undefined : { dataDir, walDir }
-      return { ...parseMemberRemoveOptions(flags, args, line), peerUrlList, dirs }
+      return { ...parseRemovalOptions(flags, args, line), peerUrlList, dirs }
     },
     formats: 'etcdctl',
     outcome: { kind: 'memberAdd' },
     async run(ctx, options) {
       const { repeatNextSteps, replaceMember } = await import('./member/replace.js')
       const { name, dirs } = options
-      const directory =
-        dirs && (await (await import('./member/old-directory.js')).openOldDirectory(ctx, dirs))
+      const { openOldDirectory } = await import('./member/old-directory.js')
+      const directory = dirs && (await openOldDirectory(ctx, dirs))
       if (name !== undefined && (await repeatNextSteps(ctx, { ...options, name, directory })))
         return
       const memberId = await resolveTargetMember(ctx, options)
@@ -197,8 +138,8 @@ export const memberCommand = defineGroup({
     },
   }),
   remove: subcommand('Removes a member from the cluster', {
-    declareArgs: (command) => withYesFlag(command.argument('<memberID>', 'member')),
-    options: parseMemberRemoveOptions,
+    declareArgs: (command) => command.argument('<memberID>', 'member').option(...yesFlag),
+    options: parseRemovalOptions,
     outcome: { kind: 'memberRemove' },
     async run(ctx, options) {
       const memberId = await resolveTargetMember(ctx, options)
@@ -207,40 +148,82 @@ export const memberCommand = defineGroup({
       const { cluster } = await ctx.connect()
       const response = await cluster
         .memberRemove({ ID: memberId }, budget())
-        .catch(async (error) => {
-          // A member of etcd that removes itself can stop before it has responded.
-          if (!isEtcdError(error, 'stopped')) throw error
-          const list = await cluster
-            .memberList({ linearizable: true }, budget())
-            .catch(() => undefined)
-          if (
-            list === undefined ||
-            isProxyList(list) ||
-            list.members.some(({ ID }) => ID === memberId)
-          )
-            throw error
-          return list
-        })
+        .catch((error: unknown) => confirmRemoval(error, { cluster, memberId }, budget()))
       await ctx.print({ kind: 'memberRemove', response, memberId })
     },
   }),
   update: subcommand('Changes the peer URLs of a member', {
-    declareArgs: (command) => withPeerUrlsFlag(command.argument('<memberID>', 'member')),
-    options(flags, args, line) {
-      return {
-        ...parseMemberOptions(flags, args, line),
-        peerUrlList: parsePeerUrls(flags.peerUrls),
-      }
-    },
+    declareArgs: (command) => command.argument('<memberID>', 'member').option(...urlsFlag),
+    options: (flags, args, line) => ({
+      ...parseMemberOptions(flags, args, line),
+      peerURLs: [...parsePeerUrls(flags.peerUrls)],
+    }),
     outcome: { kind: 'memberUpdate' },
     async run(ctx, options) {
       const memberId = await resolveTargetMember(ctx, options)
-      const { peerUrlList } = options
       const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
-      const request = { ID: memberId, peerURLs: [...peerUrlList] }
+      const request = { ID: memberId, peerURLs: options.peerURLs }
       const response = await cluster.memberUpdate(request, budget())
       await ctx.print({ kind: 'memberUpdate', response, memberId })
     },
   }),
 })
+
+function parsePeerUrls(peerUrls: string): readonly string[] {
+  if (peerUrls === '') throw new UsageError('member peer urls not provided')
+  try {
+    return peerUrls.split(',').map((url) => parseMemberUrl(url).text)
+  } catch (error) {
+    if (!(error instanceof MemberUrlError)) throw error
+    throw new UsageError(error.message, 'failure')
+  }
+}
+
+/**
+ * Shows an interactive user the risks of `change`, and throws if the user is prompted and declines.
+ * It does nothing in a script, with --yes, or when the CLI is invoked as `etcdctl`.
+ */
+async function confirmIfInteractive(
+  ctx: CommandContext,
+  change: MembershipChange,
+  { skipConfirmation }: { skipConfirmation: boolean },
+) {
+  if (!ctx.isInteractive || ctx.program !== 'tsctl' || skipConfirmation) return
+  const { confirmMembershipChange } = await import('./member/quorum-impact.js')
+  if (!(await confirmMembershipChange(ctx, change)))
+    throw new CommandError('nothing changed', { code: 'conditionNotMet' })
+}
+
+function parseMemberOptions(
+  _flags: unknown,
+  args: readonly string[],
+  line: CommandLine,
+): MemberRef {
+  const text = requireOneArg(args, 'member ID is not provided')
+  return parseMemberRef(text, line, describeInvalidId)
+}
+
+const describeInvalidId = (problem: string): string =>
+  `bad member ID arg (${problem}), expecting ID in Hex`
+
+async function resolveTargetMember(ctx: CommandContext, options: MemberRef): Promise<string> {
+  await requireSingleCluster(ctx)
+  return resolveMemberId(ctx, options, describeInvalidId)
+}
+
+function parseRemovalOptions(flags: { yes: boolean }, args: readonly string[], line: CommandLine) {
+  return { ...parseMemberOptions(flags, args, line), skipConfirmation: flags.yes }
+}
+
+/** A member of etcd that removes itself can stop before it has responded. */
+async function confirmRemoval(
+  error: unknown,
+  { cluster, memberId }: { cluster: Connection['cluster']; memberId: string },
+  call: { deadlineMs: number },
+) {
+  if (!isEtcdError(error, 'stopped')) throw error
+  const list = await cluster.memberList({ linearizable: true }, call).catch(() => undefined)
+  if (!list || isProxyList(list) || list.members.some(({ ID }) => ID === memberId)) throw error
+  return list
+}

@@ -1,6 +1,3 @@
-// `tsctl put <key> [<value>]` stores one key. If the value is omitted, all of standard input is
-// used as the value, so `cat file | tsctl put k` keeps binary files intact.
-import { isRegularFile } from '../../platform/small-file.js'
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
 import {
@@ -19,27 +16,9 @@ import {
   parseLeaseId,
   UsageError,
 } from '../framework/command.js'
-import { showsHints } from '../framework/hints/shows-hints.js'
-import type { PutCondition } from './put/conditional.js'
-
-export type PutFlags = FlagsOf<typeof declareFlags>
-
-export interface PutOptions {
-  key: string
-  value: string | undefined // If undefined, the value is read from standard input.
-  leaseId: bigint
-  prevKv: boolean
-  ignoreValue: boolean
-  ignoreLease: boolean
-  /** The conditions that the key must meet for the put to take effect. */
-  condition: PutCondition
-  /** The TTL of a lease to grant for this key, or undefined to grant none. */
-  ttlSeconds: number | undefined
-  /** Extra arguments after the value, which etcdctl ignores. */
-  ignoredArgs?: readonly string[]
-  /** The command given with --while. The key exists for as long as the command runs. */
-  command?: readonly string[]
-}
+import type { ConditionalPutOptions } from './put/conditional.js'
+import { withHints } from './put/hints.js'
+import type { PutWhileOptions } from './put/while.js'
 
 const declareFlags = (command: ArgsDeclaration) =>
   command
@@ -67,43 +46,49 @@ const declareFlags = (command: ArgsDeclaration) =>
       'creates a new key with its own lease',
     )
 
+export type PutFlags = FlagsOf<typeof declareFlags>
+
+interface PutArgs extends Pick<PutFlags, 'prevKv' | 'ignoreValue' | 'ignoreLease'> {
+  key: string
+  value: string | undefined // If undefined, the value is read from standard input.
+  leaseId: bigint
+  ignoredArgs: readonly string[] // etcdctl ignores the arguments after the value.
+}
+
+type PutOptions =
+  | (PutArgs & { mode: 'plain' })
+  | (PutArgs & { mode: 'conditional' } & ConditionalPutOptions) // --if-… and --ttl
+  | (PutArgs & { mode: 'while' } & PutWhileOptions)
+
 export const putCommand = defineCommand({
   declareArgs: declareFlags,
   options: parsePutOptions,
   outcome: { kind: 'put' },
-  isLongRunning: ({ command }) => command !== undefined,
+  isLongRunning: ({ mode }) => mode === 'while',
   async run(ctx, options) {
-    const { command, key, value } = options
-    if (command !== undefined && value !== undefined) {
-      const { putWhile } = await import('./put/while.js')
-      const { ttlSeconds = 10 } = options
-      return putWhile(ctx, { key, value, ttlSeconds, command })
+    switch (options.mode) {
+      case 'plain':
+        return withHints(ctx, options, () => putPlain(ctx, options))
+      case 'conditional': {
+        const { putConditionally } = await import('./put/conditional.js')
+        const request = buildPutRequest(options, await readValueToStore(ctx, options))
+        return withHints(ctx, options, () => putConditionally(ctx, request, options))
+      }
+      case 'while': {
+        const { putWhile } = await import('./put/while.js')
+        return putWhile(ctx, options)
+      }
     }
-    const request = buildPutRequest(options, await readValueToStore(ctx, options))
-    const budget = ctx.startCommandTimeout()
-    const connection = await ctx.connect()
-    const { condition, ttlSeconds, ignoredArgs } = options
-    if (ignoredArgs !== undefined && ctx.stderr.isTTY) {
-      const advice = ignoredArgs.some((arg) => arg.startsWith('--'))
-        ? 'flags must come before the `--`'
-        : 'a value with spaces needs quotes'
-      ctx.warning(`extra arguments ignored: ${ignoredArgs.join(' ')}; ${advice}`)
-    }
-    const { isAbsent, revision, value: expected } = condition
-    const isSimplePut =
-      !isAbsent && [revision, expected, ttlSeconds].every((option) => option === undefined)
-    const response = isSimplePut
-      ? await connection.kv.put(request, budget())
-      : await (await import('./put/conditional.js')).putConditionally(
-          connection,
-          { ...options, request },
-          budget,
-        )
-    await ctx.print({ kind: 'put', response })
-    if (value !== undefined && /^(-$|@)/.test(value) && showsHints(ctx))
-      await explainFileValue(ctx, value)
   },
 })
+
+async function putPlain(ctx: CommandContext, options: PutArgs): Promise<void> {
+  const request = buildPutRequest(options, await readValueToStore(ctx, options))
+  const budget = ctx.startCommandTimeout()
+  const { kv } = await ctx.connect()
+  const response = await kv.put(request, budget())
+  await ctx.print({ kind: 'put', response })
+}
 
 /** Parses --ttl and rounds it up, because lease TTLs are whole seconds. */
 function parseTtlSeconds(text: string): number {
@@ -115,13 +100,13 @@ function parseTtlSeconds(text: string): number {
 export const missingValueMessage =
   'put command needs 1 argument and input from stdin or 2 arguments'
 
-/** Validates the flags and arguments of `put`. Extra arguments are ignored, as in etcdctl. */
+/** Validates the flags and arguments, and decides the mode. */
 export function parsePutOptions(
   flags: PutFlags,
   args: readonly string[],
-  line?: Pick<CommandLine, 'positionalsBeforeSeparator' | 'explicitFlags'>,
+  line?: Pick<CommandLine, 'positionalsBeforeSeparator'>,
 ): PutOptions {
-  const { lease, ifAbsent, ifRev, ifValue, ttl: ttlSeconds, while: isWhile, ...otherFlags } = flags
+  const { lease, ifAbsent, ifRev, ifValue, ttl: ttlSeconds } = flags
   const [key, value, ...ignoredArgs] = args
   if (key === undefined) throw new UsageError(missingValueMessage)
   if (flags.ignoreValue && value !== undefined) {
@@ -131,22 +116,21 @@ export function parsePutOptions(
   if (ttlSeconds !== undefined && (leaseId !== 0n || flags.ignoreLease)) {
     throw new UsageError('--ttl creates its own lease, so it cannot be used with --lease')
   }
+  const put = { ...flags, key, value, leaseId, ignoredArgs }
+  if (flags.while) {
+    if (value !== undefined && line?.positionalsBeforeSeparator === 2 && args.length > 2)
+      return { mode: 'while', ...put, value, ttlSeconds: ttlSeconds ?? 10, command: args.slice(2) }
+    throw new UsageError(
+      '--while needs a value and a command: put <key> <value> --while -- command',
+    )
+  }
+  if (!ifAbsent && (ifRev ?? ifValue ?? ttlSeconds) === undefined) return { mode: 'plain', ...put }
   const condition = { isAbsent: ifAbsent, revision: ifRev, value: ifValue }
-  const options = { ...otherFlags, key, value, leaseId, condition, ttlSeconds }
-  if (isWhile === true) return { ...options, command: parseWhileCommand(ignoredArgs, line) }
-  return ignoredArgs.length === 0 ? options : { ...options, ignoredArgs }
-}
-
-function parseWhileCommand(
-  command: readonly string[],
-  line: Pick<CommandLine, 'positionalsBeforeSeparator' | 'explicitFlags'> | undefined,
-): readonly string[] {
-  if (line?.positionalsBeforeSeparator === 2 && command.length > 0) return command
-  throw new UsageError('--while needs a value and a command: put <key> <value> --while -- command')
+  return { mode: 'conditional', ...put, condition, ttlSeconds }
 }
 
 export function buildPutRequest(
-  { key, leaseId, prevKv, ignoreValue, ignoreLease }: PutOptions,
+  { key, leaseId, prevKv, ignoreValue, ignoreLease }: PutArgs,
   value: Buffer,
 ): DeepPartial<PutRequest> {
   return {
@@ -159,7 +143,7 @@ export function buildPutRequest(
   }
 }
 
-async function readValueToStore(ctx: CommandContext, { key, value, ignoreValue }: PutOptions) {
+async function readValueToStore(ctx: CommandContext, { key, value, ignoreValue }: PutArgs) {
   if (ignoreValue) return argToBytes('')
   if (value !== undefined) return argToBytes(value)
   const hint = key.includes('=') ? 'a space separates the key from the value, not "="' : undefined
@@ -167,16 +151,4 @@ async function readValueToStore(ctx: CommandContext, { key, value, ignoreValue }
   const input = await ctx.readStdin(hint === undefined ? notice : `${notice}; ${hint}`)
   if (input.length === 0) throw new UsageError(missingValueMessage, 'invalidArguments', hint)
   return input
-}
-
-/** Other tools read standard input for the value `-`, and a file for `@FILE`. */
-async function explainFileValue(ctx: CommandContext, value: string): Promise<void> {
-  const file = /^@?-$/.test(value) ? undefined : value.slice(1)
-  if (file !== undefined && !isRegularFile(file)) return
-  const { quoteForLocalShell } = await import('../framework/hints/suggested-command.js')
-  const advice =
-    file === undefined
-      ? 'to store standard input, such as `< FILE`, leave the value out'
-      : `to store the file, replace the value with \`< ${quoteForLocalShell(file)}\``
-  ctx.hint(`the text ${goQuote(value)} was stored; ${advice}`)
 }

@@ -1,96 +1,157 @@
-// `tsctl watch` prints changes as they happen and can run a command for each. With -i, it reads
-// watch requests from standard input. It runs until it is interrupted or the server cancels the
-// watch.
-//
-//   watch [flags] <key> [range_end] [-- command args…]
-
-import { withFailedCall } from '../../connection/errors.js'
-import { isAccessRefused, waitForLogin } from '../../connection/login.js'
-import { WatchCreateRequest } from '../../protocol/etcd/gen/rpc.js'
-import { CommandError, defineCommand, UsageError } from '../framework/command.js'
-import { reportOutages, scheduleNoKeysHint } from '../framework/hints/waiting-notice.js'
+import { waitForLogin } from '../../connection/login.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
+import { collectFlags, toArgsDeclarer } from '../framework/arguments/declaration.js'
 import {
-  declareWatchFlags,
-  followWatch,
+  parseChoice,
+  parseInt64,
+  parseShortDurationMs,
+  parseWholeNumber,
+  textOf,
+} from '../framework/arguments/flag-values.js'
+import {
+  type CommandContext,
+  type CommandLine,
+  decodeFlagHelp,
+  defineCommand,
+  UsageError,
+} from '../framework/command.js'
+import {
+  encryptionConfigFlag,
+  managedFieldsFlag,
+  parseDecodeOptions,
+} from '../framework/flags/decode-flags.js'
+import { reportOutages } from '../framework/hints/waiting-notice.js'
+import { canceledError, printWithHints } from './watch/hints.js'
+import type { InteractiveOptions } from './watch/interactive.js'
+import type { ResumableWatchOptions } from './watch/resumable.js'
+import {
+  type FollowOptions,
   parseWatchEnvironment,
   parseWatchOptions,
+  type WatchOptions,
 } from './watch/single-watch.js'
 
-export const watchCommand = defineCommand({
-  declareArgs: declareWatchFlags,
-  options(flags, args, { positionalsBeforeSeparator, env, explicitFlags }) {
-    const environment = parseWatchEnvironment(env)
-    const hasConditions = explicitFlags.has('where')
-    if (flags.interactive) return { hasConditions, interactive: { environment, explicitFlags } }
-    return {
-      hasConditions,
-      watch: parseWatchOptions(
-        flags,
-        { args, countBeforeSeparator: positionalsBeforeSeparator },
-        environment,
-      ),
-    }
-  },
-  rows: async (flags) => (await import('./watch/rows.js')).declareRows(flags),
-  startsChildren: (options) => 'interactive' in options,
-  async run(ctx, options) {
-    const matches = options.hasConditions
-      ? await (await import('./watch/rows.js')).loadEventFilter(ctx)
-      : undefined
-    if ('interactive' in options) {
-      const { runInteractiveWatch } = await import('./watch/interactive.js')
-      return runInteractiveWatch(ctx, { ...options.interactive, matches })
-    }
-    const { createRequest, keyArgs, resumable, withTime } = options.watch
-    if (withTime) checkFormatSupportsTime(ctx.outputFormat)
-    const isSimpleWatch = !Object.values(resumable).some(
-      (option) => option !== undefined && option !== false,
+const declareFlags = (command: ArgsDeclaration) =>
+  command
+    .argument('[key or prefix]', 'key')
+    .argument('[range_end]', 'key')
+    .argument('[-- command…]', 'childCommand')
+    .option('-i, --interactive', 'read watches from standard input', false)
+    .option('--prefix', 'watch all keys with the given prefix', false)
+    .option('--rev <revision>', 'start at this revision instead of now', parseInt64, 0n)
+    .option('--prev-kv', 'also print the previous key and value', false)
+    .option('--diff', 'print a diff of the value for each change, as history --diff does', false)
+    .option('--progress-notify', 'request periodic progress notifications from the server', false)
+    .option('--decode', decodeFlagHelp, false)
+    .option(...encryptionConfigFlag)
+    .option(...managedFieldsFlag)
+    .option('--time', 'print the time at which each change was received')
+    .option('--initial', 'start with the existing keys, each as a put', false)
+    .option(
+      '--state <file>',
+      'save the last revision to this file and resume from it next time',
+      textOf('path'),
     )
-    // A simple watch has only the dial timeout for its login, as in etcdctl. --initial and --state
-    // begin with a read, which does not wait for the cluster either.
-    const { timeoutMs, initial, stateFile } = resumable
-    const waits = timeoutMs !== undefined || !(isSimpleWatch || initial || stateFile !== undefined)
-    const connection = await ctx.connect(waits ? { logsInLazily: true } : undefined)
-    using _outages = reportOutages(ctx, connection)
-    const remainingMs = await waitForLogin(connection, {
-      waitMs: timeoutMs ?? Number.POSITIVE_INFINITY,
-      dialTimeoutMs: ctx.globals.dialTimeoutMs,
-    })
-    const watch = isSimpleWatch
-      ? connection.watch(createRequest, { signal: ctx.signal })
-      : (await import('./watch/resumable.js')).startResumableWatch(
-          ctx,
-          { connection, createRequest },
-          { ...resumable, matches, timeoutMs: timeoutMs && remainingMs },
-        )
-    let hasEvents = false
-    const hintOptions = { ...keyArgs, command: 'watch', isUnchecked: true } as const
-    using _hint = scheduleNoKeysHint(ctx, hintOptions, () => !hasEvents)
-    const { cancellation } = await followWatch(ctx, watch, {
-      ...options.watch,
-      matches,
-      withPrevious: createRequest.prev_kv === true,
-      onResponse({ events }) {
-        hasEvents ||= events.length > 0
-      },
-    })
-    // A watch with --count or --timeout can finish normally. A simple watch, which has none of the
-    // `resumable` options, ends only if it is interrupted or the server cancels it.
-    if (ctx.signal.aborted || !(isSimpleWatch || cancellation)) return
-    const request = WatchCreateRequest.encode(
-      WatchCreateRequest.fromPartial(createRequest),
-    ).finish()
-    const call = { path: '/etcdserverpb.Watch/Watch', request }
-    const cause = isAccessRefused(cancellation) ? withFailedCall(call, cancellation) : undefined
-    throw new CommandError('watch is canceled by the server', { code: 'interrupted', cause })
+    .option(
+      '--only <event>',
+      'print only this event type: put or delete',
+      parseChoice(['put', 'delete']),
+    )
+    .option('--count <events>', 'exit after this many events', parseWholeNumber)
+    .option(
+      '--timeout <duration>',
+      'exit after this time; exit code 7 if --count was not reached',
+      parseShortDurationMs,
+    )
+    .option('--for <duration>', 'same as --timeout', parseShortDurationMs)
+
+type Options = { hasConditions: boolean } & (
+  | ({ mode: 'plain' } & WatchOptions)
+  // --initial, --state, --only, --count and --timeout
+  | ({ mode: 'resumable' } & WatchOptions & ResumableWatchOptions)
+  | ({ mode: 'interactive' } & InteractiveOptions)
+)
+
+export const watchCommand = defineCommand({
+  declareArgs: declareFlags,
+  options: parseOptions,
+  rows: async (flags) => (await import('./watch/rows.js')).declareRows(flags),
+  startsChildren: ({ mode }) => mode === 'interactive',
+  async run(ctx, options) {
+    const rows = options.hasConditions ? await import('./watch/rows.js') : undefined
+    const matches = await rows?.loadEventFilter(ctx)
+    switch (options.mode) {
+      case 'plain':
+        return watchPlain(ctx, { ...options, matches })
+      case 'resumable':
+        return watchResumable(ctx, { ...options, matches })
+      case 'interactive': {
+        const { runInteractiveWatch } = await import('./watch/interactive.js')
+        return runInteractiveWatch(ctx, { ...options, matches })
+      }
+    }
   },
 })
 
-/**
- * Rejects --time for the formats that print the server's messages verbatim, since those contain no
- * time.
- */
-function checkFormatSupportsTime(format: string): void {
+/** A plain watch ends only if it is interrupted or the server cancels it. */
+async function watchPlain(ctx: CommandContext, options: FollowOptions): Promise<void> {
+  checkFormatSupportsTime(ctx, options)
+  const connection = await ctx.connect()
+  using _outages = reportOutages(ctx, connection)
+  const responses = connection.watch(options.createRequest, { signal: ctx.signal })
+  const { cancellation } = await printWithHints(ctx, responses, options)
+  if (!ctx.signal.aborted) throw canceledError(options, cancellation)
+}
+
+async function watchResumable(ctx: CommandContext, options: FollowOptions & ResumableWatchOptions) {
+  const { startResumableWatch } = await import('./watch/resumable.js')
+  const { timeoutMs, initial, stateFile } = options
+  checkFormatSupportsTime(ctx, options)
+  // --initial and --state begin with a read, which does not wait for the cluster.
+  const waits = timeoutMs !== undefined || !(initial || stateFile !== undefined)
+  const connection = await ctx.connect(waits ? { logsInLazily: true } : undefined)
+  using _outages = reportOutages(ctx, connection)
+  const remainingMs = await waitForLogin(connection, {
+    waitMs: timeoutMs ?? Number.POSITIVE_INFINITY,
+    dialTimeoutMs: ctx.globals.dialTimeoutMs,
+  })
+  const remaining = { ...options, timeoutMs: timeoutMs && remainingMs }
+  const responses = startResumableWatch(ctx, { ...options, connection }, remaining)
+  const { cancellation } = await printWithHints(ctx, responses, options)
+  if (cancellation && !ctx.signal.aborted) throw canceledError(options, cancellation)
+}
+
+function parseOptions(
+  flags: FlagsOf<typeof declareFlags>,
+  positionals: readonly string[],
+  { positionalsBeforeSeparator, env, explicitFlags }: CommandLine,
+): Options {
+  const environment = parseWatchEnvironment(env)
+  const hasConditions = explicitFlags.has('where')
+  if (flags.interactive) {
+    const allFlags = collectFlags(toArgsDeclarer(declareFlags))
+    return { mode: 'interactive', hasConditions, environment, allFlags, explicitFlags }
+  }
+  parseDecodeOptions(flags) // Only validates; `ctx.loadDecoder()` reads these flags.
+  const parsed = parseWatchOptions(flags, { positionals, positionalsBeforeSeparator }, environment)
+  const watch = { ...parsed, hasConditions, withTime: flags.time }
+  const { initial, state: stateFile, only, count: eventCount } = flags
+  if (flags.timeout !== undefined && flags.for !== undefined)
+    throw new UsageError('--for is another name for --timeout; use only one')
+  const timeoutMs = flags.timeout ?? flags.for
+  if (flags.rev !== 0n && (initial || stateFile !== undefined)) {
+    throw new UsageError(
+      '--rev cannot be used with --initial or --state, which also set the first revision',
+    )
+  }
+  if (!initial && (stateFile ?? only ?? eventCount ?? timeoutMs) === undefined)
+    return { mode: 'plain', ...watch }
+  return { mode: 'resumable', ...watch, initial, stateFile, only, eventCount, timeoutMs }
+}
+
+/** Some formats print the server's messages verbatim, and those contain no time. */
+function checkFormatSupportsTime(ctx: CommandContext, { withTime }: WatchOptions): void {
+  const format = withTime ? ctx.outputFormat : ''
   if (!['fields', 'json', 'protobuf'].includes(format)) return
   throw new UsageError(`--time does not work with -w ${format}; use -w jsonl to get event times`)
 }

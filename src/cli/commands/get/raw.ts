@@ -46,13 +46,14 @@ export async function printRawValue(
   options: ReadOptions & { exitCode: boolean },
 ): Promise<boolean> {
   const hasField = originOf('columns', ctx.settings) === 'flag'
+  const fields = hasField ? await import('./raw-field.js') : undefined
   return withRangeReader(ctx, options, async (reader) => {
     let hasKey = false
     for await (const message of reader.read(options.request)) {
       const [kv] = RangeResponse.decode(message).kvs
       if (kv === undefined) continue
       hasKey = true
-      if (hasField) await (await import('./raw-field.js')).printRawField(ctx, kv, options)
+      if (fields) await fields.printRawField(ctx, kv, options)
       else await ctx.write(kv.value)
     }
     return hasKey

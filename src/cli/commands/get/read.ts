@@ -24,6 +24,9 @@ export interface ReadOptions {
   from?: SourceSpec
 }
 
+/** Sees each response before it is printed. */
+export type Inspect = (response: Buffer, request: Request) => void
+
 export interface RangeReader {
   /** It is set only if the current keys of a running cluster are read. */
   readonly currentCluster: Connection | undefined
@@ -95,19 +98,35 @@ async function* readFromServer(
   { connection, budget, stream }: Server,
   request: Request,
 ): AsyncGenerator<Buffer> {
-  if (!stream) yield await readAtOnce(connection, request, budget())
+  if (!stream) yield await connection.rangeRaw(request, budget()).catch(suggestStream(request))
   else if (!beginsWithHeader(ctx.outputFormat)) yield* connection.rangeStream(request, budget())
   else yield* streamWithHeaderFirst(connection, request, budget())
 }
 
-async function readAtOnce(connection: Connection, request: Request, callOptions: CallOptions) {
-  try {
-    return await connection.rangeRaw(request, callOptions)
-  } catch (error) {
-    const { recordUnstreamedFailure } = await import('../../framework/hints/stream-note.js')
-    recordUnstreamedFailure(error, request)
-    throw error
+/** Returns an error handler for a request without --stream, so that a hint can suggest that. */
+export const suggestStream = (request: Request) => async (error: unknown) => {
+  const { recordUnstreamedFailure } = await import('../../framework/hints/stream-note.js')
+  recordUnstreamedFailure(error, request)
+  throw error
+}
+
+/** Passes each response to `inspect` on its way to the output. */
+export async function* readInspected(reader: RangeReader, request: Request, inspect: Inspect) {
+  for await (const response of reader.read(request)) {
+    inspect(response, request)
+    yield response
   }
+}
+
+export function hasKeys(response: Buffer, { count_only }: Request): boolean {
+  // The count ignores the revision filters, so it is used only if there are no key-values.
+  // Protobuf omits a count of 0.
+  const field = { tag: 0, from: 0, to: 0 }
+  for (let offset = 0; offset < response.length; offset = field.to) {
+    locateField(response, offset, response.length, field)
+    if (field.tag === (count_only ? rangeTag.count : rangeTag.kvs)) return true
+  }
+  return false
 }
 
 /**

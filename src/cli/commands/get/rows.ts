@@ -19,7 +19,13 @@ import { keyValuesOf } from '../../output/raw-range.js'
 import { hasColumns } from '../../output/result.js'
 import type { Batches, SimpleRowWriter } from '../../output/row-list.js'
 import type { RowSelection } from '../../output/selection/select-rows.js'
-import type { RangeReader, ReadOptions } from './read.js'
+import {
+  type Inspect,
+  type ReadOptions,
+  type Request,
+  readInspected,
+  withRangeReader,
+} from './read.js'
 
 const keyColumns = (
   settings: KeyValueSettings,
@@ -35,17 +41,15 @@ export const declareRows = ({ countOnly }: { countOnly: boolean }): DeclaredRows
   comparable: keyColumns({}),
 })
 
-interface RowOptions extends ReadOptions {
+export interface RowOptions extends ReadOptions {
   readonly countOnly: boolean
   readonly valuesOnly: boolean
   readonly hasConditions: boolean
 }
 
-/** Returns a function that prints the matching keys or their count, and returns that count. */
-export async function prepareRows(
-  ctx: CommandContext,
-  { request, countOnly, valuesOnly, hasConditions }: RowOptions,
-): Promise<(reader: RangeReader) => Promise<number>> {
+/** Prints the matching keys or their count, and returns that count. */
+export async function printKeyRows(ctx: CommandContext, options: RowOptions, inspect: Inspect) {
+  const { request, countOnly, valuesOnly, hasConditions } = options
   const decode = (await ctx.loadDecoder())?.decode
   const ttls = new RemainingTtls()
   const columns = keyColumns({ decode, keysOnly: request.keys_only }, ttls)
@@ -58,7 +62,9 @@ export async function prepareRows(
     if (request.keys_only) out.ascii('\n')
     else out.valueLine(row)
   }
-  return async ({ read, currentCluster }) => {
+  return withRangeReader(ctx, options, async (reader) => {
+    const { currentCluster } = reader
+    const read = (sent: Request) => readInspected(reader, sent, inspect)
     if (countOnly && !hasConditions) return printCount(ctx, await readCount(read(request)))
     const printsValues = !request.keys_only && !countOnly
     const keys_only = !printsValues && (await isKeysOnlyEnough(ctx, selection, currentCluster))
@@ -71,7 +77,7 @@ export async function prepareRows(
       isFiltered: true,
       limit: Number(request.limit),
     })
-  }
+  })
 }
 
 /** Returns whether the response to a keys-only request has all that the columns need. */

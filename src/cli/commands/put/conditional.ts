@@ -2,13 +2,12 @@
 // lease (--ttl). If the condition fails, nothing is written and the exit code is 7.
 
 import { revokeLease } from '../../../connection/concurrency/session.js'
-import type { Connection } from '../../../connection/connect.js'
 import { putConditions } from '../../../protocol/etcd/comparisons.js'
 import type { DeepPartial, PutRequest, PutResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { argToBytes, CommandError, goQuote } from '../../framework/command.js'
+import { argToBytes, type CommandContext, CommandError, goQuote } from '../../framework/command.js'
 
 /** The conditions that the key must meet for the put to take effect. */
-export interface PutCondition {
+interface PutCondition {
   /** Whether the key must not exist (--if-absent). */
   readonly isAbsent: boolean
   /** The revision at which the key must have been last modified (--if-rev). */
@@ -22,7 +21,6 @@ export interface ConditionalPutOptions {
   condition: PutCondition
   /** The TTL of a lease to grant for this key, or undefined to grant none. */
   ttlSeconds: number | undefined
-  request: DeepPartial<PutRequest>
 }
 
 /**
@@ -30,17 +28,20 @@ export interface ConditionalPutOptions {
  * throws a `CommandError`.
  */
 export async function putConditionally(
-  { kv, lease }: Pick<Connection, 'kv' | 'lease'>,
-  { key, condition, ttlSeconds, request }: ConditionalPutOptions,
-  budget: () => { deadlineMs: number },
-): Promise<PutResponse> {
+  ctx: CommandContext,
+  request: DeepPartial<PutRequest>,
+  { key, condition, ttlSeconds }: ConditionalPutOptions,
+): Promise<void> {
+  const budget = ctx.startCommandTimeout()
+  const { kv, lease } = await ctx.connect()
+  const print = (response: PutResponse) => ctx.print({ kind: 'put', response })
   const leaseId =
     ttlSeconds === undefined
       ? undefined
       : (await lease.leaseGrant({ TTL: String(ttlSeconds) }, budget())).ID
   const put = { ...request, ...(leaseId !== undefined && { lease: leaseId }) }
   const compare = buildCompares(argToBytes(key), condition)
-  if (compare.length === 0) return kv.put(put, budget())
+  if (compare.length === 0) return print(await kv.put(put, budget()))
   const response = await kv.txn(
     {
       compare,
@@ -50,7 +51,7 @@ export async function putConditionally(
     budget(),
   )
   const [first] = response.responses
-  if (first?.response_put !== undefined) return { ...first.response_put, header: response.header }
+  if (first?.response_put) return print({ ...first.response_put, header: response.header })
   if (leaseId !== undefined) await revokeLease({ lease }, leaseId, budget())
   const [currentKv] = first?.response_range?.kvs ?? []
   const state =

@@ -38,16 +38,12 @@ import {
 import { confirmOtherUsers, yesFlag } from './confirm-users.js'
 import { parseObjectLocation, withUpload, writeOrUpload } from './upload.js'
 
-interface SaveOptions {
-  file: string
-  ifAbsent: boolean
-  /** The source to save instead of the server's database. */
-  from: SourceSpec | undefined
-  /** With --salvage, the files that `from` names. */
-  damaged: SalvageSource | undefined
-  /** Whether to accept other users and roles than the moment of a backup had. */
-  yes: boolean
-}
+type SaveOptions = { file: string; ifAbsent: boolean } & (
+  | { mode: 'plain' }
+  // `yes` accepts other users and roles than the moment of a backup had.
+  | { mode: 'source'; from: SourceSpec; yes: boolean }
+  | { mode: 'salvage'; damaged: SalvageSource }
+)
 
 /** The file name that means standard output. */
 const standardOutput = '-'
@@ -77,13 +73,67 @@ const declareFlags = (command: ArgsDeclaration) =>
 export const saveCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseSaveOptions,
-  async run(ctx, { file, ifAbsent, from, damaged, yes }) {
-    await checkTarget(ctx, file, { ifAbsent })
-    if (damaged !== undefined) return (await import('./salvage.js')).runSalvage(ctx, file, damaged)
-    if (from !== undefined) return saveFromSource(ctx, file, { from, yes })
-    return saveFromServer(ctx, file)
+  async run(ctx, options) {
+    await checkTarget(ctx, options)
+    if (options.mode === 'plain') return saveFromServer(ctx, options.file)
+    if (options.mode === 'source') return saveFromSource(ctx, options.file, options)
+    const { runSalvage } = await import('./salvage.js')
+    return runSalvage(ctx, options.file, options.damaged)
   },
 })
+
+async function saveFromServer(ctx: CommandContext, file: string): Promise<void> {
+  const { endpoints } = ctx.globals
+  const isFromContext = originOf('endpoints', ctx.settings) === 'context'
+  if (endpoints.length !== 1 && !isFromContext) {
+    const detail = `not multiple [${endpoints.join(' ')}]`
+    throw saveError(`snapshot must be requested to one selected node, ${detail}`)
+  }
+  // Catch Ctrl-C, so that the stream is canceled and the partial file is removed before the
+  // command exits.
+  ctx.catchInterrupts()
+  const result = await download(ctx, file).catch(async (error: Error) => {
+    // A failure of standard output aborts `ctx.signal`, just like Ctrl-C. This empty write throws
+    // that failure, so that it is not reported as an interruption.
+    await ctx.write('')
+    if (ctx.signal.aborted) throw saveError('interrupted, nothing was saved', error)
+    // Configuration errors, such as an invalid TLS file, output format or discovery domain, keep
+    // their own message and exit code, as in every other command.
+    const isConnectionFailure =
+      error instanceof ConnectionError && error.exitCode === ExitCode.noConnection
+    if (isFatalError(error) && !isConnectionFailure) throw error
+    throw saveError(streamErrorMessage(error), error)
+  })
+  const version = result.version === '' ? '' : `Server version ${result.version}\n`
+  const text = `Snapshot saved at ${file}\n${version}`
+  if (file === standardOutput) ctx.writeStderr(text)
+  else await ctx.write(text)
+}
+
+async function download(ctx: CommandContext, file: string) {
+  const timeout = ctx.globals.isCommandTimeoutSet ? ctx.commandTimeout() : {}
+  const connection = await connectToOneMember(ctx)
+  const s3Location = parseObjectLocation(file)
+  const isFile = s3Location === undefined && file !== standardOutput
+  // `isLent` lets the stream reuse a chunk's buffer for the next chunk. That is safe for a file,
+  // because writing copies the data. Standard output and an S3 upload keep a reference to each
+  // chunk for a while.
+  const chunks = connection.snapshot({ signal: ctx.signal, ...timeout, isLent: isFile })
+  // The reader of a pipe does not print a snapshot, so only a terminal would mix it with progress.
+  const progressDeps = file === standardOutput && ctx.isTerminal ? withoutProgress(ctx) : ctx
+  const warning = aboveProgress(progressDeps, ctx.warning)
+  const hint = aboveProgress(progressDeps, ctx.hint)
+  // As in etcdctl, the wait for the member has no limit unless --command-timeout is given.
+  using _outages = reportOutages({ clock: ctx.clock, warning, hint }, connection)
+  return await withSpinner(progressDeps, 'Saving a snapshot', (showProgress) => {
+    const progress = ({ receivedBytes, remainingBytes }: SaveProgress): void =>
+      showProgress({ doneBytes: receivedBytes, totalBytes: receivedBytes + remainingBytes })
+    const saveTo = (target: string | SnapshotTarget) =>
+      saveSnapshot(chunks, target, { files: ctx.files, progress })
+    if (s3Location !== undefined) return withUpload(ctx, s3Location, saveTo)
+    return saveTo(isFile ? file : { write: ctx.write })
+  })
+}
 
 function parseSaveOptions(
   flags: FlagsOf<typeof declareFlags>,
@@ -102,7 +152,9 @@ function parseSaveOptions(
   if (from !== undefined && file === standardOutput) {
     throw new UsageError('with --from, the snapshot cannot go to standard output; specify a file')
   }
-  return { file, ifAbsent, from, damaged, yes }
+  if (from === undefined) return { mode: 'plain', file, ifAbsent }
+  if (damaged !== undefined) return { mode: 'salvage', file, ifAbsent, damaged }
+  return { mode: 'source', file, ifAbsent, from, yes }
 }
 
 function parseSalvagePath(from: SourceSpec | undefined): string {
@@ -116,11 +168,7 @@ function parseSalvagePath(from: SourceSpec | undefined): string {
 }
 
 /** Rejects an unusable target before any data is downloaded, and warns of a misleading name. */
-async function checkTarget(
-  ctx: CommandContext,
-  file: string,
-  { ifAbsent }: { ifAbsent: boolean },
-): Promise<void> {
+async function checkTarget(ctx: CommandContext, { file, ifAbsent }: SaveOptions): Promise<void> {
   if (parseObjectLocation(file) === undefined) await checkTargetPath(ctx, file)
   if (ifAbsent && (await ctx.files.exists(file))) {
     const problem = `nothing saved: ${file} already exists`
@@ -166,34 +214,6 @@ async function saveFromSource(
   await ctx.write(`Snapshot saved at ${file}\nRevision ${revision}\n`)
 }
 
-async function saveFromServer(ctx: CommandContext, file: string): Promise<void> {
-  const { endpoints } = ctx.globals
-  const isFromContext = originOf('endpoints', ctx.settings) === 'context'
-  if (endpoints.length !== 1 && !isFromContext) {
-    const detail = `not multiple [${endpoints.join(' ')}]`
-    throw saveError(`snapshot must be requested to one selected node, ${detail}`)
-  }
-  // Catch Ctrl-C, so that the stream is canceled and the partial file is removed before the
-  // command exits.
-  ctx.catchInterrupts()
-  const result = await download(ctx, file).catch(async (error: Error) => {
-    // A failure of standard output aborts `ctx.signal`, just like Ctrl-C. This empty write throws
-    // that failure, so that it is not reported as an interruption.
-    await ctx.write('')
-    if (ctx.signal.aborted) throw saveError('interrupted, nothing was saved', error)
-    // Configuration errors, such as an invalid TLS file, output format or discovery domain, keep
-    // their own message and exit code, as in every other command.
-    const isConnectionFailure =
-      error instanceof ConnectionError && error.exitCode === ExitCode.noConnection
-    if (isFatalError(error) && !isConnectionFailure) throw error
-    throw saveError(streamErrorMessage(error), error)
-  })
-  const version = result.version === '' ? '' : `Server version ${result.version}\n`
-  const text = `Snapshot saved at ${file}\n${version}`
-  if (file === standardOutput) ctx.writeStderr(text)
-  else await ctx.write(text)
-}
-
 /**
  * Returns the full gRPC message. Go's client does not convert errors on this stream to etcd's short
  * error texts.
@@ -211,29 +231,4 @@ async function connectToOneMember(ctx: CommandContext): Promise<Connection> {
   if (ctx.globals.endpoints.length === 1) return ctx.connect()
   const { chooseHealthyEndpoint } = await import('./choose-endpoint.js')
   return ctx.connect({ endpoints: [await chooseHealthyEndpoint(ctx)] })
-}
-
-async function download(ctx: CommandContext, file: string) {
-  const timeout = ctx.globals.isCommandTimeoutSet ? ctx.commandTimeout() : {}
-  const connection = await connectToOneMember(ctx)
-  const s3Location = parseObjectLocation(file)
-  const isFile = s3Location === undefined && file !== standardOutput
-  // `isLent` lets the stream reuse a chunk's buffer for the next chunk. That is safe for a file,
-  // because writing copies the data. Standard output and an S3 upload keep a reference to each
-  // chunk for a while.
-  const chunks = connection.snapshot({ signal: ctx.signal, ...timeout, isLent: isFile })
-  // The reader of a pipe does not print a snapshot, so only a terminal would mix it with progress.
-  const progressDeps = file === standardOutput && ctx.isTerminal ? withoutProgress(ctx) : ctx
-  const warning = aboveProgress(progressDeps, ctx.warning)
-  const hint = aboveProgress(progressDeps, ctx.hint)
-  // As in etcdctl, the wait for the member has no limit unless --command-timeout is given.
-  using _outages = reportOutages({ clock: ctx.clock, warning, hint }, connection)
-  return await withSpinner(progressDeps, 'Saving a snapshot', (showProgress) => {
-    const progress = ({ receivedBytes, remainingBytes }: SaveProgress): void =>
-      showProgress({ doneBytes: receivedBytes, totalBytes: receivedBytes + remainingBytes })
-    const saveTo = (target: string | SnapshotTarget) =>
-      saveSnapshot(chunks, target, { files: ctx.files, progress })
-    if (s3Location !== undefined) return withUpload(ctx, s3Location, saveTo)
-    return saveTo(isFile ? file : { write: ctx.write })
-  })
 }

@@ -5,11 +5,6 @@
 
 import type { Watch } from '../../../connection/connect.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
-import {
-  collectFlags,
-  defaultFlagValues,
-  toArgsDeclarer,
-} from '../../framework/arguments/declaration.js'
 import { readLines, SyntaxProblem, tokenize } from '../../framework/arguments/input-lines.js'
 import { type Flag, ParseError, parseCommandLine } from '../../framework/arguments/parse.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
@@ -17,11 +12,9 @@ import { showsHints } from '../../framework/hints/shows-hints.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
 import type { EventFilter } from './rows.js'
 import {
-  declareWatchFlags,
   followWatch,
   parseWatchOptions,
   type WatchEnvironment,
-  type WatchFlags,
   type WatchOptions,
   WatchRangeError,
 } from './single-watch.js'
@@ -39,14 +32,14 @@ export interface InteractiveOptions {
   environment: WatchEnvironment
   /** The names of the flags on the command line. */
   explicitFlags: ReadonlySet<string>
-  matches: EventFilter | undefined
+  allFlags: readonly Flag[]
+  matches?: EventFilter | undefined
 }
 
 export async function runInteractiveWatch(
   ctx: CommandContext,
-  { environment, explicitFlags, matches }: InteractiveOptions,
+  { environment, explicitFlags, allFlags, matches }: InteractiveOptions,
 ) {
-  const allFlags = collectFlags(toArgsDeclarer(declareWatchFlags))
   for (const { name } of allFlags) {
     if (!explicitFlags.has(name) || name === 'interactive' || sessionFlags.includes(name)) continue
     const isLineFlag = lineFlags.includes(name)
@@ -89,17 +82,11 @@ export async function runInteractiveWatch(
   }
 
   const flags = allFlags.filter(({ name }) => lineFlags.includes(name))
-  const defaults: unknown = defaultFlagValues(allFlags)
   if (ctx.isInteractive && showsHints(ctx))
     ctx.hint('reading requests such as `watch KEY`, one on each line, until Ctrl-C')
   try {
     for await (const line of untilFailure(readLines(ctx.stdin), failed)) {
-      const request = parseRequestLine(line, {
-        flags,
-        defaults: defaults as WatchFlags,
-        environment,
-        warning: ctx.warning,
-      })
+      const request = parseRequestLine(line, { flags, environment, warning: ctx.warning })
       if (request.kind === 'problem') ctx.writeStderr(`${request.text}\n`)
       else if (request.kind === 'progress') {
         for (const watch of watches) await watch.requestProgress()
@@ -121,14 +108,13 @@ type InteractiveRequest =
 
 interface ParseOptions {
   flags: readonly Flag[]
-  defaults: WatchFlags
   environment: WatchEnvironment
   warning(text: string): void
 }
 
 function parseRequestLine(
   line: string,
-  { flags, defaults, environment, warning }: ParseOptions,
+  { flags, environment, warning }: ParseOptions,
 ): InteractiveRequest {
   const [commandName, ...rest] = tokenizeLine(line)
   if (commandName === undefined) {
@@ -144,17 +130,9 @@ function parseRequestLine(
     return invalid('command type or key is not provided')
   }
   try {
-    const { values, positionals, positionalsBeforeSeparator } = parseCommandLine(rest, flags)
-    // The cast is safe: the parser sets the flags that `declareWatchFlags` declares, with their
-    // declared types.
-    const mergedFlags = { ...defaults, ...(values as Partial<WatchFlags>) }
-    if (mergedFlags.interactive) warning('--interactive is ignored: watch is already interactive')
-    const watch = parseWatchOptions(
-      mergedFlags,
-      { args: positionals, countBeforeSeparator: positionalsBeforeSeparator },
-      environment,
-    )
-    return { kind: 'watch', watch }
+    const { values, ...args } = parseCommandLine(rest, flags)
+    if (values.interactive) warning('--interactive is ignored: watch is already interactive')
+    return { kind: 'watch', watch: parseWatchOptions(values, args, environment) }
   } catch (error) {
     if (error instanceof WatchRangeError) return invalid(error.message)
     // Rethrow without the usage text that accompanies an invalid flag on the command line.

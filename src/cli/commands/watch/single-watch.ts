@@ -1,49 +1,36 @@
 // This module handles a single watch, whether it comes from the command line or from a line of
-// `watch -i`. It declares the flags, builds the watch request, prints the responses, and runs the
-// optional command for each event.
+// `watch -i`. It builds the watch request, prints the responses, and runs the optional
+// command for each event.
 
 import type { WatchCreate } from '../../../connection/connect.js'
 import { cancellationError, cancelReason } from '../../../connection/errors.js'
 import { prefixRange } from '../../../connection/key-range.js'
 import { isCausedBySlowReader, slowReaderMessage } from '../../../connection/watch/slow-reader.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
-import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
-import {
-  parseChoice,
-  parseInt64,
-  parseShortDurationMs,
-  parseWholeNumber,
-  textOf,
-} from '../../framework/arguments/flag-values.js'
+import type { ParsedArgs } from '../../framework/arguments/parse.js'
 import {
   argToBytes,
   type CommandContext,
-  decodeFlagHelp,
   type Environment,
   goQuote,
   UsageError,
 } from '../../framework/command.js'
-import {
-  encryptionConfigFlag,
-  managedFieldsFlag,
-  parseDecodeOptions,
-} from '../../framework/flags/decode-flags.js'
 import type { KeyArgs } from '../../framework/flags/range-flags.js'
 import { loadValueComparer } from '../../output/changes/load-comparer.js'
-import type { ResumableWatchOptions } from './resumable.js'
 import type { EventFilter } from './rows.js'
 
-export type WatchFlags = FlagsOf<typeof declareWatchFlags>
+/** The flags that shape one watch. A line of `watch -i` has only those of etcdctl. */
+type RequestFlags = Partial<Record<'prefix' | 'prevKv' | 'progressNotify' | 'diff', boolean>> & {
+  rev?: bigint
+}
 
 export interface WatchOptions {
   createRequest: WatchCreate
   keyArgs: KeyArgs
   /** The command to run once for each event, or empty for none. */
   command: readonly string[]
-  /** The values of --initial, --state, --only, --count and --timeout. */
-  resumable: ResumableWatchOptions
   /** Whether to print the time at which each event was received. */
-  withTime: boolean
+  withTime?: boolean | undefined
   withDiff: boolean
 }
 
@@ -55,40 +42,6 @@ export interface WatchEnvironment {
   rangeEnd: string
 }
 
-export const declareWatchFlags = (command: ArgsDeclaration) =>
-  command
-    .argument('[key or prefix]', 'key')
-    .argument('[range_end]', 'key')
-    .argument('[-- command…]', 'childCommand')
-    .option('-i, --interactive', 'read watches from standard input', false)
-    .option('--prefix', 'watch all keys with the given prefix', false)
-    .option('--rev <revision>', 'start at this revision instead of now', parseInt64, 0n)
-    .option('--prev-kv', 'also print the previous key and value', false)
-    .option('--diff', 'print a diff of the value for each change, as history --diff does', false)
-    .option('--progress-notify', 'request periodic progress notifications from the server', false)
-    .option('--decode', decodeFlagHelp, false)
-    .option(...encryptionConfigFlag)
-    .option(...managedFieldsFlag)
-    .option('--time', 'print the time at which each change was received')
-    .option('--initial', 'start with the existing keys, each as a put', false)
-    .option(
-      '--state <file>',
-      'save the last revision to this file and resume from it next time',
-      textOf('path'),
-    )
-    .option(
-      '--only <event>',
-      'print only this event type: put or delete',
-      parseChoice(['put', 'delete']),
-    )
-    .option('--count <events>', 'exit after this many events', parseWholeNumber)
-    .option(
-      '--timeout <duration>',
-      'exit after this time; exit code 7 if --count was not reached',
-      parseShortDurationMs,
-    )
-    .option('--for <duration>', 'same as --timeout', parseShortDurationMs)
-
 export function parseWatchEnvironment(env: Environment): WatchEnvironment {
   const key = env.ETCDCTL_WATCH_KEY ?? ''
   const rangeEnd = env.ETCDCTL_WATCH_RANGE_END ?? ''
@@ -99,23 +52,16 @@ export function parseWatchEnvironment(env: Environment): WatchEnvironment {
   return { key, rangeEnd }
 }
 
-export interface WatchArgs {
-  args: readonly string[]
-  /** The number of arguments before `--`, or undefined if there is no `--`. */
-  countBeforeSeparator: number | undefined
-}
-
 /**
  * Validates the flags and arguments of one watch. `watch -i` continues with the next line after a
  * `WatchRangeError`, and exits after any other error.
  */
 export function parseWatchOptions(
-  flags: WatchFlags,
-  { args, countBeforeSeparator }: WatchArgs,
+  { prefix = false, rev = 0n, prevKv, diff = false, progressNotify = false }: RequestFlags,
+  line: Pick<ParsedArgs, 'positionals' | 'positionalsBeforeSeparator'>,
   environment: WatchEnvironment,
 ): WatchOptions {
-  const { prefix, rev, prevKv, diff, progressNotify } = flags
-  parseDecodeOptions(flags) // Only validates; `ctx.loadDecoder()` reads these flags.
+  const { positionals: args, positionalsBeforeSeparator: countBeforeSeparator } = line
   if (countBeforeSeparator !== undefined && countBeforeSeparator === args.length) {
     throw new UsageError('bad number of arguments (found separator --, but no commands)')
   }
@@ -142,22 +88,10 @@ export function parseWatchOptions(
     prev_kv: prevKv || diff,
     progress_notify: progressNotify,
   }
-  const { initial = false, state, only, count: eventCount } = flags
-  if (flags.timeout !== undefined && flags.for !== undefined) {
-    throw new UsageError('--for is another name for --timeout; use only one')
-  }
-  const timeoutMs = flags.timeout ?? flags.for
-  if (rev !== 0n && (initial || state !== undefined)) {
-    throw new UsageError(
-      '--rev cannot be used with --initial or --state, which also set the first revision',
-    )
-  }
   return {
     createRequest,
     keyArgs: { key, end: rangeEnd, hasRangeFlag: prefix },
     command: countBeforeSeparator === undefined ? [] : args.slice(countBeforeSeparator),
-    resumable: { initial, stateFile: state, only, eventCount, timeoutMs },
-    withTime: flags.time === true,
     withDiff: diff,
   }
 }
@@ -168,7 +102,7 @@ export class WatchRangeError extends UsageError {}
 const environmentKeys = ({ key, rangeEnd }: WatchEnvironment): string[] =>
   rangeEnd === '' ? [key] : [key, rangeEnd]
 
-interface FollowOptions extends WatchOptions {
+export interface FollowOptions extends WatchOptions {
   matches?: EventFilter | undefined
   onResponse?: (watchResponse: WatchResponse) => void
   /**

@@ -1,0 +1,34 @@
+// This module explains a watch that stays silent, or that the server has canceled.
+import { withFailedCall } from '../../../connection/errors.js'
+import { isAccessRefused } from '../../../connection/login.js'
+import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { WatchCreateRequest } from '../../../protocol/etcd/gen/rpc.js'
+import type { CommandContext } from '../../framework/command.js'
+import { CommandError } from '../../framework/command.js'
+import { scheduleNoKeysHint } from '../../framework/hints/waiting-notice.js'
+import type { FollowOptions } from './single-watch.js'
+import { followWatch } from './single-watch.js'
+
+/** Calls `followWatch`, and prints a hint if no event arrives and the key looks mistyped. */
+export async function printWithHints(
+  ctx: CommandContext,
+  responses: AsyncIterable<WatchResponse>,
+  options: FollowOptions,
+): ReturnType<typeof followWatch> {
+  let hasEvents = false
+  const hintOptions = { ...options.keyArgs, command: 'watch', isUnchecked: true } as const
+  using _hint = scheduleNoKeysHint(ctx, hintOptions, () => !hasEvents)
+  const onResponse = ({ events }: WatchResponse): void => {
+    hasEvents ||= events.length > 0
+  }
+  const withPrevious = options.createRequest.prev_kv === true
+  return await followWatch(ctx, responses, { ...options, withPrevious, onResponse })
+}
+
+/** The cause has the request, so that a hint can name the permission that the user lacks. */
+export function canceledError({ createRequest }: FollowOptions, cancellation: Error | undefined) {
+  const request = WatchCreateRequest.encode(WatchCreateRequest.fromPartial(createRequest)).finish()
+  const call = { path: '/etcdserverpb.Watch/Watch', request }
+  const cause = isAccessRefused(cancellation) ? withFailedCall(call, cancellation) : undefined
+  return new CommandError('watch is canceled by the server', { code: 'interrupted', cause })
+}

@@ -1,0 +1,103 @@
+import { expect, test } from 'vitest'
+import { parsePutOptions } from '../../../src/cli/commands/put.js'
+import { bytesToArg } from '../../../src/cli/framework/command.js'
+import { PutResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { run } from '../framework/run.js'
+import { usageErrorOf } from './usage-errors.js'
+
+const noFlags = {
+  lease: '0',
+  prevKv: false,
+  ignoreValue: false,
+  ignoreLease: false,
+  ifAbsent: false,
+  ifRev: undefined,
+  ifValue: undefined,
+  ttl: undefined,
+  while: undefined,
+}
+const parseError = (text: string, reason: string) =>
+  `bad lease ID (strconv.ParseInt: parsing "${text}": ${reason}), expecting ID in Hex`
+test.each<[Partial<typeof noFlags>, string[], string]>([
+  [{}, [], 'put command needs 1 argument and input from stdin or 2 arguments'],
+  [
+    { ignoreValue: true },
+    ['k', 'v'],
+    "put command needs only 1 argument when 'ignore-value' is set",
+  ],
+  [{ lease: 'zz' }, ['k', 'v'], parseError('zz', 'invalid syntax')],
+  [{ lease: '0x1' }, ['k', 'v'], parseError('0x1', 'invalid syntax')],
+  [{ lease: '' }, ['k', 'v'], parseError('', 'invalid syntax')],
+  [{ lease: '1_0' }, ['k', 'v'], parseError('1_0', 'invalid syntax')],
+  [{ lease: '8000000000000000' }, ['k', 'v'], parseError('8000000000000000', 'value out of range')],
+])('rejects %o %o', (flags, args, message) => {
+  expect(usageErrorOf(() => parsePutOptions({ ...noFlags, ...flags }, args))).toEqual([
+    message,
+    128,
+  ])
+})
+
+test('parses the lease ID as a signed hexadecimal number', () => {
+  const leaseId = (lease: string) => parsePutOptions({ ...noFlags, lease }, ['k', 'v']).leaseId
+  expect(leaseId('7FFFFFFFFFFFFFFF')).toBe(0x7fffffffffffffffn)
+  expect(leaseId('-1')).toBe(-1n)
+})
+
+/**
+ * Runs `put` with the given arguments and standard input, and returns the request that it sends.
+ */
+async function sentRequest(argv: string[], stdin?: Buffer): Promise<unknown> {
+  const requests: unknown[] = []
+  const put = async (request: unknown) => {
+    requests.push(request)
+    return PutResponse.fromPartial({})
+  }
+  const environment = { connection: () => ({ kv: { put } }), ...(stdin && { stdin }) }
+  expect((await run(['put', ...argv], environment)).code).toBe(0)
+  return requests[0]
+}
+
+test('takes the value from the second argument, even if it is empty', async () => {
+  expect(await sentRequest(['k', 'v'])).toMatchObject({
+    key: Buffer.from('k'),
+    value: Buffer.from('v'),
+  })
+  expect(await sentRequest(['k', ''])).toMatchObject({ value: Buffer.of() })
+  expect(await sentRequest(['k', '--', '-x'])).toMatchObject({ value: Buffer.from('-x') })
+  expect(await sentRequest(['k', 'v', 'more', '--lease=1f'])).toMatchObject({ lease: '31' })
+})
+
+test('reads the value from stdin byte for byte if there is no value argument', async () => {
+  const value = Buffer.of(0, 255, 10, 13, 10)
+  expect(await sentRequest(['k'], value)).toMatchObject({ value })
+})
+
+test('sends a key of arbitrary bytes unchanged', async () => {
+  const key = Buffer.of(0xff, 0x0a, 0x80)
+  expect(await sentRequest([bytesToArg(key), 'v'])).toMatchObject({ key })
+})
+
+test('fails without connecting if there is no value and stdin is empty', async () => {
+  const result = await run(['put', 'k'])
+  expect(result).toMatchObject({ code: 128, dialled: [] })
+})
+
+test('--ignore-value does not read stdin', async () => {
+  expect(await sentRequest(['k', '--ignore-value'])).toMatchObject({
+    value: Buffer.of(),
+    ignore_value: true,
+  })
+})
+
+test.each([
+  [{}, 'plain'],
+  [{ lease: '1f', prevKv: true }, 'plain'],
+  [{ ifAbsent: true }, 'conditional'],
+  [{ ifRev: 0n }, 'conditional'],
+  [{ ifValue: '' }, 'conditional'],
+  [{ ttl: 5 }, 'conditional'],
+  [{ while: true, ttl: 5 }, 'while'],
+])('%o selects the mode %s', (flags, mode) => {
+  const line = { positionalsBeforeSeparator: 2 }
+  expect(parsePutOptions({ ...noFlags, ...flags }, ['k', 'v', 'job'], line).mode).toBe(mode)
+})
