@@ -9,6 +9,7 @@ import {
   PutRequest,
   RangeRequest,
   RangeResponse,
+  Compare_CompareResult as Result,
   Compare_CompareTarget as Target,
   TxnRequest,
   TxnResponse,
@@ -96,9 +97,9 @@ function isKineTxn({ compare, success, failure }: TxnRequest): boolean {
     const isReadAndDelete = first?.request_range && second?.request_delete_range
     return isReadAndDelete !== undefined && success.length === 2 && failure.length === 0
   }
-  // The comparison must be that the MOD revision (target 2) is EQUAL (result 0) to a number.
   const { target, result, mod_revision: revision = '0' } = compare[0] ?? {}
-  if (compare.length > 1 || success.length !== 1 || target !== 2 || result !== 0) return false
+  if (compare.length > 1 || success.length !== 1) return false
+  if (target !== Target.MOD || result !== Result.EQUAL) return false
   if (failure.length === 0) return revision === '0' && first?.request_put !== undefined
   const isWrite = (first?.request_put ?? first?.request_delete_range) !== undefined
   return isWrite && failure.length === 1 && failure[0]?.request_range !== undefined

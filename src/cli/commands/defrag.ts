@@ -52,11 +52,10 @@ export const defragCommand = defineCommand({
     const { minFree } = options
     if (options.rolling) return (await import('./defrag/rolling.js')).runRollingDefrag(ctx, minFree)
     let failureCount = 0
-    const endpoints = options.skipUnreachable
-      ? await (await import('./defrag/reachable.js')).listReachableEndpoints(ctx)
-      : await listEndpoints(ctx, options)
-    if (options.cluster && endpoints.some(({ target }) => target === undefined))
-      await (await import('./defrag/reachable.js')).refuseUnlistedMembers(ctx)
+    const members = options.cluster ? await import('./defrag/reachable.js') : undefined
+    const reachable = options.skipUnreachable && (await members?.listReachableEndpoints(ctx))
+    const endpoints = reachable || (await listEndpoints(ctx, options))
+    if (endpoints.some(({ target }) => !target)) await members?.refuseUnlistedMembers(ctx)
     for (const target of endpoints) {
       if (minFree && !(await shouldDefragmentEndpoint(ctx, target, minFree))) continue
       const startMs = ctx.clock.now()

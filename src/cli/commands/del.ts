@@ -53,7 +53,8 @@ export const delCommand = defineCommand({
   async run(ctx, options) {
     const { range, prevKv, isDryRun, isConfirmed } = options
     if (isDryRun) {
-      const count = await (await import('./del/many-keys.js')).printKeys(ctx, range)
+      const { printKeys } = await import('./del/many-keys.js')
+      const count = await printKeys(ctx, range)
       return count === 0 ? explainNoDeletion(ctx, options) : undefined
     }
     if (ctx.isInteractive && ctx.program === 'tsctl' && !isConfirmed) {
@@ -71,7 +72,8 @@ export const delCommand = defineCommand({
     // command that restores them. The values are saved at once, because a later compaction would
     // discard them.
     if (ctx.isInteractive && ctx.program === 'tsctl' && Number(response.deleted) > 1) {
-      await (await import('./del/many-keys.js')).printUndoCommand(ctx, range, response)
+      const { printUndoCommand } = await import('./del/many-keys.js')
+      await printUndoCommand(ctx, range, response)
     }
   },
 })

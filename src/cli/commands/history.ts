@@ -97,9 +97,8 @@ export const historyCommand = defineCommand({
     const terminal = await loadTerminal(ctx.terminalWidth)
     const comparer = await loadValueComparer(decoding?.decodeForDisplay)
     const from = await resolveLocation(ctx, options.from)
-    const addAuthors = options.withAuthors
-      ? await (await import('./history/authors.js')).loadAuthorLookup(ctx, from)
-      : undefined
+    const authors = options.withAuthors ? await import('./history/authors.js') : undefined
+    const addAuthors = await authors?.loadAuthorLookup(ctx, from)
     await withSource(ctx, from, async (source) => {
       printNotices(ctx, source.describeMissingChanges?.())
       const afterRevision =

@@ -208,15 +208,10 @@ export const runCommand = defineCommand({
   options: parseRunOptions,
   isLongRunning: true,
   async run(ctx, options) {
-    const loader =
-      options.load &&
-      (await (
-        await import('../../sdk/test-server/load-files.js')
-      ).readFiles(options.load, {
-        env: ctx.env,
-        files: ctx.files,
-        warn: (line) => ctx.warning(line.trimEnd()),
-      }))
+    const { load } = options
+    const reader = load && (await import('../../sdk/test-server/load-files.js'))
+    const warn = (line: string): void => ctx.warning(line.trimEnd())
+    const loader = load && (await reader?.readFiles(load, { env: ctx.env, files: ctx.files, warn }))
     await using server = await startTemporaryServer(ctx, options)
     await loader?.loadAll({
       endpoints: 'endpoints' in server ? server.endpoints : [server.endpoint],

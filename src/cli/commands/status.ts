@@ -62,11 +62,7 @@ export const statusCommand = defineCommand({
   rows: { columns: statusColumns },
   async run(ctx, { isWatch, waitMs, timeout }) {
     if (isWatch) return watchStatus(ctx, timeout)
-    const survey =
-      waitMs === undefined
-        ? await surveyHealth(ctx, timeout)
-        : await (await import('./status/wait.js')).waitForHealth(ctx, { waitMs, timeout })
-    const health = await withQuotas(ctx, survey, timeout)
+    const health = await withQuotas(ctx, await readHealth(ctx, timeout, waitMs), timeout)
     await printStatus(ctx, health)
     await printBackupHealth(ctx, await readBackup(ctx, health, timeout))
     if (health.verdict === 'healthy') return
@@ -90,6 +86,12 @@ const refreshIntervalMs = 2000
 
 /** Reading a backup costs more than polling the members, so --watch does it less often. */
 const refreshesPerBackupRead = 15
+
+async function readHealth(ctx: CommandContext, timeout: MemberTimeout, waitMs: number | undefined) {
+  if (waitMs === undefined) return surveyHealth(ctx, timeout)
+  const { waitForHealth } = await import('./status/wait.js')
+  return waitForHealth(ctx, { waitMs, timeout })
+}
 
 async function watchStatus(ctx: CommandContext, timeout: MemberTimeout): Promise<void> {
   ctx.catchInterrupts()

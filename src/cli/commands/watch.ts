@@ -1,6 +1,10 @@
 import { waitForLogin } from '../../connection/login.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
-import { collectFlags, toArgsDeclarer } from '../framework/arguments/declaration.js'
+import {
+  type ArgsDeclaration,
+  collectFlags,
+  type FlagsOf,
+  toArgsDeclarer,
+} from '../framework/arguments/declaration.js'
 import {
   parseChoice,
   parseInt64,

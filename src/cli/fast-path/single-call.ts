@@ -98,8 +98,10 @@ export async function callOnce(request: SingleRequest, clock: Clock): Promise<Fa
   const { address, tls, path, isRead, timeoutMs } = request
   let secure: SecureSocket | undefined
   try {
-    if (tls !== undefined)
-      secure = await (await import('./dial-tls.js')).dialTls(address, tls, clock)
+    if (tls !== undefined) {
+      const { dialTls } = await import('./dial-tls.js')
+      secure = await dialTls(address, tls, clock)
+    }
   } catch {
     return { path, spentMs: 0 } // The full CLI reports what is wrong with the certificate files.
   }

@@ -117,7 +117,8 @@ export async function inspectEndpoint(
   const { addresses, secure } = parseEndpoints([endpoint], settings)
   const [address] = addresses
   if (address === undefined) return undefined
-  const tls = secure ? await (await import('../tls.js')).readTlsOptions(settings) : undefined
+  const tlsFiles = secure ? await import('../tls.js') : undefined
+  const tls = await tlsFiles?.readTlsOptions(settings)
   return { address, isSecure: secure, portInfo: await inspectPort(address, { ...deps, tls }) }
 }
 

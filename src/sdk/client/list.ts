@@ -5,7 +5,12 @@ import { fromKeyRange, type KeyRange, openEnd, prefixRange } from '../../connect
 import { toCallSignal } from '../../connection/lease-signal.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
-import type { DeepPartial, RangeRequest } from '../../protocol/etcd/gen/rpc.js'
+import {
+  type DeepPartial,
+  RangeRequest_SortOrder as Order,
+  type RangeRequest,
+  RangeRequest_SortTarget as SortTarget,
+} from '../../protocol/etcd/gen/rpc.js'
 import { keyAfter } from '../../protocol/etcd/key-order.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Data, Entry, type StoredKey, toBuffer, toStoredKey } from './entry.js'
@@ -44,8 +49,13 @@ export interface ListSettings extends GetSettings {
   keysOnly?: boolean
 }
 
-/** The values of etcd's RangeRequest.SortTarget enum. */
-const sortTargets = { key: 0, version: 1, createRevision: 2, modRevision: 3, value: 4 } as const
+const sortTargets = {
+  key: SortTarget.KEY,
+  version: SortTarget.VERSION,
+  createRevision: SortTarget.CREATE,
+  modRevision: SortTarget.MOD,
+  value: SortTarget.VALUE,
+} as const
 
 /** A client's shared state and its key prefix. */
 export interface ClientScope {
@@ -162,10 +172,9 @@ function buildRangeRequest(range: KeyRange, settings: ListSettings): DeepPartial
     revision: String(toRevisionNumber(revision)),
     keys_only: keysOnly === true,
     serializable: serializable === true,
-    // `sort_order` is 0 for none, 1 for ascending and 2 for descending. Ascending key order is the
-    // default, and leaving it unspecified saves the server from loading all keys to sort them.
+    // Requesting the default order would make the server load all keys to sort them.
     sort_target: sortTargets[sortBy],
-    sort_order: descending ? 2 : sortBy === 'key' ? 0 : 1,
+    sort_order: descending ? Order.DESCEND : sortBy === 'key' ? Order.NONE : Order.ASCEND,
   }
 }
 

@@ -12,7 +12,11 @@ import { GuardError } from '../../../connection/guard.js'
 import { isAccessRefused } from '../../../connection/login.js'
 import { isUnsupported } from '../../../connection/unnamed-errors.js'
 import { formatCount, formatNumber } from '../../../platform/plural.js'
-import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
+import {
+  Compare_CompareResult as Result,
+  type StatusResponse,
+  Compare_CompareTarget as Target,
+} from '../../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { readCertificateUser } from '../../framework/cluster/caller.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -131,7 +135,7 @@ const probeRequests = {
     sendThroughLog(attempt, (callOptions) =>
       kv.txn(
         {
-          compare: [{ key: probeKey, target: compareVersion, result: compareLess, version: '0' }],
+          compare: [{ key: probeKey, target: Target.VERSION, result: Result.LESS, version: '0' }],
           success: [{ request_delete_range: { key: probeKey } }],
         },
         callOptions,
@@ -141,8 +145,8 @@ const probeRequests = {
 
 export interface Attempt {
   /**
-   * Whether a request is abandoned after two seconds and sent again, in case an election has lost
-   * it. A first attempt waits instead, so that a request that is merely slow succeeds.
+   * Whether a request is sent again if an election may have lost it. A first attempt is not, so
+   * that its time is that of one request.
    */
   readonly isRepeatable: boolean
 }
@@ -160,11 +164,6 @@ async function sendThroughLog<T>(
     return send({ deadlineMs: requestTimeoutMs, isRepeatable: true })
   }
 }
-
-/** The value of Compare.CompareTarget.VERSION in etcd's protobuf API. */
-const compareVersion = 0
-/** The value of Compare.CompareResult.LESS in etcd's protobuf API. */
-const compareLess = 2
 
 /**
  * The timeout of the requests in this module. Waiting longer would only confirm that the

@@ -1,13 +1,10 @@
 // This module explains a watch that stays silent, or that the server has canceled.
 import { withFailedCall } from '../../../connection/errors.js'
 import { isAccessRefused } from '../../../connection/login.js'
-import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { WatchCreateRequest } from '../../../protocol/etcd/gen/rpc.js'
-import type { CommandContext } from '../../framework/command.js'
-import { CommandError } from '../../framework/command.js'
+import { WatchCreateRequest, type WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 import { scheduleNoKeysHint } from '../../framework/hints/waiting-notice.js'
-import type { FollowOptions } from './single-watch.js'
-import { followWatch } from './single-watch.js'
+import { type FollowOptions, followWatch } from './single-watch.js'
 
 /** Calls `followWatch`, and prints a hint if no event arrives and the key looks mistyped. */
 export async function printWithHints(

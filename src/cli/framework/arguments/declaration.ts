@@ -126,6 +126,7 @@ export function toDeclaredFlag(option: Option): DeclaredFlag {
     key: camelCase(option.name()),
     isBoolean,
     option,
+    description: option.hidden ? undefined : option.description,
     defaultValue: option.defaultValue,
     parse: option.parseArg ?? (isBoolean ? parseBool : (text) => text),
   }

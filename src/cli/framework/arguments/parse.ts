@@ -17,6 +17,8 @@ export interface Flag {
   /** The property name of the parsed value, such as `prevKv`. */
   readonly key: string
   readonly isBoolean: boolean
+  /** Completion leaves out a flag that has none. */
+  readonly description?: string | undefined
   /**
    * Parses one value of the flag. `previous` is the result for its previous occurrence, or
    * undefined for the first. See `withKind` for its `kind`.

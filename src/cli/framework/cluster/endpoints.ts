@@ -24,7 +24,8 @@ export async function connectToEndpoint(
 ): Promise<ReachedMember> {
   if (target === undefined)
     return { endpoint, connection: await ctx.connect({ endpoints: [endpoint] }) }
-  const reached = await (await import('./member-endpoints.js')).connectToMember(ctx, target)
+  const { connectToMember } = await import('./member-endpoints.js')
+  const reached = await connectToMember(ctx, target)
   return target.member.clientURLs.includes(reached.endpoint) ? { ...reached, endpoint } : reached
 }
 

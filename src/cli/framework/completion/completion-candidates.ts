@@ -2,7 +2,6 @@
 // Commands and flags come from the same declarations that the parser and help use, so completion
 // never suggests one that does not exist.
 
-import { Command, type Option } from 'commander'
 import { defaultFlagValues, kindOf } from '../arguments/declaration.js'
 import type { ValueKind } from '../arguments/flag-values.js'
 import { type Flag, type ParsedArgs, parseCommandLine } from '../arguments/parse.js'
@@ -12,8 +11,6 @@ import {
   type ResolvedCommand,
   resolveCommand,
 } from '../arguments/resolve-command.js'
-import { globalFlags } from '../flags/global-flags.js'
-import { declareProgramFlags } from '../flags/program-flags.js'
 import { loadDeclaredColumns } from '../flags/row-flags.js'
 import type { ProgramName } from '../process/program.js'
 
@@ -88,11 +85,6 @@ function positionalKind(resolved: ResolvedCommand, scanned: ScannedArgs): ValueK
   return argument === undefined || argument.name().startsWith('--') ? undefined : kindOf(argument)
 }
 
-const declaredOptions = ({ program, group, node }: ResolvedCommand): readonly Option[] =>
-  [declareProgramFlags(program), group?.declareArgs, node?.declareArgs].flatMap(
-    (declareArgs) => declareArgs?.(new Command()).options ?? [],
-  )
-
 const findFlag = (arg: string, { flags }: ResolvedCommand): Flag | undefined =>
   flags.find(({ name, short }) => arg === `--${name}` || arg === `-${short}`)
 
@@ -138,15 +130,12 @@ async function columnCandidates(
   return toCandidates(names.map((name) => [...chosen, name].join(',')))
 }
 
-function flagCandidates(resolved: ResolvedCommand): readonly Candidate[] {
-  const commonFlags = globalFlags.filter((flag) => resolved.flags.includes(flag))
-  const options = declaredOptions(resolved).filter(({ hidden }) => !hidden)
-  return [
-    { value: '--help' },
-    ...commonFlags.map(({ name, description }) => ({ value: `--${name}`, description })),
-    ...options.map(({ long, description }) => ({ value: long ?? '', description })),
-  ]
-}
+const flagCandidates = ({ flags }: ResolvedCommand): readonly Candidate[] => [
+  { value: '--help' },
+  ...flags.flatMap(({ name, description }) =>
+    description ? { value: `--${name}`, description } : [],
+  ),
+]
 
 /** Returns the subcommands of a group, and otherwise the commands of the program. */
 function commandCandidates({ node, program }: ResolvedCommand, table: readonly CommandEntry[]) {

@@ -33,8 +33,9 @@ export function scheduleNoKeysHint(
   isSilent: () => boolean,
 ): Disposable {
   async function explain(): Promise<void> {
-    if (isSilent() && showsHints(ctx))
-      await (await import('./no-keys.js')).explainNoKeys(ctx, options)
+    if (!isSilent() || !showsHints(ctx)) return
+    const { explainNoKeys } = await import('./no-keys.js')
+    await explainNoKeys(ctx, options)
   }
   const timer = ctx.isTerminal ? ctx.clock.after(silenceMs, () => void explain()) : undefined
   return { [Symbol.dispose]: () => timer?.cancel() }

@@ -4,6 +4,7 @@
 import { ClockJumps } from '../../../connection/clock-jumps.js'
 import { pause } from '../../../connection/retry.js'
 import type { Log } from '../../../platform/log.js'
+import { WatchCreateRequest_FilterType as Filter } from '../../../protocol/etcd/gen/rpc.js'
 import {
   type ComparedRevisions,
   compareKeys,
@@ -56,8 +57,9 @@ async function follow(
 ): Promise<never> {
   const { mirror, log, times, onPosition } = deps
   const watch = new DestinationWatch(scope)
-  // The filters NOPUT and NODELETE leave a watch that only reports a broken connection.
-  await Promise.all([scope.watch('source', { filters: [0, 1] }, () => {}), watch.open()])
+  // These filters leave a watch that only reports a broken connection.
+  const filters = [Filter.NOPUT, Filter.NODELETE]
+  await Promise.all([scope.watch('source', { filters }, () => {}), watch.open()])
   const stored = await takeOver(deps, previous)
   onPosition(stored.position)
   watch.checkAfter(stored.modRevision)
