@@ -1,3 +1,6 @@
+// This module runs one invocation of tsctl: it finds the command, builds its context and runs it.
+// It is also where an error becomes a message and an exit code.
+
 import { errorMessage } from '../platform/error-message.js'
 import { ExitCode } from '../platform/exit-codes.js'
 import { setLocalZone } from '../platform/local-time.js'

@@ -1,3 +1,6 @@
+// `tsctl put <key> [<value>]` stores one key. If the value is omitted, all of standard input is
+// used as the value, so `cat file | tsctl put k` keeps binary files intact.
+
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
 import {

@@ -1,7 +1,12 @@
+// `tsctl watch` prints changes as they happen and can run a command for each. With -i, it reads
+// watch requests from standard input. It runs until it is interrupted or the server cancels the
+// watch.
+//
+//   watch [flags] <key> [range_end] [-- command args…]
+
 import { waitForLogin } from '../../connection/login.js'
 import {
   type ArgsDeclaration,
-  collectFlags,
   type FlagsOf,
   toArgsDeclarer,
 } from '../framework/arguments/declaration.js'
@@ -12,6 +17,7 @@ import {
   parseWholeNumber,
   textOf,
 } from '../framework/arguments/flag-values.js'
+import { collectFlags } from '../framework/arguments/resolve-command.js'
 import {
   type CommandContext,
   type CommandLine,

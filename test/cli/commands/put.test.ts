@@ -1,3 +1,5 @@
+// Tests the arguments of `put`, with etcdctl's messages and exit codes, and its request.
+
 import { expect, test } from 'vitest'
 import { parsePutOptions } from '../../../src/cli/commands/put.js'
 import { bytesToArg } from '../../../src/cli/framework/command.js'

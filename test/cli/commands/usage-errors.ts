@@ -1,3 +1,5 @@
+// This module has what the tests of the key-value commands' arguments share.
+
 import { UsageError } from '../../../src/cli/framework/command.js'
 import { exitCodeOf } from '../../../src/cli/framework/errors.js'
 

@@ -63,7 +63,7 @@ const ignoredLinePatterns = [
   /^txn, line \d+: /,
   /^nothing was sent: the input needs three sections/,
   /^the members are /,
-  /^--(sort-by|order|consistency) is /,
+  /^--(sort-by|order|consistency|load) is /,
   /^to print the number, add --columns count/,
   /; the hexadecimal form of this one is /,
   /^$/,

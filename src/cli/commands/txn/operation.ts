@@ -2,9 +2,10 @@
 // validation and exit codes as the `put`, `get` or `del` command, but without global flags.
 
 import type { DeepPartial, RequestOp } from '../../../protocol/etcd/gen/rpc.js'
-import { collectFlags, defaultFlagValues } from '../../framework/arguments/declaration.js'
+import { defaultFlagValues } from '../../framework/arguments/declaration.js'
 import { SyntaxProblem, stripTokens, tokenize } from '../../framework/arguments/input-lines.js'
 import { ParseError, parseCommandLine } from '../../framework/arguments/parse.js'
+import { collectFlags } from '../../framework/arguments/resolve-command.js'
 import {
   argToBytes,
   type CommandContext,

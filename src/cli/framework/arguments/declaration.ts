@@ -1,6 +1,6 @@
 // A command declares its arguments and flags here, on a commander `Command`. The parser, help and
 // completion all read that one declaration.
-import { type Argument, Command, type Option } from 'commander'
+import type { Argument, Command, Option } from 'commander'
 import { UsageError } from '../errors.js'
 import { parseBool, textOf, type ValueKind } from './flag-values.js'
 import type { Flag } from './parse.js'
@@ -88,10 +88,6 @@ export const toArgsDeclarer =
 
 export const kindOf = ({ parseArg }: Option | Argument): ValueKind | undefined =>
   (parseArg as Flag['parse'] | undefined)?.kind
-
-/** Returns the declared flags in the form that `parseCommandLine` needs. */
-export const collectFlags = (declareArgs: ArgsDeclarer): readonly DeclaredFlag[] =>
-  declareArgs(new Command()).options.map(toDeclaredFlag)
 
 /** Throws if `values`, which has the flags of the command line, has two that conflict. */
 export function checkConflicts(flags: readonly DeclaredFlag[], values: Record<string, unknown>) {

@@ -7,7 +7,7 @@ import type { CommandNode, DefinedCommand, DefinedGroup } from '../command.js'
 import { globalFlags } from '../flags/global-flags.js'
 import { declareProgramFlags } from '../flags/program-flags.js'
 import type { ProgramName } from '../process/program.js'
-import { collectFlags, type DeclaredFlag, kindOf, toDeclaredFlag } from './declaration.js'
+import { type ArgsDeclarer, type DeclaredFlag, kindOf, toDeclaredFlag } from './declaration.js'
 import { parseBool } from './flag-values.js'
 import type { Flag, ParsedArgs } from './parse.js'
 
@@ -174,6 +174,10 @@ function findCommandIndex(args: readonly string[], flags: readonly Flag[]): numb
   }
   return undefined
 }
+
+/** Returns the declared flags in the form that `parseCommandLine` needs. */
+export const collectFlags = (declareArgs: ArgsDeclarer): readonly DeclaredFlag[] =>
+  declareArgs(new Command()).options.map(toDeclaredFlag)
 
 /** Returns whether the last positional argument belongs to a command for a child process. */
 export function endsWithChildCommand(

@@ -11,12 +11,14 @@ export function etcdctlChoice<const Value>(spec: {
   /** Converts another accepted spelling to a key of `values`. */
   normalize?(text: string): string
   describeError(text: string): string
+  /** Replaces the plain list of the choices above the error. */
+  hint?: string
 }) {
   const names = Object.keys(spec.values).filter((name) => name !== '')
   function resolve(text: string): Value {
     const value = ownValue(spec.values, spec.normalize?.(text) ?? text)
     if (value !== undefined) return value
-    const hint = `${spec.flag} is one of ${names.join(', ')}`
+    const hint = spec.hint ?? `${spec.flag} is one of ${names.join(', ')}`
     throw new UsageError(spec.describeError(text), 'unsupportedValue', hint)
   }
   return Object.assign(textOf(names), { resolve })
@@ -25,5 +27,6 @@ export function etcdctlChoice<const Value>(spec: {
 export const consistency = etcdctlChoice({
   flag: '--consistency',
   values: { l: { linearizable: true }, s: { linearizable: false } },
+  hint: '--consistency is l (linearizable) or s (serializable)',
   describeError: (text) => `unknown consistency flag "${text}"`,
 })

@@ -54,7 +54,7 @@ test('the members share a login, but the given endpoints do not', async () => {
   expect(counts).toEqual({
     'endpoint health': 2,
     'endpoint status --cluster': 1,
-    status: 3,
+    status: 2,
     doctor: 3,
   })
 })

@@ -2,8 +2,8 @@
 // request or be refused. A flag that is accepted without effect must cause a warning.
 import { expect, test } from 'vitest'
 import { watchCommand } from '../../../../src/cli/commands/watch.js'
-import { collectFlags } from '../../../../src/cli/framework/arguments/declaration.js'
 import type { Flag } from '../../../../src/cli/framework/arguments/parse.js'
+import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import type { ProgramName } from '../../../../src/cli/framework/process/program.js'
 import type { WatchCreate } from '../../../../src/connection/connect.js'
 import { run } from '../../framework/run.js'

@@ -1,9 +1,9 @@
 // These tests check that the argument parser follows the rules of Go's pflag, with one case per
 // rule, and that it produces pflag's exact error messages.
 import { describe, expect, test } from 'vitest'
-import { collectFlags } from '../../../../src/cli/framework/arguments/declaration.js'
 import { parseBool, parseInt64 } from '../../../../src/cli/framework/arguments/flag-values.js'
 import { type Flag, parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
+import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
 
 const declared = collectFlags((command) =>

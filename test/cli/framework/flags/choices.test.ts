@@ -3,8 +3,8 @@
 import { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { table } from '../../../../src/cli/commands/table.js'
-import { collectFlags } from '../../../../src/cli/framework/arguments/declaration.js'
 import { parseChoice } from '../../../../src/cli/framework/arguments/flag-values.js'
+import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { findCompletions } from '../../../../src/cli/framework/completion/completion-candidates.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
 import { describeOption } from '../../../../src/cli/framework/manual/help.js'
@@ -62,7 +62,7 @@ describe.each(choiceFlags)('%s', (line, flag) => {
 
   test('refuses another word, and names the valid ones', async () => {
     const result = await run([...args, 'other', ...(args[0] === 'server' ? [] : ['k'])])
-    expect(result.stderr).toContain(choices.join(', '))
+    expect(result.stderr).toMatch(new RegExp(`\\b${choices.join('\\b.*\\b')}\\b`))
     const isServerFlag = /^(server|run) (?!--load)/.test(line)
     const [code, message] = etcdctlRefusals[line] ?? [isServerFlag ? 2 : 1]
     expect(result).toMatchObject({ code, dialled: [] })
@@ -80,7 +80,8 @@ const conflicts = commands.flatMap(({ path, flags }) =>
 )
 
 test.each(conflicts)('%s refuses --%s with --%s', async (path, name, other) => {
-  const { code, stderr } = await run([...path.split(' '), `--${name}=1`, `--${other}=1`, 'k'])
+  const flags = [name, other].map((flag) => `--${flag}=${flag === 'timeout' ? '1s' : 1}`)
+  const { code, stderr } = await run([...path.split(' '), ...flags, 'k'])
   expect(stderr).toMatch(new RegExp(`^Error: --${name} .*cannot be used with --${other}\n$`))
   expect(code).toBe(128)
 })

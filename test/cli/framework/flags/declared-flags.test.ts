@@ -6,9 +6,9 @@ import { etcdutlTable } from '../../../../src/cli/commands/etcdutl-table.js'
 import { table } from '../../../../src/cli/commands/table.js'
 import {
   type ArgsDeclarer,
-  collectFlags,
   defaultFlagValues,
 } from '../../../../src/cli/framework/arguments/declaration.js'
+import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { declareProgramFlags } from '../../../../src/cli/framework/flags/program-flags.js'
 
 function expectDistinctKeys(declareFlags: ArgsDeclarer): void {

@@ -31,7 +31,7 @@ export async function runCommandLine(
     declaredFlags.map(({ key, defaultValue }) => [key, parsed.values[key] ?? defaultValue]),
   )
   const line = { ...parsed, argv, env: {}, program: 'tsctl' } as const
-  const run = node.prepare(ownFlags, parsed.positionals, line)
+  const { run } = node.prepare(ownFlags, parsed.positionals, line)
   const { context, finish } = createCommandRun(parsed, io, {
     output: {
       writer: createOutputWriter(sink),
