@@ -1,6 +1,6 @@
 // `PagePacer` keeps the pages of a large read within their deadline on a narrow link. A page that
-// times out while its response is still arriving is halved. Any other timeout is a failure, because
-// a smaller page would not help with a cluster that is down or frozen.
+// times out while its response is still arriving is halved, and later pages get more time. Any
+// other timeout is a failure, because a smaller page would not help with a cluster that is down.
 
 import type { Clock } from '../platform/clock.js'
 import type { CallOptions } from './calls.js'
@@ -10,7 +10,7 @@ import { isTimeout } from './errors.js'
  * How many times the deadline of a page the link may take to deliver the rest of an abandoned
  * response. That is up to a stream window of 4 MB, so the default deadline allows for 200 kB/s.
  */
-const drainDeadlineFactor = 4
+const narrowLinkFactor = 4
 
 type Send<T> = (options: CallOptions) => Promise<T>
 
@@ -18,6 +18,7 @@ export class PagePacer {
   readonly #clock: Clock
   readonly #callOptions: CallOptions
   #maxKeys = Number.POSITIVE_INFINITY
+  #isNarrow = false
   #lastDataAtMs = Number.NEGATIVE_INFINITY
 
   /** `callOptions` are read anew for each page, because their deadline may be a getter. */
@@ -36,7 +37,15 @@ export class PagePacer {
     const onData = (): void => {
       this.#lastDataAtMs = this.#clock.now()
     }
-    return { ...this.#callOptions, onData }
+    return { ...(this.#isNarrow ? this.#longerCallOptions() : this.#callOptions), onData }
+  }
+
+  /**
+   * Gives later pages more time. If a few values are far larger than the others, half as many keys
+   * are hardly fewer bytes, and each further timeout would waste the link for two deadlines.
+   */
+  recordNarrowLink(): void {
+    this.#isNarrow = true
   }
 
   /**
@@ -57,6 +66,7 @@ export class PagePacer {
     } catch (error) {
       if (keyCount <= 1 || !this.wasArriving(error)) throw error
       this.#maxKeys = Math.ceil(keyCount / 2)
+      this.recordNarrowLink()
       await this.drain(sendSmall)
       return undefined
     }
@@ -72,9 +82,12 @@ export class PagePacer {
    * the next page. `sendSmall` makes a call with a small response, which arrives behind it.
    */
   async drain(sendSmall: Send<unknown>): Promise<void> {
+    await sendSmall(this.#longerCallOptions())
+  }
+
+  #longerCallOptions(): CallOptions {
     const { deadlineMs } = this.#callOptions
-    const longerMs = deadlineMs && drainDeadlineFactor * deadlineMs
-    await sendSmall({ ...this.#callOptions, deadlineMs: longerMs })
+    return { ...this.#callOptions, deadlineMs: deadlineMs && narrowLinkFactor * deadlineMs }
   }
 
   #halfDeadlineMs(): number {

@@ -78,7 +78,8 @@ async function* streamRemainder(
         const request = { key: remaining.key, count_only: true }
         await pacer.drain((callOptions) => connection.rangeRaw(request, callOptions))
         if (lastMessage === undefined || clock.now() - startMs > narrowLinkDrainMs) {
-          yield* readRangePages(connection, remaining, options)
+          pacer.recordNarrowLink()
+          yield* readRangePages(connection, remaining, options, pacer)
           return true
         }
       }

@@ -104,7 +104,13 @@ test.each([
 test('waits for an abandoned response that takes longer than a deadline', async () => {
   const link = createLink({ keyMs: 30, windowMs: 12_000 })
   expect(await readAll(link)).toEqual(names)
-  expect(link.timedOut).toEqual([1000, 500, 250])
+  expect(link.timedOut).toEqual([1000])
+})
+
+test('halves again if a page misses the longer deadline too', async () => {
+  const link = createLink({ keyMs: 50 })
+  expect(await readAll(link)).toEqual(names)
+  expect(link.timedOut).toEqual([1000, 500])
 })
 
 test('halves the number of keys if the limit is far above it', async () => {
@@ -128,7 +134,7 @@ test.each([0, 1000])(
 )
 
 test('fails if a single key does not arrive in time', async () => {
-  const link = createLink({ keyMs: 6000 })
+  const link = createLink({ keyMs: 21_000 })
   await expect(readAll(link, { firstPageMaxKeys: 2 })).rejects.toThrow('context deadline exceeded')
   expect(link.timedOut).toEqual([2, 1])
 })
