@@ -91,6 +91,7 @@ export class ClientSession {
   #isProbePending = false
   #closeReason: unknown
   #roundTripMs: number | undefined
+  #handshakeMs = 0
   readonly #options: ClientSessionOptions
   readonly #observer: SessionObserver
   readonly #socket: ClientSocket
@@ -134,10 +135,17 @@ export class ClientSession {
     this.monitor =
       probes && new SilenceMonitor<ClientSession>(this, { clock, probes, rivals, onLostRace })
     socket.setNoDelay(true)
+    let stepAtMs = clock.now()
+    const recordHandshake = (): void => {
+      this.#handshakeMs = Math.max(this.#handshakeMs, clock.now() - stepAtMs)
+      stepAtMs = clock.now()
+    }
     socket.once('connect', () => {
       this.#wasAccepted = true
+      recordHandshake()
     })
     socket.once(secureSocket === undefined ? 'connect' : 'secureConnect', () => {
+      recordHandshake()
       const verificationError = secureSocket?.verifyServer(options.clock.wall())
       if (verificationError === undefined) this.#onConnected()
       else this.close(verificationError)
@@ -172,6 +180,11 @@ export class ClientSession {
   /** The shortest time that the server has taken to respond, or undefined before it has. */
   get roundTripMs(): number | undefined {
     return this.#roundTripMs
+  }
+
+  /** How long the TCP or the TLS handshake has taken, whichever was slower. */
+  get handshakeMs(): number {
+    return this.#handshakeMs
   }
 
   /** Reports the first response to something that was sent at this `clock.now()`. */

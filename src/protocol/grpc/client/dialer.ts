@@ -25,6 +25,12 @@ const staggerMs = 250
 /** How long an attempt may take to receive the server's SETTINGS before it counts as failed. */
 const dialTimeoutMs = 20_000
 
+/**
+ * A handshake of this length shows a distant server before its first response. A shorter one shows
+ * nothing, because it may have ended at a local tunnel.
+ */
+const distantHandshakeMs = 200
+
 /** The limit on waiting calls, each of which holds its request in memory. */
 const maxWaitingCalls = 100_000
 
@@ -134,7 +140,9 @@ export class Dialer {
   }
 
   get roundTripMs(): number | undefined {
-    return this.#lastConnection?.roundTripMs
+    if (this.#lastConnection !== undefined) return this.#lastConnection.roundTripMs
+    const handshakeMs = Math.max(...[...this.#attempts.keys()].map((it) => it.handshakeMs))
+    return handshakeMs >= distantHandshakeMs ? handshakeMs : undefined
   }
 
   get isClosed(): boolean {
