@@ -87,9 +87,10 @@ export interface LoginDeps {
 
 /**
  * The age up to which another connection's login is reused. Older tokens are not shared, because
- * the cluster may have been restored in the meantime.
+ * the cluster may have been restored in the meantime. A slow login is reused for longer.
  */
-const maxSharedAgeMs = 10_000
+const maxSharedAgeMs = ({ durationMs = 0 }: SharedLogin): number =>
+  Math.max(10_000, 20 * durationMs)
 
 /**
  * Returns how long to wait for another connection's login before logging in separately. That login
@@ -322,7 +323,7 @@ export class Login {
     const key = endpoints.join()
     const other = attempts.get(key) ?? (isPinned ? newestOf(attempts.values()) : undefined)
     const startedAtMs = clock.now()
-    const isRecent = other !== undefined && startedAtMs - other.startedAtMs < maxSharedAgeMs
+    const isRecent = other !== undefined && startedAtMs - other.startedAtMs < maxSharedAgeMs(shared)
     if (isRecent && other !== this.#lastAttempt) {
       this.#lastAttempt = other
       const ms = sharedWaitMs(shared)

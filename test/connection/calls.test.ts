@@ -332,7 +332,7 @@ test('a new connection does not reuse an old shared login', async () => {
   expect(server.calls).toHaveLength(2)
 })
 
-test('connections wait for a shared login that is as slow as the last one', async () => {
+test('a slow login is shared for longer, and the next one is waited for', async () => {
   const clock = createManualClock()
   await using server = await startFakeServer({
     unary: {
@@ -344,6 +344,9 @@ test('connections wait for a shared login that is as slow as the last one', asyn
   const deps = { clock, sharedLogin: {} }
   const logIn = async () => (await connected(server.endpoint, { user }, deps)).close()
   await timeUntil(clock, logIn())
+  clock.advance(50_000)
+  await timeUntil(clock, logIn())
+  expect(server.calls).toHaveLength(1)
   clock.advance(10_000)
   await timeUntil(clock, Promise.all([logIn(), logIn(), logIn()]))
   expect(server.calls).toHaveLength(2)

@@ -126,13 +126,14 @@ export const clusterDiagnoses = {
     ),
     loginTimeout: transient(
       '{where} responds, but the login of user {user} does not finish in time',
-      'allow more time with --dial-timeout=30s (common causes are a slow link, and other ' +
+      'allow more time with --dial-timeout=30s (common causes are a slow link or disk, and other ' +
         'clients that log in for every request)',
     ),
     slowLogin: warning(
       'a login takes {ms} ms at {where}, not counting the distance from here',
-      'make clients reuse their token instead of logging in for every request, or start the ' +
-        'members with a lower --bcrypt-cost and set the passwords again',
+      'a login is a write, so repair a slow disk first; otherwise make clients reuse their token ' +
+        'instead of logging in for every request, or start the members with a lower ' +
+        '--bcrypt-cost and set the passwords again',
     ),
     authOff: warning(
       'authentication is off: all clients have full access, and --user has no effect',

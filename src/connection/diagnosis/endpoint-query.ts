@@ -29,7 +29,7 @@ export interface StatusQueryDeps {
    * waits for the disks of a quorum, and since etcd 3.6 its status waits for its own disk.
    */
   readonly slowTimeoutMs?: number
-  /** Replaces `slowTimeoutMs` for the login. */
+  /** The timeout of the login, if it is longer than `slowTimeoutMs`. */
   readonly slowLoginTimeoutMs?: number
   /** If set, a voter that names a leader also gets a linearizable read. */
   readonly readCheck?: ReadCheck

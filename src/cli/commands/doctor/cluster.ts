@@ -73,8 +73,10 @@ export async function checkCluster(
     const startMs = ctx.clock.now()
     const connection = await ctx.connect({ dialTimeoutMs: probeDeps.slowLoginTimeoutMs })
     isConnected = true
-    // The connection shares the login of a status query, if that needed one.
-    const loginMs = Math.max(ctx.clock.now() - startMs, ...views.map((view) => view.loginMs ?? 0))
+    // With one endpoint, the connection shares the login of the status query. The logins at several
+    // endpoints were concurrent, so their times include waiting for each other.
+    const queryLoginMs = views.length === 1 ? (views[0]?.loginMs ?? 0) : 0
+    const loginMs = Math.max(ctx.clock.now() - startMs, queryLoginMs)
     const cluster = { reports, health, loginMs }
     return checkWithRequests({ ctx, connection, facts }, cluster, options).finally(() =>
       connection.close(),

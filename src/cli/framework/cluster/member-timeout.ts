@@ -51,6 +51,9 @@ export function memberTimeoutMs(ctx: CommandContext, timeout: MemberTimeout): nu
 /** This is the default of etcdctl's --command-timeout. */
 const slowMemberTimeoutMsMin = 5000
 
+/** The logins at three members wait for each other, and etcdctl gives each 2 s by default. */
+const concurrentLoginsMs = 6000
+
 /** Returns the timeout for a member that has already responded, and so is slow at worst. */
 export function slowMemberTimeoutMs(ctx: CommandContext, timeout: MemberTimeout): number {
   const timeoutMs = memberTimeoutMs(ctx, timeout)
@@ -74,6 +77,7 @@ export function createQueryDeps(ctx: CommandContext, timeout: MemberTimeout) {
       return memberTimeoutMs(ctx, timeout)
     },
     slowTimeoutMs: slowMemberTimeoutMs(ctx, timeout),
+    slowLoginTimeoutMs: timeout.isExact ? 0 : concurrentLoginsMs,
     async waitForRoundTrip({ cluster }) {
       const callOptions = { deadlineMs: endMs - clock.now(), signal: measured.signal }
       if (timeout.isExact || isMeasured() || callOptions.deadlineMs <= 0) return

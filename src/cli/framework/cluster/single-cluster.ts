@@ -6,7 +6,7 @@
 import type { EndpointIdentity } from '../../../connection/diagnosis/endpoint-query.js'
 import type { EndpointCluster } from '../../../connection/single-cluster-channel.js'
 import { type CommandContext, CommandError } from '../command.js'
-import { createQueryDeps, type MemberTimeout } from './member-timeout.js'
+import type { MemberTimeout } from './member-timeout.js'
 
 /** An endpoint that hangs delays the command by this long. A closed port fails immediately. */
 export const probeTimeout: MemberTimeout = { timeoutMs: 1000 }
@@ -21,6 +21,7 @@ export async function requireSingleCluster(
   const endpoints = await ctx.endpoints()
   if (endpoints.length < 2) return []
   const { identifyEndpoint } = await import('../../../connection/diagnosis/endpoint-query.js')
+  const { createQueryDeps } = await import('./member-timeout.js')
   const probeDeps = createQueryDeps(ctx, probeTimeout)
   const probes = await Promise.all(endpoints.map((it) => identifyEndpoint(it, probeDeps)))
   const problem = await describeMixedClusters(probes)

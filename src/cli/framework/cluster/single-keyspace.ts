@@ -5,7 +5,8 @@
 import type { Connection } from '../../../connection/connection.js'
 import { isKineHeader } from '../../../connection/known-server.js'
 import type { EndpointCluster } from '../../../connection/single-cluster-channel.js'
-import { type CommandContext, CommandError } from '../command.js'
+import { type CommandContext, CommandError, type ConnectOverrides } from '../command.js'
+import { userNameOf } from './connect-options.js'
 import { slowMemberTimeoutMs } from './member-timeout.js'
 import { probeTimeout, requireSingleCluster } from './single-cluster.js'
 
@@ -28,9 +29,13 @@ async function describeEqualIds(ctx: CommandContext, probes: readonly EndpointCl
   if (first === undefined || others.length === 0) return undefined
   const { reachSameCluster } = await import('../../../data/keyspace/sources/cluster-identity.js')
   const timeoutMs = slowMemberTimeoutMs(ctx, probeTimeout)
-  const open = ({ endpoint }: EndpointCluster) =>
-    ctx.connect({ endpoints: [endpoint], dialTimeoutMs: timeoutMs }).catch(() => undefined)
-  const connections = await Promise.all(probes.map(open))
+  const open = (overrides: ConnectOverrides) =>
+    ctx.connect({ ...overrides, dialTimeoutMs: timeoutMs }).catch(() => undefined)
+  // Pinned connections and the command itself share this login. Another cluster gets its own.
+  if (userNameOf(ctx.globals)) await (await open({}))?.close()
+  const connections = await Promise.all(
+    probes.map(({ endpoint }) => open({ endpoints: [endpoint], isPinned: true })),
+  )
   const [reference, ...rest] = connections
   const isSame = async (other: Connection | undefined): Promise<boolean> =>
     reference === undefined ||

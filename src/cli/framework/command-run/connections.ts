@@ -31,8 +31,7 @@ export function createRunConnections(
   const { env, clock, random, lookup } = io
   const openConnections = new Set<Promise<Connection>>()
   const roundTripsOf = onceForEach((_cluster: SecondCluster | undefined) => new RoundTrips())
-  /** The logins of the current cluster's user. */
-  const sharedLogin = {}
+  const sharedLoginOf = onceForEach((_cluster: SecondCluster | undefined) => ({}))
   /**
    * The result of the request that the fast path has already sent. Only the first connection
    * receives it.
@@ -62,7 +61,7 @@ export function createRunConnections(
         return result ? withFastPathResult(checked, result) : checked
       },
       // Do not share the token with another user or cluster.
-      sharedLogin: cluster === undefined && !('user' in overrides) ? sharedLogin : undefined,
+      sharedLogin: 'user' in overrides ? undefined : sharedLoginOf(cluster),
       logsInLazily,
       signal,
       onError,

@@ -43,10 +43,18 @@ test('the members share a login, but the given endpoints do not', async () => {
   const { port } = new URL(server.endpoint)
   const globalFlags = ['--user=root:pw', `--endpoints=127.0.0.1:${port},localhost:${port}`]
   const counts: Record<string, number> = {}
-  for (const words of ['endpoint health', 'endpoint status --cluster', 'status', 'doctor']) {
+  for (const words of [
+    'endpoint health',
+    'endpoint status --cluster',
+    'status',
+    'doctor',
+    'role add r',
+    'import - --to-prefix a',
+  ]) {
     const before = await loginCount()
     const { code, stderr } = await run([...globalFlags, ...words.split(' ')], {
       connection: 'real',
+      stdin: '{"k": 1}',
     })
     expect({ words, code, stderr }).toEqual({ words, code: 0, stderr: '' })
     counts[words] = (await loginCount()) - before
@@ -56,5 +64,7 @@ test('the members share a login, but the given endpoints do not', async () => {
     'endpoint status --cluster': 1,
     status: 2,
     doctor: 3,
+    'role add r': 1,
+    'import - --to-prefix a': 1,
   })
 })

@@ -84,6 +84,23 @@ test('endpoints with the same ID and different data stop a plan, but not a repai
   expect(await runOn(both, 'alarm disarm')).toMatchObject({ code: 0 })
 })
 
+test('a twin with a password is found, although it ignores the shared token', async () => {
+  const config = { advertiseClientUrls: ['http://localhost:1'] }
+  await using first = await startEmbedded({ storage: 'memory', config })
+  await using twin = await startEmbedded({ storage: 'memory', config })
+  const runOn = (endpoints: string, line: string) =>
+    run(
+      [...line.split(' '), `--endpoints=${endpoints}`, '--command-timeout=1m', '--user=root:pw'],
+      { connection: 'real' },
+    )
+  // The twin has a shorter log, so it waits for the index in the token instead of rejecting it.
+  for (const key of 'abcdef') await runOn(first.endpoint, `put app/${key} x`)
+  for (const { endpoint } of [first, twin])
+    for (const line of ['user add root:pw', 'auth enable']) await runOn(endpoint, line)
+  const { stderr } = await runOn(`${first.endpoint},${twin.endpoint}`, 'copy app new')
+  expect(stderr).toMatch(/^Error: nothing was changed: .* the same cluster ID, but different data/)
+})
+
 test('two clusters are told apart although the password is valid in only one', async () => {
   await using first = await startEmbedded({ storage: 'memory' })
   await using second = await startEmbedded({
