@@ -18,7 +18,7 @@ import {
   UnknownCommandError,
 } from './framework/arguments/resolve-command.js'
 import { hideSecretArguments, shortenArguments } from './framework/arguments/secret-arguments.js'
-import { type CommandContext, type CommandLine, UsageError } from './framework/command.js'
+import { type CommandLine, UsageError } from './framework/command.js'
 import { colorizeError, isTsctl } from './framework/command-run/appearance.js'
 import type { OutputState } from './framework/command-run/io.js'
 import { createCommandRun } from './framework/command-run.js'
@@ -146,36 +146,16 @@ async function runCommandLine(
     await finish()
   } catch (thrown) {
     const error = originalError(thrown)
-    if (!output.writer.isReaderGone() && interruptSignal === undefined) {
-      output.explanation = await tryExplainError(error, ctx, argv)
+    const isExplainable = error instanceof Error && !(error instanceof UsageError)
+    if (isExplainable && !output.writer.isReaderGone() && interruptSignal === undefined) {
+      const { explainFailure } = await import('./framework/hints/explain-error.js')
+      output.explanation = await explainFailure(error, ctx, argv)
     }
     throw error
   } finally {
     await close()
     stopKeepingAlive()
   }
-}
-
-/**
- * Returns a human-readable explanation of an error, or '' if there is none. The code that builds it
- * is loaded lazily.
- */
-async function tryExplainError(
-  error: unknown,
-  context: CommandContext,
-  argv: readonly string[],
-): Promise<string> {
-  if (!(error instanceof Error) || error instanceof UsageError) return ''
-  if (hasErrorCode(error, 'ambiguousSource', 'invalidSource') && 'choices' in error) {
-    const { formatSourceChoices } = await import('./framework/hints/source-choices.js')
-    const args = argv.map((arg) => hideSecretArguments(arg, argv))
-    return formatSourceChoices(error, args, context)
-  }
-  const { describeOutcome } = await import('./framework/hints/unknown-outcome.js')
-  const { explainError } = await import('./framework/hints/explain-error.js')
-  // A failure here must not hide the original error.
-  const explanation = await explainError(error, context).catch(() => '')
-  return explanation + describeOutcome(error)
 }
 
 /**

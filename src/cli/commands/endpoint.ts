@@ -209,7 +209,7 @@ export const endpointCommand = defineGroup(
             'check only that the member is alive; needs no credentials or leader',
             false,
           )
-          .conflicts(['cluster'], 'checks only the given endpoints'),
+          .conflicts('local', ['cluster'], 'checks only the given endpoints'),
       options: ({ local: isLocal }, _args, line) => ({ ...parseEndpointOptions(line), isLocal }),
       rows: { kind: 'endpointHealth' },
       async run(ctx, options) {

@@ -40,7 +40,7 @@ export const exportCommand = defineCommand({
         parseChoice(formats),
       )
       .option('--nested', 'write nested YAML for editing and `import --to-prefix`', false)
-      .conflicts(['to-dir', 'manifest'])
+      .conflicts('nested', ['to-dir', 'manifest'])
       .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
       .option(
         '--manifest',
@@ -73,13 +73,13 @@ export const exportCommand = defineCommand({
         'with --manifest: instead of exporting, list the objects that the export skips',
         false,
       )
-      .conflicts(['field-managers', 'to-dir'])
+      .conflicts('list-left-out', ['field-managers', 'to-dir'])
       .option(
         '--field-managers',
         'with --manifest: instead of exporting, print kubectl commands that restore managedFields',
         false,
       )
-      .conflicts(['to-dir'])
+      .conflicts('field-managers', ['to-dir'])
       .option(
         '--encryption-provider-config <file>',
         "with --manifest: the API server's encryption configuration file",

@@ -45,6 +45,7 @@ const declareFlags = (command: ArgsDeclaration) =>
       withKind('childCommand', parseBool),
     )
     .conflicts(
+      'while',
       ['lease', 'prev-kv', 'ignore-value', 'ignore-lease', 'if-rev', 'if-value'],
       'creates a new key with its own lease',
     )

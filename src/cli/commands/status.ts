@@ -39,7 +39,7 @@ export const statusCommand = defineCommand({
   declareArgs: (command) =>
     command
       .option('--watch', 'refresh every 2 seconds until interrupted', false)
-      .conflicts(['wait'])
+      .conflicts('watch', ['wait'])
       .option(
         '--wait <duration>',
         'wait until the cluster is healthy; exit with code 7 after this time',

@@ -17,7 +17,7 @@ export const uiCommand = defineCommand({
       .argument('[key|prefix]', 'key')
       .option(...fromFlag)
       .option('--write', 'allow editing keys in the web UI, always with a preview', false)
-      .conflicts(['from'])
+      .conflicts('write', ['from'])
       .option('--port <int>', 'port to listen on at 127.0.0.1; 0 picks a free port', parsePort, 0)
       .option('--no-open', 'print the URL without opening a browser')
       .option(...uiEncryptionConfigFlag)

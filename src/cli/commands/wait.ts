@@ -36,7 +36,7 @@ export const waitCommand = defineCommand({
       .option('--prefix', 'wait for keys with the given prefix', false)
       .option('--count <int>', 'with --prefix: wait for at least this many keys', parseWholeNumber)
       .option('--deleted', 'wait until no matching key is left', false)
-      .conflicts(['value', 'count'])
+      .conflicts('deleted', ['value', 'count'])
       .option('--value <string>', 'wait until the key has this value')
       .addOption<{ timeout: number }>(
         command

@@ -31,7 +31,7 @@ import {
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
 import { reportOutages } from '../framework/hints/waiting-notice.js'
-import { canceledError, printWithHints } from './watch/hints.js'
+import { canceledError, followWithHints } from './watch/hints.js'
 import type { InteractiveOptions } from './watch/interactive.js'
 import type { ResumableWatchOptions } from './watch/resumable.js'
 import {
@@ -86,7 +86,7 @@ export const watchCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseOptions,
   rows: async (flags) => (await import('./watch/rows.js')).declareRows(flags),
-  startsChildren: ({ mode }) => mode === 'interactive',
+  startsChildren: ({ mode }) => mode === 'interactive', // Each input line may have a command.
   async run(ctx, options) {
     const rows = options.hasConditions ? await import('./watch/rows.js') : undefined
     const matches = await rows?.loadEventFilter(ctx)
@@ -103,13 +103,13 @@ export const watchCommand = defineCommand({
   },
 })
 
-/** A plain watch ends only if it is interrupted or the server cancels it. */
+/** Prints each event and runs the command for it, until Ctrl-C or until the server cancels. */
 async function watchPlain(ctx: CommandContext, options: FollowOptions): Promise<void> {
   checkFormatSupportsTime(ctx, options)
   const connection = await ctx.connect()
   using _outages = reportOutages(ctx, connection)
   const responses = connection.watch(options.createRequest, { signal: ctx.signal })
-  const { cancellation } = await printWithHints(ctx, responses, options)
+  const { cancellation } = await followWithHints(ctx, responses, options)
   if (!ctx.signal.aborted) throw canceledError(options, cancellation)
 }
 
@@ -127,7 +127,7 @@ async function watchResumable(ctx: CommandContext, options: FollowOptions & Resu
   })
   const remaining = { ...options, timeoutMs: timeoutMs && remainingMs }
   const responses = startResumableWatch(ctx, { ...options, connection }, remaining)
-  const { cancellation } = await printWithHints(ctx, responses, options)
+  const { cancellation } = await followWithHints(ctx, responses, options)
   if (cancellation && !ctx.signal.aborted) throw canceledError(options, cancellation)
 }
 

@@ -39,7 +39,10 @@ export const declareLeasesFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
   command.option(
     '--leases <rule>',
     'for leased keys: skip, or drop their lease (default: as before, or skip)',
-    parseChoice(['skip', 'drop']),
+    parseChoice(
+      ['skip', 'drop'],
+      'must be skip (leave out leased keys) or drop (copy them without a lease)',
+    ),
   )
 
 export function parseDestinationOptions({

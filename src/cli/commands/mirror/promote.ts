@@ -30,7 +30,7 @@ export const promoteCommand = defineCommand({
     declareMirrorArgs(command)
       .option('--dry-run', 'make every check, but do not end the mirror', false)
       .option('--force', 'promote the copy as it is, without contacting the source', false)
-      .conflicts(['timeout'], 'does not wait')
+      .conflicts('force', ['timeout'], 'does not wait')
       .option(
         '--timeout <duration>',
         'how long to wait for the last changes (default 1m)',

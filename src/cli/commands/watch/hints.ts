@@ -7,7 +7,7 @@ import { scheduleNoKeysHint } from '../../framework/hints/waiting-notice.js'
 import { type FollowOptions, followWatch } from './single-watch.js'
 
 /** Calls `followWatch`, and prints a hint if no event arrives and the key looks mistyped. */
-export async function printWithHints(
+export async function followWithHints(
   ctx: CommandContext,
   responses: AsyncIterable<WatchResponse>,
   options: FollowOptions,

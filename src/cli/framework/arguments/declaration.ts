@@ -40,8 +40,8 @@ export interface ArgsDeclaration<Flags = unknown> {
     parseValue: (text: string, previous: Value) => Value,
     defaultValue: Value,
   ): ArgsDeclaration<Flags & FlagProperty<F, Value>>
-  /** Refuses the last flag together with any of these. `reason` says what the last flag does. */
-  conflicts(names: string[], reason?: string): ArgsDeclaration<Flags>
+  /** Refuses the flag `name` together with any of `others`. `reason` says what `name` does. */
+  conflicts(name: string, others: string[], reason?: string): ArgsDeclaration<Flags>
   /**
    * Creates an option for `addOption`. Use it when help should show the default differently from
    * how it is stored, such as `10s` for 10000.
@@ -76,8 +76,11 @@ export const toArgsDeclarer =
     const declaration: ArgsDeclaration<never> = {
       argument: (syntax, kind) => chain(command.argument(syntax, '', kind && textOf(kind))),
       option: (...args: [string, string]) => chain(command.option(...args)),
-      conflicts: (names, conflictReason) =>
-        chain(Object.assign(command.options.at(-1)?.conflicts(names) ?? {}, { conflictReason })),
+      conflicts(name, others, conflictReason) {
+        const option = command.options.find((it) => it.name() === name)
+        if (option === undefined) throw new Error(`internal error: --${name} is not declared`)
+        return chain(Object.assign(option.conflicts(others), { conflictReason }))
+      },
       createOption: (syntax, description) => command.createOption(syntax, description),
       addOption: (option) => chain(command.addOption(option)),
     }

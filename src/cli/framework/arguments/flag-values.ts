@@ -216,10 +216,13 @@ function readQuotedItem(text: string, start: number): { item: string; end: numbe
 const csvError = (index: number, cause: string): ValueError =>
   new ValueError(`parse error on line 1, column ${index + 1}: ${cause}`)
 
-/** Returns the parser of a flag whose value must be one of `choices`. */
-export const parseChoice = <const Choice extends string>(choices: readonly Choice[]) =>
+/** Returns the parser of a flag whose value must be one of `choices`. `rule` explains them. */
+export const parseChoice = <const Choice extends string>(
+  choices: readonly Choice[],
+  rule?: string,
+) =>
   withKind(choices, (text: string): Choice => {
     const choice = choices.find((candidate) => candidate === text)
     if (choice !== undefined) return choice
-    throw new ValueError(`must be one of ${choices.join(', ')}`)
+    throw new ValueError(rule ?? `must be one of ${choices.join(', ')}`)
   })

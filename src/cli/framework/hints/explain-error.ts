@@ -20,8 +20,9 @@ import { formatExplanation, type Observation } from '../../../connection/diagnos
 import { type EndpointView, isLoginTimeout } from '../../../connection/diagnosis/endpoint-query.js'
 import { isVoter } from '../../../connection/diagnosis/member-status.js'
 import { routeThrough } from '../../../connection/proxy/tunnel.js'
-import { clusterOf } from '../../../platform/operating-error.js'
+import { clusterOf, hasErrorCode } from '../../../platform/operating-error.js'
 import { CorruptionError } from '../../../storage/errors.js'
+import { hideSecretArguments } from '../arguments/secret-arguments.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
 import { hasTwoPasswords, transportFromFlags, userNameOf } from '../cluster/connect-options.js'
 import { readMemberMetrics } from '../cluster/member-metrics.js'
@@ -40,6 +41,7 @@ import {
   quoteForLocalShell,
   settingsAsUser,
 } from './suggested-command.js'
+import { describeOutcome } from './unknown-outcome.js'
 
 /**
  * The timeout of each probe. It is short because the user has already waited for the command to
@@ -335,4 +337,15 @@ export function withCommandFacts(observation: Observation, ctx: ClusterSettings)
     ...observation.facts,
   }
   return { ...observation, facts }
+}
+
+/** Returns the explanation of the error that has ended a command, or '' if there is none. */
+export async function explainFailure(error: Error, ctx: CommandContext, argv: readonly string[]) {
+  if (hasErrorCode(error, 'ambiguousSource', 'invalidSource') && 'choices' in error) {
+    const { formatSourceChoices } = await import('./source-choices.js')
+    const args = argv.map((arg) => hideSecretArguments(arg, argv))
+    return formatSourceChoices(error, args, ctx)
+  }
+  // A failure here must not hide the original error.
+  return (await explainError(error, ctx).catch(() => '')) + describeOutcome(error)
 }

@@ -9,7 +9,10 @@ import { run } from '../../framework/run.js'
 test.each([
   ['follow /app', '--to is required'],
   ['follow --to dr', 'expected a prefix'],
-  ['follow /app --to dr --leases keep', 'must be one of skip, drop'],
+  [
+    'follow /app --to dr --leases keep',
+    'must be skip (leave out leased keys) or drop (copy them without a lease)',
+  ],
   ['follow /app / --to dr', 'only the keys under it, use "/app/"'],
   ['follow /app --to 5', 'the past (@5) cannot be written'],
   ['reset /.tsctl/mirror/x --to dr', 'is reserved'],
