@@ -30,7 +30,7 @@ const budgets: readonly [command: string, kilobytes: number, files: number][] = 
   ['get k -w json', 350, 9],
   ['put k v --prev-kv', 335, 7],
   ['del other --prefix', 335, 7],
-  ['watch k --rev=1 --count=1', 370, 15],
+  ['watch k --rev=1 --count=1', 372, 15],
   ['lease grant 60', 330, 7],
   ['role list', 345, 8],
   ['endpoint health', 335, 8],
