@@ -5,6 +5,8 @@
 //   npm run check:install -- --runtimes       also runs `runtimeChecks`, and downloads about 500 MB
 //   npm run check:install -- 'npm 12' jest    runs the named checks
 import '../../test/support/aws-isolation.mjs'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { parseArgs } from 'node:util'
 import { checkBinary, checkJobContainer } from './binary.mjs'
 import { checkContainerFiles } from './install/container-files.mjs'
@@ -13,7 +15,7 @@ import { checkJest } from './install/jest.mjs'
 import * as managers from './install/package-managers.mjs'
 import { checkRuntime } from './install/runtimes.mjs'
 import { toolFile } from './install/tools.mjs'
-import { lazy, Project, removeWorkspace } from './install/workspace.mjs'
+import { lazy, Project, removeWorkspace, repository } from './install/workspace.mjs'
 
 const installed = lazy(() => managers.installFromGit(new Project()))
 
@@ -57,16 +59,35 @@ function selectChecks() {
   return Object.keys(values.runtimes ? checks : defaultChecks)
 }
 
-try {
-  for (const name of selectChecks()) {
-    try {
-      checks[name]()
-      console.log(`ok: ${name}`)
-    } catch (error) {
-      console.log(`failed: ${name}: ${error.message}`)
-      process.exitCode = 1
-    }
+/** Runs one check in another process, and resolves when that has ended. */
+async function runInBackground(name) {
+  const child = spawn(process.execPath, [import.meta.filename, name], { stdio: 'inherit' })
+  const [code] = await once(child, 'exit')
+  if (code !== 0) process.exitCode = 1
+}
+
+function run(name) {
+  try {
+    checks[name]()
+    console.log(`ok: ${name}`)
+  } catch (error) {
+    console.log(`failed: ${name}: ${error.message}`)
+    process.exitCode = 1
   }
+}
+
+/** Builds and installs each use about one core, so the executable is checked beside the rest. */
+async function runDefaultChecks() {
+  // The other checks use only this copy, so the build may change the checkout meanwhile.
+  repository()
+  const executable = runInBackground('executable')
+  for (const name of Object.keys(defaultChecks)) if (name !== 'executable') run(name)
+  await executable
+}
+
+try {
+  if (process.argv.length === 2) await runDefaultChecks()
+  else for (const name of selectChecks()) run(name)
 } finally {
   removeWorkspace()
 }
