@@ -98,6 +98,9 @@ const maxSharedAgeMs = ({ durationMs = 0 }: SharedLogin): number =>
  */
 const sharedWaitMs = ({ durationMs = 0 }: SharedLogin): number => Math.max(500, 2 * durationMs)
 
+/** A login that took longer has probably waited for the cluster to start or to elect a leader. */
+const slowLoginMsMax = 3000
+
 /** The limit of a login for a caller without a deadline. etcd gives up after 7 s by default. */
 const unlimitedLoginMs = 30_000
 
@@ -334,7 +337,7 @@ export class Login {
     attempts.set(key, this.#lastAttempt)
     const sentAtMs = clock.now()
     const token = await this.#lastAttempt.token
-    shared.durationMs = clock.now() - sentAtMs
+    shared.durationMs = Math.min(clock.now() - sentAtMs, slowLoginMsMax)
     return token
   }
 

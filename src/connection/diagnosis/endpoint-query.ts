@@ -238,11 +238,15 @@ async function fetchEndpointStatus(
     // cluster withholds its list, so the status does not wait for long.
     const listWaitMs = timeoutMs / 2
     const listed = hasResponded ? [] : await waitForList(listing, { clock, ms: listWaitMs })
+    let isRunning = hasResponded || hasRaftMember(listed)
     const untimed = listed
       ? undefined
-      : await maintenance.status({ deadlineMs: timeoutMs - listWaitMs, signal })
-    // A proxy lists itself, without an ID, even if no member is running.
-    const isRunning = hasResponded || listed?.some((member) => !hasNoId(member))
+      : await maintenance
+          .status({ deadlineMs: timeoutMs - listWaitMs, signal })
+          .catch(async (error: unknown) => {
+            isRunning = isTimeout(error) && hasRaftMember(await membersPromise)
+            if (!isRunning) throw error
+          })
     const start = clock.now()
     const status = await maintenance
       .status({ deadlineMs: isRunning ? slowTimeoutOf(deps) : timeoutMs, signal })
@@ -268,6 +272,9 @@ async function fetchEndpointStatus(
     await connection?.close()
   }
 }
+
+/** A proxy lists itself, without an ID, even if no member is running. */
+const hasRaftMember = (members: readonly Member[] = []): boolean => !members.every(hasNoId)
 
 /** Returns undefined after `limit`. Throws if the list needs a user, as the status then does. */
 async function waitForList(

@@ -58,6 +58,7 @@ async function startMember({ loginMs = 0, listMs = 0, statusMs = 0, hasLeader = 
 
 test.each([
   [{ statusMs: 3000 }, 0],
+  [{ listMs: 600, statusMs: 3000 }, 0],
   [{ loginMs: 3000 }, 1],
   [{ loginMs: 3000, statusMs: 3000 }, 1],
 ])('waits for a member with %j', async (setting, loginCount) => {
