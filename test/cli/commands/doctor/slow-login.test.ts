@@ -1,17 +1,22 @@
 // Tests what `doctor` and other commands say if a member responds, but a login does not finish.
 import { expect, test } from 'vitest'
+import { connect } from '../../../../src/connection/connect.js'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { explanationPattern } from '../../../connection/diagnosis/explanation-patterns.js'
 import { startFakeServer, status } from '../../../connection/fake-server.js'
 import { ignoreStalls } from '../../../support/stalls.js'
-import { run } from '../../framework/run.js'
+import { type RunOptions, run } from '../../framework/run.js'
 
 ignoreStalls()
 
+/** `doctor` subtracts the round trips from a login, and on a busy machine they would be long. */
+const connection: RunOptions['connection'] = async (options, deps) =>
+  Object.defineProperty(await connect(options, deps), 'roundTripMs', { value: 0 })
+
 async function doctorProblems(flags: readonly string[], clock = systemClock) {
-  const { stdout } = await run(['doctor', '-w', 'json', ...flags], { connection: 'real', clock })
+  const { stdout } = await run(['doctor', '-w', 'json', ...flags], { connection, clock })
   const rows: { step: string; problem?: string }[] = JSON.parse(`${stdout}`)
   return Object.fromEntries(rows.map(({ step, problem }) => [step, problem ?? 'ok']))
 }
