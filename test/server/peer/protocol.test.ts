@@ -118,11 +118,16 @@ describeWithEtcd('the peer port, compared with a real etcd,', () => {
       '--learner',
       `--peer-urls=http://127.0.0.1:${peer}`,
     ]
-    await etcd.etcdctl(add('1'))
+    const changeMembers = async (args: string[]) => {
+      // Without a linearizable read between two changes, etcd 3.4 can drop the second.
+      await etcd.etcdctl(['get', 'k'])
+      await etcd.etcdctl(args)
+    }
+    await changeMembers(add('1'))
     const first = await getMembers([url], { timeoutMs: 60_000 })
     const removed = first.members.find(({ isLearner }) => isLearner)?.id ?? 0n
-    await etcd.etcdctl(['member', 'remove', hexId(removed)])
-    await etcd.etcdctl(add('2'))
+    await changeMembers(['member', 'remove', hexId(removed)])
+    await changeMembers(add('2'))
     await etcd.etcdctl(['put', 'k', 'v'])
     leaseId = /lease (\w+)/.exec(await etcd.etcdctl(['lease', 'grant', '600']))?.[1] ?? ''
     const { clusterId, members } = await getMembers([url], { timeoutMs: 60_000 })

@@ -7,6 +7,7 @@ import type { Connection } from '../../../connection/connect.js'
 import { assessCluster } from '../../../connection/diagnosis/cluster-health.js'
 import { targetOf } from '../../../connection/diagnosis/cluster-view.js'
 import { isVoter, nameOrId } from '../../../connection/diagnosis/member-status.js'
+import { checkRead } from '../../../connection/diagnosis/read-check.js'
 import { pause } from '../../../connection/retry.js'
 import { absolutePath } from '../../../platform/absolute-path.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
@@ -299,11 +300,24 @@ async function waitForOtherLeader(
   while (ctx.clock.now() < endMs && !(await canAdd()))
 }
 
+/**
+ * etcd 3.4 and 3.5 can confirm a membership change before their Raft node counts it as applied, and
+ * until then the node drops the next change without a response. The result of a linearizable read
+ * comes from a later `Ready`, so the node has advanced by then. If the read fails, the addition is
+ * still attempted, and reports the cause.
+ */
+async function waitForAppliedChange(ctx: CommandContext, connection: Connection): Promise<void> {
+  const timeoutMs = memberTimeoutMs(ctx, { timeoutMs: statusTimeoutMs })
+  await checkRead(connection, { check: 'full', timeoutMs, signal: ctx.signal })
+}
+
 async function addLearnerWithRetry(
   ctx: CommandContext,
-  { cluster }: Pick<Connection, 'cluster'>,
+  connection: Connection,
   peerUrlList: readonly string[],
 ) {
+  const { cluster } = connection
+  await waitForAppliedChange(ctx, connection)
   const budget = ctx.startCommandTimeout()
   for (;;) {
     try {
@@ -312,6 +326,8 @@ async function addLearnerWithRetry(
       const isTransient = error instanceof EtcdError && transientCodes.includes(error.code)
       if (!isTransient || budget().deadlineMs < retryDelayMs) throw error
       await pause(ctx, retryDelayMs, { signal: ctx.signal })
+      // This rejection comes from applying the change, so it has passed through the log too.
+      if (error.code === 'memberNotFound') await waitForAppliedChange(ctx, connection)
     }
   }
 }

@@ -11,7 +11,7 @@ import { Writable } from 'node:stream'
 import { afterEach, expect, test } from 'vitest'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
 import { systemClock } from '../../../../src/platform/clock.js'
-import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { RangeResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import {
   eventually,
   type ProcessCluster,
@@ -154,7 +154,8 @@ test('--data-dir empties only the stopped directory of the named member', async 
 
 /**
  * Returns a connection to a cluster of the members a, p and l, of which l leads, and the changes
- * that it receives. After the removal of l, an election takes three status requests.
+ * that it receives. After the removal of l, an election takes three status requests. As in etcd
+ * 3.4 at its slowest, a removal blocks the next change until a linearizable read has been served.
  */
 function fakeCluster({ down }: { down?: string } = {}) {
   const member = (ID: string, host: string) => {
@@ -164,6 +165,7 @@ function fakeCluster({ down }: { down?: string } = {}) {
   const members = [member('1', 'a'), member('2', 'p'), member('3', 'l')]
   const calls: string[] = []
   let leaders = ['3']
+  let isChangePending = false
   const connection = ({ endpoints }: ConnectOptions) => {
     const { ID, name } = members.find((it) => endpoints[0]?.endsWith(`${it.name}:2379`)) ?? {}
     const change =
@@ -178,9 +180,19 @@ function fakeCluster({ down }: { down?: string } = {}) {
         memberList: async () => ({ header: undefined, members }),
         memberRemove(request: { ID: string }) {
           if (request.ID === '3') leaders = ['3', '3', '0', '1']
+          isChangePending = true
           return change('remove')()
         },
-        memberAdd: () => change(leaders.length > 1 ? 'lost add' : 'add', { member: members[1] })(),
+        memberAdd: () =>
+          change(leaders.length > 1 || isChangePending ? 'lost add' : 'add', {
+            member: members[1],
+          })(),
+      },
+      kv: {
+        async range({ serializable = false }) {
+          if (!serializable && leaders.length === 1) isChangePending = false
+          return RangeResponse.fromPartial({})
+        },
       },
       maintenance: {
         async status() {
