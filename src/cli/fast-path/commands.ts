@@ -24,8 +24,8 @@ import { type FastPathEnvironment, findTarget } from './target.js'
 /** A command that the fast path can run. */
 export interface FastCommand {
   readonly request: SingleRequest
-  /** Converts the encoded response to the text of the `simple` output format. */
-  format(response: Buffer): Promise<Uint8Array>
+  /** Returns the text of the `simple` format, or undefined if the full CLI must print it. */
+  format(response: Buffer): Promise<Uint8Array | undefined>
   /** Returns whether the full CLI may add a hint to this response on a terminal. */
   readonly mayNeedHint?: ((response: Buffer) => Promise<boolean>) | undefined
 }

@@ -19,14 +19,19 @@ const memberTags = {
   isLearner: 0x28,
 } as const
 
-/** Returns one line for each member of an encoded MemberListResponse. */
-export function formatMemberList(message: Buffer): Buffer {
+/**
+ * Returns one line for each member of an encoded MemberListResponse. Returns undefined if a member
+ * has no ID, as in the list of a proxy, because the full CLI may add a warning.
+ */
+export function formatMemberList(message: Buffer): Buffer | undefined {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   let lines = ''
   for (let offset = 0; offset < message.length; offset = field.to) {
     locateField(message, offset, message.length, field)
-    if (field.tag === membersTag)
-      lines += formatRowLine(memberColumns, decodeMember(message, field))
+    if (field.tag !== membersTag) continue
+    const member = decodeMember(message, field)
+    if (member.ID === '0') return undefined
+    lines += formatRowLine(memberColumns, member)
   }
   return Buffer.from(lines)
 }

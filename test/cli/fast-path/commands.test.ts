@@ -57,6 +57,14 @@ test.each([
   expect(await parseLine(line, env)).toBeUndefined()
 })
 
+test('the member list of a proxy gets the warning of the full CLI', async () => {
+  // The response has no header, and one member that has only the name p.
+  const { port } = await bareServer((stream) => sendResponse(stream, '\x12\x03\x12\x01p'))
+  const result = await runWithFastPath(['member', 'list', `--endpoints=127.0.0.1:${port}`])
+  expect(result).toMatchObject({ code: 0, stdout: '0, started, p, , , false\n' })
+  expect(result.stderr).toContain('grpc-proxy')
+})
+
 test('sends the same requests as the full CLI for any arguments', async () => {
   const requests: [headers: IncomingHttpHeaders, body: string][] = []
   const { port } = await bareServer(async (stream, _index, headers) => {
