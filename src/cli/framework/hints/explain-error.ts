@@ -200,11 +200,26 @@ async function addDetails(
   }
   if (symptom.symptom === 'noSpace')
     return diagnoseFullDatabase(endpoints, ctx).catch(() => symptom)
-  if (symptom.symptom === 'learnerOnly') {
-    const voter = (await probeMembers(endpoints, ctx)).find(isVoter)?.member.clientURLs[0]
-    return voter === undefined ? symptom : { ...symptom, facts: { ...symptom.facts, voter } }
-  }
+  if (symptom.symptom === 'learnerOnly')
+    return withLearnerAndVoter(symptom, endpoints, await probeMembers(endpoints, ctx))
   return withGrantCommands(symptom, ctx)
+}
+
+/** The learner may be one of several endpoints or, with --cluster, none of them. */
+function withLearnerAndVoter(
+  symptom: Observation,
+  endpoints: readonly string[],
+  views: readonly MemberView[],
+): Observation {
+  const learners = views
+    .filter(({ member }) => member.isLearner)
+    .flatMap(({ member, result }) => result?.endpoint ?? member.clientURLs)
+  const where = learners.find((it) => endpoints.includes(it)) ?? learners[0]
+  const voter = views.find(isVoter)?.member.clientURLs[0]
+  return {
+    ...symptom,
+    facts: { ...symptom.facts, ...(where && { where }), ...(voter && { voter }) },
+  }
 }
 
 /** Reading the keys for longer would delay the error too much; `doctor` takes more time. */
