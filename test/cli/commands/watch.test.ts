@@ -191,6 +191,23 @@ test('runs the command once for each event, with the event in its environment', 
   }
 })
 
+test('with -w jsonl, a command gets an event that is too large for a variable', async () => {
+  const dir = await mkdtemp(path.join(tmpdir(), 'watch-'))
+  try {
+    const large = 'x'.repeat(1_100_000)
+    const events = [put('a', large), put('b', '1')]
+    const { connection } = fakeWatchConnection(created, { events })
+    const file = path.join(dir, 'seen')
+    const script = '{ echo "$ETCD_WATCH_KEY=$ETCD_WATCH_VALUE"; cat; } >> "$0"'
+    const env = { PATH: process.env.PATH ?? '', ETCD_WATCH_VALUE: 'inherited' }
+    await run(['watch', 'a', '-w', 'jsonl', '--', 'sh', '-c', script, file], { connection, env })
+    const [first, line = '', second] = (await readFile(file, 'utf8')).split('\n')
+    expect([first, JSON.parse(line).value === large, second]).toEqual(['"a"=', true, '"b"="1"'])
+  } finally {
+    await rm(dir, { recursive: true })
+  }
+})
+
 /**
  * Runs an interactive session with this input, and returns the exit code followed by the lines of
  * stderr.

@@ -31,7 +31,13 @@ export async function runForEvents(
     const onSignal = (signal: NodeJS.Signals): void => {
       if (stopSignals.includes(signal)) stopSignal = signal
     }
-    const exit = await supervise(ctx, command, env, { stdin, onSignal })
+    let exit = await supervise(ctx, command, env, { stdin, onSignal })
+    // The limit of a variable depends on the system. Standard input still has the whole event.
+    for (const name of stdin === 'ignore' ? [] : ['ETCD_WATCH_VALUE', 'ETCD_WATCH_KEY']) {
+      if (exit.kind !== 'unstarted' || exit.error.code !== 'E2BIG') break
+      delete env[name]
+      exit = await supervise(ctx, command, env, { stdin, onSignal })
+    }
     if (stopSignal !== undefined) throw signalExitError(stopSignal)
     const failure = describeChildFailure(exit)
     if (failure === undefined) continue
