@@ -8,7 +8,7 @@ import { causeChain, hasErrorCode, OperatingError } from '../platform/operating-
 import { formatFileError, originalError } from '../platform/system-error.js'
 import { loadTimeZone } from '../platform/time-zone.js'
 import { table } from './commands/table.js'
-import { checkConflicts } from './framework/arguments/declaration.js'
+import { checkConflicts, checkEmptyValues } from './framework/arguments/declaration.js'
 import { ParseError, parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
 import {
   endsWithChildCommand,
@@ -121,6 +121,8 @@ async function runCommandLine(
   const command = resolved.node
   const flags = localFlags(resolved, values)
   checkConflicts(resolved.declaredFlags, values)
+  // The server follows etcd, where an empty value switches a setting off.
+  if (!isServer) checkEmptyValues(resolved.declaredFlags, values)
   const { run, isLongRunning, startsChildren } = command.prepare(flags, positionals, line)
   if (isLongRunning || startsChildren || endsWithChildCommand(resolved, parsed))
     await io.recordInheritance?.()
@@ -141,7 +143,7 @@ async function runCommandLine(
   })
   const stopKeepingAlive = io.stayAwake()
   try {
-    await checkRowFlags()
+    await checkRowFlags(argv)
     await run(ctx)
     await finish()
   } catch (thrown) {

@@ -264,7 +264,6 @@ test.each([
   ['get /x /y', 'which is empty; get two keys one at a time'],
   ['get -- /app/ --prefix', 'flags must come before the `--`'],
   ['del /app/ --dry-run', '2 keys are below /app/'],
-  ['wait /app/ --deleted', '2 keys are below /app/; add --prefix'],
   ['put /file -', 'the text "-" was stored; to store standard input, such as `< FILE`, leave the'],
   ['put /file @PATH', 'replace the value with `< PATH`'],
 ])('`%s` succeeds, with a hint only in a terminal', async (line, hint) => {

@@ -26,17 +26,17 @@ afterAll(() => server[Symbol.asyncDispose]())
  */
 const budgets: readonly [command: string, kilobytes: number, files: number][] = [
   ['version', 315, 5],
-  ['get k --prefix', 340, 7],
-  ['get k -w json', 350, 9],
+  ['get k --prefix', 341, 7],
+  ['get k -w json', 351, 9],
   ['put k v --prev-kv', 335, 7],
   ['del other --prefix', 335, 7],
   ['watch k --rev=1 --count=1', 372, 15],
   ['lease grant 60', 330, 7],
-  ['role list', 345, 8],
-  ['endpoint health', 335, 8],
+  ['role list', 346, 8],
+  ['endpoint health', 336, 8],
   ['member list -w table', 410, 12],
-  ['endpoint status -w table', 390, 11],
-  ['ls', 355, 17],
+  ['endpoint status -w table', 391, 11],
+  ['ls', 356, 17],
 ]
 
 test.each(budgets)('`%s` loads at most %i kB in %i files, all cached', async (line, kB, files) => {

@@ -5,7 +5,7 @@ import { parseS3Location } from '../../data/s3/location.js'
 import { absolutePath } from '../../platform/absolute-path.js'
 import { listWithoutUserInfo } from '../../platform/user-info.js'
 import type { ArgsDeclaration } from '../framework/arguments/declaration.js'
-import { textOf } from '../framework/arguments/flag-values.js'
+import { emptyMeans, textOf } from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   defineGroup,
@@ -45,12 +45,12 @@ const declareContextFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
     .option(
       '--password-command <command>',
       'command that prints the password of the user',
-      textOf('path'),
+      emptyMeans('remove the setting', textOf('path')),
     )
     .option(
       '--backup <folder>',
       'folder or S3 URL of the continuous backup, which --from uses to read past times',
-      textOf('path'),
+      emptyMeans('remove the setting', textOf('path')),
     )
 
 /** Persisted format: the fields of a saved context that are not global flags. */
@@ -107,13 +107,29 @@ async function saveContext(
   fields: ContextFields,
 ): Promise<void> {
   const contexts = await loadContexts(ctx)
-  const { endpoints, discoverySrv } = fields
-  if (!contexts.names.includes(name) && endpoints === undefined && discoverySrv === undefined) {
+  if (!keepsCluster(contexts, name, fields)) {
     const message = `the context ${name} needs endpoints`
-    throw new UsageError(`${message}: pass --endpoints, or set ETCDCTL_ENDPOINTS`)
+    const advice = changesCluster(fields)
+      ? 'is a shell variable unset?'
+      : 'pass --endpoints, or set ETCDCTL_ENDPOINTS'
+    throw new UsageError(`${message}: ${advice}`)
   }
   await updateContextsFile(ctx, { kind: 'set', name, fields })
   await ctx.write(`context ${name} saved\n`)
+}
+
+const changesCluster = (fields: ContextFields): boolean =>
+  'endpoints' in fields || 'discoverySrv' in fields
+
+const namesCluster = ({ endpoints, discoverySrv }: Readonly<Record<string, unknown>>): boolean =>
+  [endpoints, discoverySrv].flat().some(Boolean)
+
+/** The saved values are read last, so that `context set` can still repair an invalid context. */
+function keepsCluster(contexts: Contexts, name: string, fields: ContextFields): boolean {
+  if (namesCluster(fields)) return true
+  if (!contexts.names.includes(name)) return false
+  if (!changesCluster(fields)) return true
+  return namesCluster({ ...contexts.getContext(name, true).values, ...fields })
 }
 
 interface ListRow {

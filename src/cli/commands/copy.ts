@@ -1,6 +1,7 @@
 // `copy <prefix> <new-prefix>` copies keys within a cluster or to another cluster. With --move,
 // it renames them within a cluster.
 
+import { createMistakeReporter } from '../../data/documents/likely-mistakes.js'
 import {
   childPrefix,
   coveredDirectory,
@@ -15,6 +16,7 @@ import {
   requireNonEmptySource,
 } from '../../data/keyspace/plans/plan-checks.js'
 import { isOverlapping, planMove } from '../../data/keyspace/plans/plan-move.js'
+import { checkPrunedPrefix } from '../../data/keyspace/plans/pruned-prefix.js'
 import { reachSameCluster } from '../../data/keyspace/sources/cluster-identity.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../data/keyspace/sources/source-spec.js'
@@ -61,6 +63,10 @@ export interface CopyOptions extends PlanFlags {
   move: boolean
   /** Whether only the new prefix was written with a trailing separator, as in `mv file dir/`. */
   namesDirectory: boolean
+  /** The new prefix as it was typed. */
+  typedPrefix: Buffer
+  /** Whether to prune even if the new prefix is probably a mistake (--force). */
+  force: boolean
 }
 
 export const copyCommand = defineCommand({
@@ -74,6 +80,7 @@ export const copyCommand = defineCommand({
         .option('--move', 'rename the keys: delete each one as its copy is written', false)
         .option('--if-absent', 'skip keys that already exist', false)
         .option('--prune', 'delete keys under the new prefix that are not in the source', false)
+        .option('--force', 'prune even if the new prefix is probably a mistake', false)
         .option(...separatorFlag),
     ),
   options(flags, args): CopyOptions {
@@ -86,12 +93,14 @@ export const copyCommand = defineCommand({
       throw new UsageError('the new prefix is a URL with a password; give a cluster with --to')
     const separator = parseSeparator(separatorText)
     const source = { prefix: argToBytes(prefix), separator }
+    const typedPrefix = argToBytes(newPrefix)
     const destination = {
-      prefix: destinationPrefix(source.prefix, argToBytes(newPrefix), separator),
+      prefix: destinationPrefix(source.prefix, typedPrefix, separator),
       separator,
     }
-    const namesDirectory = destination.prefix.length < argToBytes(newPrefix).length
-    const options = { ...plan, namesDirectory, source, destination, from, to, onlyNew, prune, move }
+    const namesDirectory = destination.prefix.length < typedPrefix.length
+    const prefixes = { source, destination, typedPrefix, namesDirectory }
+    const options = { ...plan, ...prefixes, from, to, onlyNew, prune, move }
     if (move) checkMoveOptions(options)
     return options
   },
@@ -99,7 +108,7 @@ export const copyCommand = defineCommand({
   outcome: planRows,
   async run(ctx, options) {
     if (options.move) return moveKeys(ctx, options)
-    const { onlyNew, prune, leases } = options
+    const { onlyNew, prune, leases, force } = options
     const from = await resolveLocation(ctx, options.from)
     const to = await openDestination(ctx, options.to)
     await rejectOverlap({ from, to }, options)
@@ -115,6 +124,13 @@ export const copyCommand = defineCommand({
         const rules = { prune, onlyNew, leases }
         const changes = () =>
           planSync({ current: target, desired }, directoryRanges(destination), rules)
+        if (prune) {
+          const argument = { name: 'the new prefix', prefix: options.typedPrefix }
+          await checkPrunedPrefix(
+            { current: target, desired, changes, directory: destination, origin: source, argument },
+            createMistakeReporter({ isWholeState: true, force }, (text) => ctx.warning(text)),
+          )
+        }
         const ttlOf = (lease: bigint) => origin.ttlOf(lease)
         const plan = { destination: to, changes, fetchLeaseTtl: ttlOf, source: origin }
         const shortfall = options.exitCode ? await describeEmptySource(origin, source) : undefined

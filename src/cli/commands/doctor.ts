@@ -76,7 +76,6 @@ export const doctorCommand = defineCommand({
       ),
   options(flags, args, line) {
     if (args.length > 0) throw new UsageError('doctor takes no arguments')
-    if (flags.from === '') throw new UsageError('--from needs a directory, a file or a cluster')
     const { strict, all: printsAll, from, walDir } = flags
     const timeout = timeoutFromFlag(flags.timeout, line)
     if (walDir !== undefined && from === undefined) throw new UsageError('--wal-dir needs --from')

@@ -96,7 +96,6 @@ export const exportCommand = defineCommand({
     const { from, format, toDir: folder, separator, n, namespace = n } = flags
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
-    if (folder === '') throw new UsageError('--to-dir needs a directory name')
     checkDeletedFlags(flags)
     if (flags.nested && format && format !== 'yaml')
       throw new UsageError('--nested always writes YAML')

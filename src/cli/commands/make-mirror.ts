@@ -15,7 +15,7 @@ import { withoutUserInfo } from '../../platform/user-info.js'
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
-import { parseInt64, parseUint64, textOf } from '../framework/arguments/flag-values.js'
+import { emptyMeans, parseInt64, parseUint64, textOf } from '../framework/arguments/flag-values.js'
 import { resolveCredentials } from '../framework/cluster/connect-options.js'
 import {
   argToBytes,
@@ -71,19 +71,19 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option(
       '--dest-cert <string>',
       'client certificate file for the destination (PEM)',
-      textOf('path'),
+      emptyMeans('not given', textOf('path')),
       '',
     )
     .option(
       '--dest-key <string>',
       'client private key file for the destination (PEM)',
-      textOf('path'),
+      emptyMeans('not given', textOf('path')),
       '',
     )
     .option(
       '--dest-cacert <string>',
       'CA certificate file for verifying the destination',
-      textOf('path'),
+      emptyMeans('not given', textOf('path')),
       '',
     )
     .option('--dest-insecure-transport', 'disable TLS if the destination has no URL scheme', true)

@@ -102,7 +102,7 @@ export const memberCommand = defineGroup({
         .option(
           '--peer-urls <string>',
           'comma-separated peer URLs of the new member; default: the old URLs',
-          '',
+          textOf('urls'),
         )
         .option(
           '--data-dir <dir>',
@@ -115,9 +115,8 @@ export const memberCommand = defineGroup({
           textOf('path'),
         ),
     options(flags, args, line) {
-      const peerUrlList = flags.peerUrls === '' ? [] : parsePeerUrls(flags.peerUrls)
+      const peerUrlList = flags.peerUrls === undefined ? [] : parsePeerUrls(flags.peerUrls)
       const { dataDir, walDir } = flags
-      if (dataDir === '' || walDir === '') throw new UsageError('a directory cannot be empty')
       if (walDir !== undefined && dataDir === undefined)
         throw new UsageError('--wal-dir needs --data-dir')
       const dirs = dataDir === undefined ? undefined : { dataDir, walDir }

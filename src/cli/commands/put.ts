@@ -104,6 +104,12 @@ function parseTtlSeconds(text: string): number {
 export const missingValueMessage =
   'put command needs 1 argument and input from stdin or 2 arguments'
 
+/**
+ * Matches tsctl's own flags that say whether, where or for how long a key is written. etcdctl
+ * ignores its flags after the value, so they are left out.
+ */
+const safetyFlagPattern = /^--(if-(absent|rev|value)|ttl|while|context)(?==|$)/
+
 /** Validates the flags and arguments, and decides the mode. */
 export function parsePutOptions(
   flags: PutFlags,
@@ -128,6 +134,8 @@ export function parsePutOptions(
       '--while needs a value and a command: put <key> <value> --while -- command',
     )
   }
+  const lateFlag = line && ignoredArgs.map((arg) => safetyFlagPattern.exec(arg)?.[0]).find(Boolean)
+  if (lateFlag) throw new UsageError(`${lateFlag} must come before the \`--\`; nothing was written`)
   if (!ifAbsent && (ifRev ?? ifValue ?? ttlSeconds) === undefined) return { mode: 'plain', ...put }
   const condition = { isAbsent: ifAbsent, revision: ifRev, value: ifValue }
   return { mode: 'conditional', ...put, condition, ttlSeconds }

@@ -113,16 +113,16 @@ async function runFromFlags(
   { compares, success, failure }: NonNullable<TxnOptions['fromFlags']>,
 ): Promise<void> {
   const onWarning = (text: string): void => ctx.warning(`txn: ${text}`)
-  const parseOperations = async (lines: readonly string[]) => {
+  const parseOperations = async (lines: readonly string[], flag: string) => {
     const parsed = []
     for (const line of lines)
-      parsed.push(await parseOperation({ ...toOperationContext(ctx), onWarning }, line))
+      parsed.push(await parseOperation({ ...toOperationContext(ctx), onWarning, flag }, line))
     return parsed
   }
   const request = {
     compare: compares.map((line) => parseCompareWithWarning(line, onWarning, parseCompareFlag)),
-    success: await parseOperations(success),
-    failure: await parseOperations(failure),
+    success: await parseOperations(success, '--then'),
+    failure: await parseOperations(failure, '--else'),
   }
   const { kv } = await ctx.connect()
   const response = await kv.txn(request, ctx.commandTimeout())

@@ -190,8 +190,6 @@ export const userCommand = defineGroup({
         ),
     options(flags, args) {
       const { dataDir, walDir } = flags
-      if (dataDir === '') throw new UsageError('--data-dir needs the directory of a stopped member')
-      if (walDir === '') throw new UsageError('--wal-dir needs the WAL directory of the member')
       if (dataDir === undefined && walDir !== undefined) {
         throw new UsageError('--wal-dir requires --data-dir')
       }

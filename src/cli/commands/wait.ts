@@ -18,7 +18,6 @@ import {
   requireOneArg,
   UsageError,
 } from '../framework/command.js'
-import { showsHints } from '../framework/hints/shows-hints.js'
 import { reportOutages, scheduleNoKeysHint } from '../framework/hints/waiting-notice.js'
 import { keyValueColumns, toKeyValueRow } from '../output/key-value-columns.js'
 import { describeTimeout, describeValue, isReached, type WaitGoal } from './wait/goal.js'
@@ -82,8 +81,8 @@ export const waitCommand = defineCommand({
       const waitMs = timeoutMs > 0 ? timeoutMs : Number.POSITIVE_INFINITY
       await waitForLogin(connection, { waitMs, dialTimeoutMs: ctx.globals.dialTimeoutMs })
       if (await waitForGoal(connection, options, { tally, signal, progress })) {
-        // With --deleted, a mistaken key succeeds at once.
-        if (tally.hadKeys || !showsHints(ctx)) return
+        // With --deleted, a mistaken key succeeds at once, so a script gets the hint too.
+        if (tally.hadKeys || ctx.program !== 'tsctl') return
         return (await import('../framework/hints/no-keys.js')).explainNoKeys(ctx, hintOptions)
       }
     } catch (error) {

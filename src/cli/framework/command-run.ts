@@ -22,7 +22,7 @@ import { formatDebugSettings, resolveSettings } from './flags/settings.js'
 export interface CommandRun {
   readonly context: CommandContext
   /** Throws if the command cannot honor --columns or --where. Call it before the command. */
-  checkRowFlags(): Promise<void>
+  checkRowFlags(argv: readonly string[]): Promise<void>
   /** Prints the output format's trailer, if any. Call it only after the command has succeeded. */
   finish(): Promise<void>
   /**

@@ -9,7 +9,7 @@ import {
 } from '../../../data/snapshot/member/stopped-member.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { ArgsDeclaration } from '../../framework/arguments/declaration.js'
-import { parseLocalPath } from '../../framework/arguments/flag-values.js'
+import { emptyMeans, parseLocalPath } from '../../framework/arguments/flag-values.js'
 import { ParseError } from '../../framework/arguments/parse.js'
 import {
   type CommandContext,
@@ -39,7 +39,12 @@ export interface OfflineFlags {
 }
 
 export const declareDataDirFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
-  command.option('--data-dir <string>', 'data directory of a stopped member', parseLocalPath, '')
+  command.option(
+    '--data-dir <string>',
+    'data directory of a stopped member',
+    emptyMeans('not given', parseLocalPath),
+    '',
+  )
 
 /** Throws etcdutl's error for the required flags whose values are empty. */
 export function checkRequiredFlags(flags: Readonly<Record<string, string>>): void {

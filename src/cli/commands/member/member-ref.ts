@@ -4,6 +4,7 @@
 
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
+import { describeEmpty } from '../../framework/arguments/declaration.js'
 import {
   type CommandContext,
   type CommandLine,
@@ -33,8 +34,11 @@ export function parseMemberRef(
 ): MemberRef {
   const problem = describeHexParseError(arg, 'unsigned')
   const acceptsNames = line?.program === 'tsctl'
-  if (problem !== undefined && !acceptsNames)
-    throw new UsageError(describeInvalidId(problem), 'invalidArguments', describeHexForm(arg))
+  // A member that has not started has the empty name.
+  if (problem !== undefined && (!acceptsNames || arg === '')) {
+    const hint = acceptsNames ? describeEmpty('the member argument') : describeHexForm(arg)
+    throw new UsageError(describeInvalidId(problem), 'invalidArguments', hint)
+  }
   const memberId = problem === undefined ? String(parseHex(arg)) : ''
   return acceptsNames ? { memberId, name: arg } : { memberId }
 }

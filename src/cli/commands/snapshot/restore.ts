@@ -18,10 +18,17 @@ import {
 } from '../../../data/snapshot/member/start-revision.js'
 import { absolutePath } from '../../../platform/absolute-path.js'
 import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
-import { parseLocalPath, parseUint64, ValueError } from '../../framework/arguments/flag-values.js'
+import { emptyValueError } from '../../framework/arguments/declaration.js'
+import {
+  emptyMeans,
+  parseLocalPath,
+  parseUint64,
+  ValueError,
+} from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   CommandError,
+  type CommandLine,
   defineCommand,
   requireOneArg,
   UsageError,
@@ -54,13 +61,13 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option(
       '--data-dir <string>',
       'data directory to create; default: NAME.etcd',
-      parseLocalPath,
+      emptyMeans('not given', parseLocalPath),
       '',
     )
     .option(
       '--wal-dir <string>',
       'WAL directory; default: member/wal in --data-dir',
-      parseLocalPath,
+      emptyMeans('not given', parseLocalPath),
       '',
     )
     .option('--name <string>', 'name of the member', restoreDefaults.name)
@@ -117,8 +124,11 @@ export const restoreCommand = defineCommand({
 function parseRestoreOptions(
   flags: FlagsOf<typeof declareFlags>,
   args: readonly string[],
+  { values }: CommandLine,
 ): RestoreCommandOptions {
   const file = requireOneArg(args, 'snapshot restore requires exactly one argument')
+  // etcdutl reads an empty directory as NAME.etcd, but never replaces what is there.
+  if (flags.replace && values.dataDir === '') throw emptyValueError('data-dir')
   const { dataDir, walDir, name, initialCluster, initialClusterToken } = flags
   const { initialAdvertisePeerUrls, skipHashCheck, markCompacted } = flags
   const restore = {

@@ -28,6 +28,8 @@ type Operation = DeepPartial<RequestOp>
 interface OperationContext extends Pick<CommandContext, 'writeStderr' | 'clock'> {
   /** Called with a warning when part of the line is ignored or probably mistyped. */
   onWarning?(text: string): void
+  /** The flag whose value is parsed. Without it, the line is from standard input. */
+  readonly flag?: string
 }
 
 /**
@@ -44,6 +46,10 @@ export async function parseOperation(ctx: OperationContext, line: string): Promi
     const { honored, ignored = [] } = operationKind.flags
     const flags = allFlags.filter(({ name }) => honored.includes(name) || ignored.includes(name))
     const { values, positionals, explicitFlags } = parseCommandLine(rest, flags)
+    if (ctx.flag !== undefined && exceedsOneRequest(line, positionals)) {
+      const advice = `use one ${ctx.flag} for each request, and quote a value that has spaces`
+      throw new UsageError(`txn: ${advice}; nothing was sent`)
+    }
     for (const name of ignored) {
       if (explicitFlags.has(name)) ctx.onWarning?.(`--${name} has no effect in a transaction`)
     }
@@ -59,6 +65,17 @@ export async function parseOperation(ctx: OperationContext, line: string): Promi
     ctx.writeStderr(`${error.message}\n`)
     throw invalidInputError(`invalid txn request: ${line}`)
   }
+}
+
+/**
+ * Returns whether a part of the line would be ignored or misread. `del a;del b` has only two
+ * arguments, but would delete the range from `a;del` to `b`.
+ */
+function exceedsOneRequest(line: string, args: readonly string[]): boolean {
+  const [key = '', second, ...rest] = args
+  if (rest.some((arg) => arg !== ';')) return true
+  const isUnquoted = line.split(/\s+/).includes(key)
+  return second !== undefined && isUnquoted && /(;|&&)(put|get|del)$/.test(key)
 }
 
 function tokenizeLine(line: string): string[] {

@@ -103,6 +103,23 @@ export function checkConflicts(flags: readonly DeclaredFlag[], values: Record<st
   }
 }
 
+/** The kinds whose values say which data a command reads or changes. */
+const selectingKinds: readonly unknown[] = ['path', 'source', 'urls'] satisfies ValueKind[]
+
+/** Throws for an empty value that would select the default data in place of what was meant. */
+export function checkEmptyValues(flags: readonly Flag[], values: Record<string, unknown>): void {
+  for (const { name, key, parse } of flags) {
+    if (values[key] === '' && selectingKinds.includes(parse.kind) && !('emptyMeaning' in parse))
+      throw emptyValueError(name)
+  }
+}
+
+export const describeEmpty = (subject: string): string =>
+  `${subject} is empty; is a shell variable unset?`
+
+export const emptyValueError = (flagName: string): UsageError =>
+  new UsageError(describeEmpty(`--${flagName}`))
+
 /** Returns the default value of each flag, by key. */
 export const defaultFlagValues = (flags: readonly DeclaredFlag[]): Record<string, unknown> =>
   Object.fromEntries(flags.map(({ key, defaultValue }) => [key, defaultValue]))

@@ -27,7 +27,7 @@ export class ValueError extends OperatingError {
  */
 export type ValueKind =
   | ('key' | 'path' | 'source' | 'context' | 'member' | 'columns' | 'condition')
-  | ('childCommand' | 'commandName')
+  | ('urls' | 'childCommand' | 'commandName')
   | readonly string[]
 
 /** Returns a copy of `parse` that declares the kind of its value. */
@@ -36,6 +36,12 @@ export const withKind = <Args extends unknown[], T>(kind: ValueKind, parse: (...
 
 /** Returns a parser that declares a kind, and leaves the validation of the text to the command. */
 export const textOf = (kind: ValueKind) => withKind(kind, (text: string) => text)
+
+/** Returns a copy of `parse` that accepts the empty string, although its kind selects data. */
+export const emptyMeans = <Args extends unknown[], T>(
+  meaning: string,
+  parse: { (...args: Args): T; kind: ValueKind },
+) => Object.assign(withKind(parse.kind, parse), { emptyMeaning: meaning })
 
 const booleanLiterals: Readonly<Record<string, boolean>> = {
   '1': true,

@@ -52,7 +52,7 @@ interface ResultPrinter
   /** See `CommandContext.outputFormat`. */
   formatName(): string
   /** Throws if the command cannot honor the --columns or --where of its command line. */
-  checkRowFlags(): Promise<void>
+  checkRowFlags(argv: readonly string[]): Promise<void>
   /** Prints the warnings about all rows of the run. Call it whether or not the command failed. */
   reportOnRows(): void
   /** Prints the trailer of the format, if the format was used and has one. */
@@ -124,10 +124,11 @@ export function createResultPrinter(
   return {
     format,
     formatName,
-    async checkRowFlags() {
+    async checkRowFlags(argv) {
       const rows = hasRowFlags ? await loadRows() : undefined
       if (rows === undefined) return
-      const { checkRowFlags } = await import('../flags/row-flags.js')
+      const { checkRowFlags, refuseSplitColumns } = await import('../flags/row-flags.js')
+      await refuseSplitColumns(rows, argv)
       await checkRowFlags(rows, globals().writeOut, await formatSettings())
     },
     reportOnRows() {

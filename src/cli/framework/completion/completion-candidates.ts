@@ -68,6 +68,8 @@ export async function findCompletions(
     case 'path':
     case 'childCommand':
       return { ...base, candidates: [], allowsFiles: true }
+    case 'urls':
+      return { ...base, candidates: [] }
     case 'source':
       return { ...base, candidates: 'contexts', allowsFiles: true }
     default:

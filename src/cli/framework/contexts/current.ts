@@ -42,7 +42,7 @@ export function selectContext({
   program,
 }: ContextSelectionInput): ContextSelection | undefined {
   const { explicitFlags, values } = parsed
-  const isGuardOnly = explicitFlags.has('endpoints') || explicitFlags.has('discovery-srv')
+  const isGuardOnly = explicitFlags.has('endpoints') || Boolean(values.discoverySrv)
   const name = explicitFlags.has('context')
     ? String(values.context)
     : env.TSCTL_CONTEXT || undefined

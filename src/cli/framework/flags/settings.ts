@@ -82,6 +82,10 @@ export function resolveSettings(
     value({ name, key }) {
       if (!parsed.explicitFlags.has(name)) return undefined
       const value = parsed.values[key]
+      // etcdctl reads an empty discovery flag as not given, so it must not hide a context's cluster.
+      const isDiscovery = key === 'discoverySrv' || key === 'discoverySrvName'
+      if (isDiscovery && value === '' && context?.values[key] && !context.isGuardOnly)
+        return undefined
       if (value instanceof ProxyUrl)
         return withSavedPassword(value, [env.ETCDCTL_PROXY_URL, context?.values.proxyUrl])
       if (!(value instanceof UserArg) || isEnvForOtherCluster) return value

@@ -1,4 +1,4 @@
-// This module explains on a terminal why `get`, `del`, `watch` or `wait` has found no key: the
+// This module explains why `get`, `del`, `watch` or `wait` has found no key: the
 // argument is a prefix or has a wildcard, or two arguments were meant as two keys.
 
 import { prefixRange } from '../../../connection/key-range.js'

@@ -7,7 +7,7 @@ import { errorMessage } from '../../../platform/error-message.js'
 import type { Log, LogFormat, LogLevel } from '../../../platform/log.js'
 import { formatFileError } from '../../../platform/system-error.js'
 import type { ArgsDeclaration } from '../arguments/declaration.js'
-import { parseCsvList, withKind } from '../arguments/flag-values.js'
+import { emptyMeans, parseCsvList, withKind } from '../arguments/flag-values.js'
 import { type CommandContext, CommandExit, UsageError } from '../command.js'
 import { exitCodeOf } from '../errors.js'
 import { type LogConfig, parseLogFormat, parseLogLevel, resolveLogConfig } from './log-settings.js'
@@ -28,7 +28,11 @@ export const declareLogFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
       parseLogLevel,
     )
     .option('--log-format <format>', 'console (default) or json', parseLogFormat)
-    .option('--log-outputs <names>', 'stderr (default), stdout or file paths', parseOutputs)
+    .option(
+      '--log-outputs <names>',
+      'stderr (default), stdout or file paths',
+      emptyMeans('not given', parseOutputs),
+    )
     .option('--enable-log-rotation', 'rotate the log file when it reaches its maximum size')
     .option(
       '--log-rotation-config-json <json>',

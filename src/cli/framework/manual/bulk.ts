@@ -134,7 +134,8 @@ it is 7 if there are changes or a leased key differs. docs/reference/exit-codes.
 
 # copy
 Copies a key and everything under it to another prefix or, with --to, to another cluster. With
---prune, it also deletes destination keys that are not in the source.
+--prune, it also deletes destination keys that are not in the source. It refuses a new prefix that
+seems to lack a shell variable, as \`/prod/$APP\` or an empty one can, unless --force is set.
 
 With --move, it renames the keys within one cluster. Each key is written and deleted in the same
 transaction, so a key that is skipped keeps its old name. The exit code is then 7.

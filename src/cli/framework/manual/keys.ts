@@ -85,7 +85,7 @@ transaction is applied atomically, at a single revision.
 
 A comparison has the form FIELD("KEY") OPERATOR "VALUE". The fields are value, version, create, mod
 and lease, and the operators are =, !=, < and >. The requests are get, put and del, with their
-flags.
+flags. Each --then or --else takes one request, in which a value with spaces needs quotes.
 - create a key only if it does not exist
 $ tsctl txn <<END
 $ create("leader") = "0"
@@ -131,7 +131,8 @@ events.
 
 If a command follows \`--\`, it is run for each event, with ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY,
 ETCD_WATCH_VALUE and ETCD_WATCH_REVISION set. As in etcdctl, the first three include quotes. With
-\`-w jsonl\`, the command also receives the event on standard input as a line of JSON.
+\`-w jsonl\`, the command also receives the event on standard input as a line of JSON, and a
+variable that is too large for the system (128 KiB on Linux) is left unset.
 
 With --state, the watch resumes where its previous run stopped; give each watch its own file. After
 a kill, the last events may be repeated. If the changes since the previous run are compacted, it

@@ -4,13 +4,12 @@ import { prefixRange } from '../../../connection/key-range.js'
 import { displayText } from '../../../protocol/etcd/quote.js'
 import { InputError } from '../../documents/file-text.js'
 import type { MistakeReporter } from '../../documents/likely-mistakes.js'
-import { childPrefix, directoryRanges } from '../key-directory.js'
 import {
   effectiveChanges,
   type PlannedChanges,
   requireNonEmptySource,
 } from '../plans/plan-checks.js'
-import { lookUpKeys } from '../sources/key-lookup.js'
+import { checkPrunedPrefix } from '../plans/pruned-prefix.js'
 import type { Source } from '../sources/source.js'
 import { type AmbiguousKey, keyBelow } from './destination.js'
 import { errorFieldsMax, isErrorMessage } from './error-message.js'
@@ -61,47 +60,16 @@ interface PrunePlan extends Pick<PlannedChanges, 'changes'> {
 
 /** Reports the likely mistakes that only the plan shows. */
 export async function checkPrunePlan(plan: PrunePlan, report: MistakeReporter): Promise<void> {
-  const foreignKey = await findForeignKey(plan)
-  if (foreignKey !== undefined)
-    report(
-      `--prune would delete ${displayText(foreignKey)}, but --to-prefix ends with ` +
-        `${displayText(plan.target.directory.separator)} and has none of the file's keys; ` +
-        'is a shell variable unset?',
-    )
+  const { current, changes, input, target, toPrefix } = plan
+  const origin = input.kind === 'export' ? input.source.directory : undefined
+  const argument = { name: '--to-prefix', prefix: toPrefix }
+  const { untouchedKeys } = input
+  await checkPrunedPrefix({ ...target, current, changes, origin, argument, untouchedKeys }, report)
   const replaced = await findReplacedKey(plan)
   if (replaced === undefined) return
   const { key, otherKey, line, cause } = replaced
   const effect = `--prune would replace ${displayText(otherKey)} with ${displayText(key)}`
   report(`${plan.input.source.name}, line ${line}: ${effect}: ${cause}`)
-}
-
-/**
- * Applies the only rule about the prefix. `/$APP` and `/prod/$APP` end with the separator if the
- * variable is not set. The other applications are then subdirectories that the file does not name,
- * so none of those is deleted until a key of the file exists. Returns a key that breaks the rule.
- */
-async function findForeignKey(plan: PrunePlan): Promise<Buffer | undefined> {
-  const { current, input, target, toPrefix } = plan
-  const { separator } = target.directory
-  const prefix = childPrefix(target.directory)
-  if (!toPrefix?.equals(prefix)) return undefined
-  if (input.kind === 'export' && childPrefix(input.source.directory).equals(prefix))
-    return undefined
-  const counts = await current.countKeys(directoryRanges(target.directory))
-  if (counts.every((count) => count === 0) || (await hasAnyKeyOfFile(plan))) return undefined
-  const segmentEnd = (key: Buffer): number => key.indexOf(separator, prefix.length)
-  const firstSegment = (key: Buffer): string =>
-    key.toString('latin1', prefix.length, segmentEnd(key) < 0 ? key.length : segmentEnd(key))
-  const named = new Set(input.untouchedKeys?.map(firstSegment))
-  for await (const kvs of target.desired.keyValues(prefixRange(prefix))) {
-    for (const { key } of kvs) named.add(firstSegment(key))
-  }
-  const isForeign = (key: Buffer): boolean => segmentEnd(key) >= 0 && !named.has(firstSegment(key))
-  for await (const batch of effectiveChanges(plan)) {
-    const deletion = batch.find(({ key, value }) => value === undefined && isForeign(key))
-    if (deletion !== undefined) return deletion.key
-  }
-  return undefined
 }
 
 /** Returns an ambiguous key that the plan creates while it deletes the other reading. */
@@ -120,16 +88,4 @@ async function findReplacedKey(plan: PrunePlan): Promise<AmbiguousKey | undefine
   const isCreated = matchKeys(created)
   const isDeleted = matchKeys(deleted)
   return ambiguousKeys.find(({ key, otherKey }) => isCreated(key) && isDeleted(otherKey))
-}
-
-async function hasAnyKeyOfFile({ current, target }: PrunePlan): Promise<boolean> {
-  for (const range of directoryRanges(target.directory)) {
-    for await (const kvs of target.desired.keyValues(range)) {
-      const keys = kvs.map(({ key }) => key)
-      for await (const found of lookUpKeys(current, keys, { keysOnly: true })) {
-        if (found.some((kv) => kv !== undefined)) return true
-      }
-    }
-  }
-  return false
 }

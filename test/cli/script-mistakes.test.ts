@@ -1,0 +1,157 @@
+// Tests the mistakes of a script that would change or read other data than it named. Each is
+// refused before anything changes, and the correct commands that resemble it still work.
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { startEmbeddedCluster } from '../support/embedded-cluster.js'
+import { freePorts } from '../support/free-ports.js'
+import { type ContextsFixture, withContexts } from './framework/contexts/with-contexts.js'
+import { lastLine, type RunOptions } from './framework/run.js'
+
+let server: EmbeddedServer
+let contexts: ContextsFixture
+
+/** Runs a command line whose only quotes are single ones around whole arguments. */
+function tsctl(line: string, options: RunOptions = {}) {
+  const args = [...line.matchAll(/'([^']*)'|\S+/g)].map(([arg, quoted]) => quoted ?? arg)
+  return contexts.run(args, { connection: 'real', ...options })
+}
+
+async function outputOf(line: string, options?: RunOptions) {
+  const result = await tsctl(line, options)
+  expect(result.code, result.stderr).toBe(0)
+  return `${result.stdout}`
+}
+
+async function expectRefusal(line: string, code: number, message: string) {
+  const readState = async () => [
+    await outputOf("get '' --prefix"),
+    await outputOf('member list'),
+    contexts.text(),
+  ]
+  const before = await readState()
+  const result = await tsctl(line)
+  expect([result.code, result.stderr]).toEqual([code, expect.stringContaining(message)])
+  expect(await readState()).toEqual(before)
+  return result
+}
+
+beforeEach(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  contexts = await withContexts()
+  await outputOf(`context set dev --endpoints ${server.endpoint}`)
+  await outputOf('context use dev')
+  for (const key of ['/k', '/prod/billing/db', '/prod/shop/old', '/staging/shop/mode'])
+    await outputOf(`put ${key} old`)
+})
+afterEach(async () => {
+  contexts[Symbol.dispose]()
+  await server[Symbol.asyncDispose]()
+})
+
+const unset = 'is a shell variable unset?'
+
+test.each([
+  ...['--if-absent', '--if-rev=1', '--if-value x', '--ttl 5', '--context b', '--while -- true'].map(
+    (flag) => [`put /k -- new ${flag}`, 'must come before the `--`'],
+  ),
+  ...[
+    'put /k 1\nput /l 2',
+    'put /k 1; put /l 2',
+    'put /k {"a": 1}',
+    'p /k a b',
+    'del /a;del /z',
+  ].map((request) => [`txn --then '${request}'`, 'one --then for each request']),
+  ["txn --then 'put /k 1' --else 'put /k a b'", 'one --else for each request'],
+  ['del /k --prev-kv --columns deleted, previous', 'before previous'],
+  ['del /k --columns=deleted, Previous,revision', 'before Previous'],
+  ['put /k --columns revision ,previous', 'before previous'],
+  ['put /k --columns revision , previous', 'before previous'],
+  ['get /k --columns key, value.host', 'before value'],
+  ["get /k --snapshot ''", unset],
+  ["member replace default --peer-urls ''", unset],
+  ["snapshot restore missing.db --data-dir '' --replace", unset],
+  ["context set dev --endpoints ''", unset],
+  ['context set dev --endpoints ,', unset],
+  ["context set new --endpoints ''", unset],
+])('%j is refused', async (line, message) => {
+  await expectRefusal(line, 128, message)
+})
+
+test.each([
+  ['put /k -- --if-absent', '--if-absent'],
+  ['put /k -- new --lease=1', 'new'],
+  [`txn --then 'put /k "a; put b"'`, 'a; put b'],
+  [`txn --then 'put /k "new";'`, 'new'],
+  ["txn --then 'put /k\n  a;b\n'", 'a;b'],
+  ['put --columns revision, /k previous', 'previous'],
+  ['put /k --columns revision previous', 'previous'],
+  ['put /k --columns revision, -- previous', 'previous'],
+  ['put /k --columns revision, revision.txt', 'revision.txt'],
+])('%j stores %j', async (line, value) => {
+  await outputOf(line)
+  expect(await outputOf('get /k --raw')).toBe(value)
+})
+
+test('txn ignores further arguments on standard input, as etcdctl does', async () => {
+  await outputOf('txn', { stdin: '\nput /k -- a --ttl b\n\n\n' })
+  expect(await outputOf('get /k --raw')).toBe('a')
+})
+
+test('an empty argument does not name the member that has not started', async () => {
+  // A server without a peer listener refuses new members.
+  await using cluster = await startEmbeddedCluster({
+    programs: ['tsctl'],
+    flags: ['--strict-reconfig-check=false'],
+  })
+  await outputOf(`context set dev --endpoints ${cluster.endpoints}`)
+  const [url, otherUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
+  await outputOf(`member add two --learner --peer-urls ${url}`)
+  for (const command of ['remove', 'promote', 'replace', `update --peer-urls ${otherUrl}`]) {
+    const result = await expectRefusal(`member ${command} ''`, 128, unset)
+    expect(lastLine(result)).toMatch(/^Error: bad member ID arg/)
+  }
+})
+
+test('an empty --discovery-srv keeps the cluster of the context', async () => {
+  await outputOf('context set found --discovery-srv etcd.invalid --discovery-srv-name a')
+  for (const flag of ['', '--context dev', '--context found']) {
+    const show = async (more: string) =>
+      (await outputOf(`context show --effective ${flag} ${more}`)).match(/^.*\(context .*/gm)
+    expect(await show("-d '' --discovery-srv-name ''")).toEqual([...(await show(''))])
+  }
+})
+
+test('a context can exchange its endpoints for discovery, but cannot lose both', async () => {
+  await outputOf(`context set b --endpoints ${server.endpoint} --discovery-srv etcd.invalid`)
+  await outputOf("context set b --endpoints ''")
+  await expectRefusal("context set b --discovery-srv ''", 128, unset)
+})
+
+describe('copy --prune', () => {
+  test.each(['/staging/shop', '/staging/shop/'])(
+    'keeps other applications, from %s',
+    async (from) => {
+      await expectRefusal(`copy ${from} /prod/ --prune --yes`, 1, unset)
+      await outputOf(`copy ${from} /prod/shop/ --prune --yes`)
+      expect(await outputOf('find /prod')).toBe('/prod/billing/db\n/prod/shop/mode\n')
+      await outputOf(`copy ${from} /prod/ --prune --yes --force`)
+      expect(await outputOf('find /prod')).toBe('/prod/mode\n')
+    },
+  )
+
+  test('prunes a whole cluster only if the source is a whole cluster too', async () => {
+    await using other = await startEmbedded({ storage: 'memory' })
+    await outputOf(`put /prod/mail/host x --endpoints ${other.endpoint}`)
+    const flags = `--from http://${other.endpoint} --prune --yes`
+    await expectRefusal(`copy /prod/mail '' ${flags}`, 1, unset)
+    await outputOf(`copy /prod/ /prod/ ${flags}`)
+    await outputOf(`copy '' '' ${flags}`)
+    expect(await outputOf('find')).toBe('/prod/mail/host\n')
+  })
+})
+
+test('wait --deleted names the keys below its key in a pipe too', async () => {
+  const { code, stderr } = await tsctl('wait /prod/ --deleted')
+  expect([code, stderr]).toEqual([0, expect.stringContaining('2 keys are below /prod/')])
+  expect(await tsctl('wait /none/ --deleted')).toMatchObject({ code: 0, stderr: '' })
+})
