@@ -82,7 +82,7 @@ export function resolveSettings(
     value({ name, key }) {
       if (!parsed.explicitFlags.has(name)) return undefined
       const value = parsed.values[key]
-      // etcdctl reads an empty discovery flag as not given, so it must not hide a context's cluster.
+      // etcdctl reads an empty discovery flag as not given, so the context's value applies.
       const isDiscovery = key === 'discoverySrv' || key === 'discoverySrvName'
       if (isDiscovery && value === '' && context?.values[key] && !context.isGuardOnly)
         return undefined

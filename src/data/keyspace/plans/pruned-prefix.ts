@@ -43,9 +43,9 @@ export async function checkPrunedPrefix(
 }
 
 /**
- * `/$APP` and `/prod/$APP` end with the separator if the variable is not set. The other applications
- * are then subdirectories that the source does not name, so none of those is deleted until a key of
- * the source exists. Returns a key that breaks this rule.
+ * `/$APP` and `/prod/$APP` end with the separator if the variable is not set. The other
+ * applications are then subdirectories that the source does not name, so none of those is deleted
+ * until a key of the source exists. Returns a key that breaks this rule.
  */
 async function findForeignKey(plan: PrunedPrefix, prefix: Buffer): Promise<Buffer | undefined> {
   const { separator } = plan.directory
