@@ -103,6 +103,7 @@ export const memberCommand = defineGroup({
           '--peer-urls <string>',
           'comma-separated peer URLs of the new member; default: the old URLs',
           textOf('urls'),
+          '',
         )
         .option(
           '--data-dir <dir>',
@@ -115,7 +116,7 @@ export const memberCommand = defineGroup({
           textOf('path'),
         ),
     options(flags, args, line) {
-      const peerUrlList = flags.peerUrls === undefined ? [] : parsePeerUrls(flags.peerUrls)
+      const peerUrlList = flags.peerUrls === '' ? [] : parsePeerUrls(flags.peerUrls)
       const { dataDir, walDir } = flags
       if (walDir !== undefined && dataDir === undefined)
         throw new UsageError('--wal-dir needs --data-dir')

@@ -76,7 +76,7 @@ describe('transaction input', () => {
   })
 
   test('from flags gets the same warnings', async () => {
-    const { stderr } = await runTxn('', '--then', 'put a b c')
-    expect(stderr).toBe('txn: put takes one value; ignoring: c\n')
+    const { stderr } = await runTxn('', '--then', 'put a "b')
+    expect(stderr).toBe('txn: ignoring an unclosed quote\n')
   })
 })
