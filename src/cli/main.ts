@@ -21,6 +21,7 @@ import { hideSecretArguments, shortenArguments } from './framework/arguments/sec
 import { type CommandLine, UsageError } from './framework/command.js'
 import { colorizeError, isTsctl } from './framework/command-run/appearance.js'
 import type { OutputState } from './framework/command-run/io.js'
+import { findLineMistake, findStrictOrigin } from './framework/command-run/mistakes.js'
 import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
 import { exitCodeOf } from './framework/errors.js'
@@ -50,13 +51,15 @@ export async function main(argv: readonly string[], io: ProcessIo): Promise<numb
   const program = await loadProgram(io.program ?? 'tsctl')
   try {
     await runCommandLine(argv, program, io, output)
+    if (output.strictError) throw output.strictError
     await flushOutput(io, output)
     return ExitCode.success
   } catch (thrown) {
-    const error = findGuardError(thrown) ?? thrown
+    const { strictError } = output
+    const error = strictError ?? findGuardError(thrown) ?? thrown
     // If the reader closed the pipe (`| head`), exit successfully, whatever error that caused in
     // the command.
-    if (error instanceof OutputClosed || output.writer.isReaderGone()) {
+    if (!strictError && (error instanceof OutputClosed || output.writer.isReaderGone())) {
       if (output.isPaged) await flushOutput(io, output)
       return ExitCode.success
     }
@@ -139,16 +142,20 @@ async function runCommandLine(
     output,
     getCurrentContext,
     isTsctlOnly,
+    strictOrigin: isServer ? undefined : findStrictOrigin(resolved, parsed, env),
     loadRows: () => command.loadRows(flags),
   })
   const stopKeepingAlive = io.stayAwake()
   try {
     await checkRowFlags(argv)
+    const mistake = ctx.isStrict && findLineMistake(resolved, parsed)
+    if (mistake) ctx.mistake(mistake)
     await run(ctx)
     await finish()
   } catch (thrown) {
     const error = originalError(thrown)
-    const isExplainable = error instanceof Error && !(error instanceof UsageError)
+    const isExplainable =
+      error instanceof Error && !(error instanceof UsageError) && !output.strictError
     if (isExplainable && !output.writer.isReaderGone() && interruptSignal === undefined) {
       const { explainFailure } = await import('./framework/hints/explain-error.js')
       output.explanation = await explainFailure(error, ctx, argv)

@@ -187,7 +187,7 @@ describe('help', () => {
     expect(text).toContain('      --endpoints strings            ')
     expect(text).toContain('(default [127.0.0.1:2379])')
     expect(text).toContain('  -w, --write-out string             ')
-    expect(text.split('\n')).toHaveLength(2 + 32 + 1)
+    expect(text.split('\n')).toHaveLength(2 + 33 + 1)
   })
 })
 

@@ -72,6 +72,15 @@ const outputs: [string, RunOptions][] = [
   ['in a pipe', {}],
 ]
 
+/** Runs a command line with --strict in a pipe, and checks that it fails and changes nothing. */
+async function expectStrictFailure(line: string, code: number, options?: RunOptions) {
+  const readKeys = () => outputOf("get '' --prefix -w jsonl")
+  const before = await readKeys()
+  const result = await tsctl(`--strict ${line}`, options)
+  expect([result.code, await readKeys()], result.stderr).toEqual([code, before])
+  return result.stderr
+}
+
 /** A mistake, its exit code, the advice, the command that follows it, and part of its output. */
 const failures: [string, number, string, string, string][] = [
   [
@@ -179,6 +188,11 @@ const failures: [string, number, string, string, string][] = [
   ],
 ]
 
+test.each(failures)('`%s` keeps its exit code with --strict', async (mistake, code, advice) => {
+  const stderr = await expectStrictFailure(mistake.replace('0xLEASE', `0x${names.LEASE}`), code)
+  expect(stderr).toContain(expand(advice))
+})
+
 describe.each(outputs)('%s', (_name, output) => {
   test.each(failures)('%s', async (mistake, code, advice, remedy, result) => {
     const failed = await tsctl(mistake.replace('0xLEASE', `0x${names.LEASE}`), output)
@@ -225,6 +239,8 @@ describe.each(outputs)('%s', (_name, output) => {
     const { code, stdout, stderr } = await tsctl('get /app/a', { ...output, env: { [wrong]: 'x' } })
     const warning = `${output.terminal ? 'Warning: ' : ''}${wrong} is ignored; did you mean ${right}?\n`
     expect([code, `${stdout}`, stderr]).toEqual([0, '/app/a\n2\n', warning])
+    const refusal = await expectStrictFailure('put /app/a 3', 1, { env: { [wrong]: 'x' } })
+    expect(refusal).toContain(`did you mean ${right}?`)
   })
 })
 
@@ -257,6 +273,7 @@ test.each([
   const command = /\n {2}tsctl (.*)\n$/.exec(shown.stderr)?.[1] ?? ''
   expect([shown.code, command]).toEqual([0, expect.stringContaining('--name')])
   expect(await outputOf(command)).toBe('/app/a\n/app/b\n')
+  expect(await expectStrictFailure(line, 1)).toContain(`: tsctl ${command}\n`)
 })
 
 test.each([
@@ -266,7 +283,9 @@ test.each([
   ['del /app/ --dry-run', '2 keys are below /app/'],
   ['put /file -', 'the text "-" was stored; to store standard input, such as `< FILE`, leave the'],
   ['put /file @PATH', 'replace the value with `< PATH`'],
-])('`%s` succeeds, with a hint only in a terminal', async (line, hint) => {
+])('`%s` succeeds, with a hint only in a terminal, and fails with --strict', async (line, hint) => {
+  const refusal = await expectStrictFailure(line, 1)
+  expect(refusal).toContain(expand(hint).replace('was stored', 'would be stored'))
   const { code, stdout, stderr } = await tsctl(line, { terminal })
   expect([code, stderr]).toEqual([0, expect.stringContaining(expand(hint))])
   expect(await outputOf(line)).toBe(`${stdout}`)
@@ -282,6 +301,7 @@ test.each([
   ['watch /app/ --prefix --initial --count 2', 'PUT\n/app/a\n2\nPUT\n/app/b\n1\n'],
 ])('`%s`, which follows such a hint, finds the keys', async (line, stdout) => {
   expect(await outputOf(line)).toEqual(stdout)
+  expect(await outputOf(`--strict ${line}`)).toEqual(stdout)
 })
 
 test('`put KEY < FILE`, which such a hint suggests, stores the file', async () => {
@@ -294,8 +314,10 @@ const direct = () => ({ ETCDCTL_ENDPOINTS: server.endpoint })
 test.each([
   ...['get /app/a /app/b', 'get /none', 'get /none --prefix', 'wait /none --deleted'],
   ...['get /app/a /app/b --min-mod-rev 1000', 'put /handle @name', 'put /* 1', 'get /*'],
+  'del /cache/page?id=1',
 ])('`%s` is no mistake', async (line) => {
   expect((await tsctl(line, { terminal })).stderr).toBe('')
+  await outputOf(`--strict ${line}`)
 })
 
 test('the fast path leaves `put KEY @FILE` to the full CLI, which does not write again', async () => {

@@ -89,13 +89,14 @@ const noticesIn = (stderr: string): string =>
 const outputs: [string, RunOptions][] = [
   ['in a terminal', { terminal: { columns: 120 } }],
   ['in a pipe', {}],
+  ['with TSCTL_STRICT in a pipe', { env: { TSCTL_STRICT: '1' } }],
 ]
 
 describe.each(outputs)('%s', (_name, output) => {
   let dir = ''
   let cluster: RunningCluster
   const tsctl = (...args: string[]) => {
-    const env = { XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir }
+    const env = { XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir, ...output.env }
     return run(args, { ...output, connection: 'real', env })
   }
   beforeAll(async () => {
@@ -117,8 +118,8 @@ describe.each(outputs)('%s', (_name, output) => {
     await rm(dir, { recursive: true, force: true })
   })
 
-  // A terminal gets more notices than a pipe does.
-  const always = output.terminal === undefined ? commands.slice(0, 9) : commands
+  // A terminal and --strict get more notices than a plain pipe does.
+  const always = (output.terminal ?? output.env) ? commands : commands.slice(0, 9)
   test.each(repetitions({ always, all: commands }))('%s', async (command) => {
     const args = (command.match(/"[^"]*"|\S+/g) ?? []).map((arg) =>
       arg

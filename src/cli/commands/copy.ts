@@ -133,8 +133,15 @@ export const copyCommand = defineCommand({
         }
         const ttlOf = (lease: bigint) => origin.ttlOf(lease)
         const plan = { destination: to, changes, fetchLeaseTtl: ttlOf, source: origin }
-        const shortfall = options.exitCode ? await describeEmptySource(origin, source) : undefined
-        await executePlan(ctx, { ...plan, shortfall, prunesLeasedKeys: prune }, options)
+        await executePlan(
+          ctx,
+          {
+            ...plan,
+            prunesLeasedKeys: prune,
+            describeEmptySource: () => describeEmptySource(origin, source),
+          },
+          options,
+        )
       }),
     )
   },
@@ -207,7 +214,7 @@ async function checkOwnKey(
     .range({ key, count_only: true }, ctx.commandTimeout())
     .catch((error) => {
       if (!isEtcdError(error, 'permissionDenied')) throw error
-      ctx.warning(
+      ctx.mistake(
         `only the keys under ${displayText(key)} are moved: the user may not read that key`,
       )
     })

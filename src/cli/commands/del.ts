@@ -17,7 +17,7 @@ import {
   keyRangeFromArgs,
   toKeyArgs,
 } from '../framework/flags/range-flags.js'
-import { showsHints } from '../framework/hints/shows-hints.js'
+import { looksForMistakes } from '../framework/hints/shows-hints.js'
 
 export type DelFlags = FlagsOf<typeof declareArgs>
 
@@ -29,8 +29,8 @@ export interface DelOptions {
   isDryRun: boolean
   /** Whether --yes was given, which skips the confirmation prompt. */
   isConfirmed: boolean
-  /** The warning to print before the delay, or undefined to delete without a delay. */
-  warning: string | undefined
+  /** The two keys of a range that is deleted only after a warning and a delay. */
+  implicitRange: string | undefined
 }
 
 const declareArgs = (command: ArgsDeclaration) =>
@@ -79,7 +79,7 @@ export const delCommand = defineCommand({
 })
 
 async function explainNoDeletion(ctx: CommandContext, { keyArgs, isDryRun }: DelOptions) {
-  if (!showsHints(ctx)) return
+  if (!looksForMistakes(ctx)) return
   const { explainNoKeys } = await import('../framework/hints/no-keys.js')
   await explainNoKeys(ctx, { ...keyArgs, command: isDryRun ? 'del --dry-run' : 'del' })
 }
@@ -97,21 +97,23 @@ export function parseDelOptions(flags: DelFlags, args: readonly string[]): DelOp
   const range = keyRangeFromArgs(flags, key, end)
   const isImplicitRange = end !== undefined && !flags.range
   const { prevKv, dryRun: isDryRun = false, yes: isConfirmed = false } = flags
-  const warning = isImplicitRange ? formatRangeWarning(key, end) : undefined
-  return { range, keyArgs: toKeyArgs(flags, args), prevKv, isDryRun, isConfirmed, warning }
+  const implicitRange = isImplicitRange ? `${goQuote(key)} and ${goQuote(end)}` : undefined
+  return { range, keyArgs: toKeyArgs(flags, args), prevKv, isDryRun, isConfirmed, implicitRange }
 }
 
-const formatRangeWarning = (key: string, end: string): string =>
-  `Warning: Keys between ${goQuote(key)} and ${goQuote(end)} will be deleted. ` +
+const formatRangeWarning = (keys: string): string =>
+  `Warning: Keys between ${keys} will be deleted. ` +
   'Please interrupt the command within next 2 seconds to cancel. ' +
   'You can provide `--range` flag to avoid the delay.\n'
 
 /** Prints the range warning, if there is one, and waits so that the user can cancel. */
 export async function warnAndDelay(
-  ctx: Pick<CommandContext, 'writeStderr' | 'clock'>,
-  { warning }: DelOptions,
+  ctx: Pick<CommandContext, 'writeStderr' | 'clock' | 'isStrict' | 'mistake'>,
+  { implicitRange: keys }: DelOptions,
 ): Promise<void> {
-  if (warning === undefined) return
-  ctx.writeStderr(warning)
+  if (keys === undefined) return
+  if (ctx.isStrict)
+    ctx.mistake(`two arguments delete all keys between ${keys}`, { acceptedBy: 'range' })
+  ctx.writeStderr(formatRangeWarning(keys))
   await new Promise<void>((resolve) => ctx.clock.after(delayMs, resolve))
 }

@@ -24,7 +24,7 @@ import {
 import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { type NamedKeys, type Side, withSide } from '../framework/sources/diff-sides.js'
-import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
+import { checkHasKeys, parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
 import { changeColumns, createChangeWriter, noChanges } from '../output/changes/change-rows.js'
 import { loadValueComparer } from '../output/changes/load-comparer.js'
 import type { ValueChange } from '../output/changes/value-change.js'
@@ -148,10 +148,17 @@ export const diffCommand = defineCommand({
         const columns = changeColumns({ names: changeNames, comparer, decode })
         count = await ctx.printRows(columns, rows(), createChangeWriter(comparer), noChanges)
         if (ignored.count > 0)
-          ctx.warning(
+          ctx.mistake(
             'files named .* or *~ are ignored, so these keys are not compared: ' +
               ignored.format(displayText),
+            { acceptedBy: 'force' },
           )
+        if (count > 0 || !failsOnDifference) return
+        await checkHasKeys(
+          ctx,
+          { source: before, directory: coveredDirectory(before, oldSide.directory) },
+          { source: after, directory: coveredDirectory(after, directory) },
+        )
       }),
     )
     if (count > 0 && failsOnDifference) throw new CommandExit(ExitCode.conditionNotMet)

@@ -38,7 +38,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { parseEnvVariable } from '../framework/flags/settings.js'
-import { showsHints } from '../framework/hints/shows-hints.js'
+import { looksForMistakes } from '../framework/hints/shows-hints.js'
 import { alarmName } from '../output/response-text.js'
 import type { EndpointHealth, EndpointResponse } from '../output/result.js'
 
@@ -79,7 +79,7 @@ async function listTargets(ctx: CommandContext, options: EndpointOptions) {
     isUnlisted &&
     (await (await ctx.connect()).abilities.has('administration', ctx.commandTimeout()))
   )
-    ctx.warning('Warning: the endpoint is a proxy that lists itself instead of the members')
+    ctx.mistake('Warning: the endpoint is a proxy that lists itself instead of the members')
   return targets
 }
 
@@ -190,11 +190,11 @@ async function queryEachEndpoint<T extends { header?: ResponseHeader | undefined
     }
   }
   // Scripts get etcdctl's standard error, and its last line.
-  if (rows.length > 1 && showsHints(ctx)) {
+  if (rows.length > 1 && looksForMistakes(ctx)) {
     const problem = await describeMixedClusters(
       rows.map(({ endpoint, response }) => ({ endpoint, clusterId: response.header?.cluster_id })),
     )
-    if (problem !== undefined) ctx.warning(problem)
+    if (problem !== undefined) ctx.mistake(problem)
   }
   return { rows, failures }
 }

@@ -46,7 +46,7 @@ export const envCommand = defineCommand({
       }
       const missing = only?.filter((name) => !found.some((each) => each.name === name)) ?? []
       if (missing.length > 0)
-        ctx.warning(`Warning: --only found no key for ${missing.join(', ')} ${location}`)
+        ctx.mistake(`Warning: --only found no key for ${missing.join(', ')} ${location}`)
       return found
     })
     const env = Object.fromEntries(variables.map(({ name, value }) => [name, value]))

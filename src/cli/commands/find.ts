@@ -166,7 +166,7 @@ export const findCommand = defineCommand({
     })
     if (unreadableCount > 0) {
       const values = formatCount(unreadableCount, 'value is', 'values are')
-      ctx.warning(`${values} encrypted or corrupt and could not be searched`)
+      ctx.mistake(`${values} encrypted or corrupt and could not be searched`)
     }
   },
 })

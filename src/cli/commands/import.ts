@@ -30,7 +30,7 @@ import {
   planRows,
 } from '../framework/plans/execute-plan.js'
 import { openDestination } from '../framework/sources/destination.js'
-import { parseSeparator, printNotices, withSource } from '../framework/sources/sources.js'
+import { parseSeparator, reportInputMistakes, withSource } from '../framework/sources/sources.js'
 import { displayText } from '../output/display-text.js'
 
 export interface ImportOptions extends PlanFlags, Pick<InputOptions, 'format' | 'lists' | 'force'> {
@@ -80,9 +80,10 @@ export const importCommand = defineCommand({
   outcome: planRows,
   async run(ctx, options) {
     const separator = parseSeparator(options.separator)
-    const input = await openInput(ctx, { ...options, separator, isWholeState: options.prune })
+    const policy = { isWholeState: options.prune, isStrict: ctx.isStrict }
+    const input = await openInput(ctx, { ...options, separator, ...policy })
     try {
-      printNotices(ctx, input.source.notices)
+      reportInputMistakes(ctx, input.source)
       await importFrom(ctx, input, options)
     } finally {
       await input.source.close()
@@ -130,6 +131,7 @@ function reportNotableKeys(ctx: CommandContext, keys: NotableKeys): void {
     [keys.ignored, 'files named .* or *~ are ignored, so these keys are not pruned'],
   ] as const
   for (const [sample, message] of messages) {
-    if (sample.count > 0) ctx.warning(`${message}: ${sample.format(displayText)}`)
+    if (sample.count > 0)
+      ctx.mistake(`${message}: ${sample.format(displayText)}`, { acceptedBy: 'force' })
   }
 }

@@ -89,7 +89,7 @@ export const lockCommand = defineCommand({
     const remainingMs = waitMs && (await waitForLogin(connection, { waitMs, dialTimeoutMs }))
     const getLimit = startWaitLimit(ctx, remainingMs)
     if (ttlSeconds <= 0) {
-      ctx.warning(
+      ctx.mistake(
         `--ttl=${ttlSeconds} is not positive, ` +
           `so the default of ${defaultSessionTtlSeconds} seconds is used`,
       )

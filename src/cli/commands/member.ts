@@ -69,7 +69,7 @@ export const memberCommand = defineGroup({
       const { cluster } = await ctx.connect()
       const response = await cluster.memberList(options, budget())
       await ctx.print({ kind: 'memberList', response })
-      if (isProxyList(response)) ctx.warning(`Warning: ${proxyListMessage}`)
+      if (isProxyList(response)) ctx.mistake(`Warning: ${proxyListMessage}`)
     },
   }),
   promote: subcommand('Promotes a learner to a voting member', {

@@ -20,7 +20,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import type { ConditionalPutOptions } from './put/conditional.js'
-import { withHints } from './put/hints.js'
+import { explainFileValue, withHints } from './put/hints.js'
 import type { PutWhileOptions } from './put/while.js'
 
 const declareFlags = (command: ArgsDeclaration) =>
@@ -80,6 +80,7 @@ export const putCommand = defineCommand({
       }
       case 'while': {
         const { putWhile } = await import('./put/while.js')
+        if (ctx.isStrict) await explainFileValue(ctx, options.value)
         return putWhile(ctx, options)
       }
     }

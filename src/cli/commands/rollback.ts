@@ -158,10 +158,9 @@ export const rollbackCommand = defineCommand({
           source,
           changes,
           prunesLeasedKeys: to.prune,
-          shortfall:
-            options.exitCode && !to.prune
-              ? await describeEmptySource(source, restorableDirectory)
-              : undefined,
+          describeEmptySource: to.prune
+            ? undefined
+            : () => describeEmptySource(source, restorableDirectory),
         }
         await executePlan(ctx, { ...plan, overwrites: 'confirm' }, options)
       })

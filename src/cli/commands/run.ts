@@ -210,7 +210,7 @@ export const runCommand = defineCommand({
   async run(ctx, options) {
     const { load } = options
     const reader = load && (await import('../../sdk/test-server/load-files.js'))
-    const warn = (line: string): void => ctx.warning(line.trimEnd())
+    const warn = (line: string): void => ctx.mistake(line.trimEnd())
     const loader = load && (await reader?.readFiles(load, { env: ctx.env, files: ctx.files, warn }))
     await using server = await startTemporaryServer(ctx, options)
     await loader?.loadAll({

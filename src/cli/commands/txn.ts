@@ -59,11 +59,11 @@ export const txnCommand = defineCommand({
   async run(ctx, options) {
     const { interactive, fromFlags } = options
     if (fromFlags !== undefined && interactive)
-      ctx.warning('--interactive has no effect with --then')
+      ctx.mistake('--interactive has no effect with --then')
     if (fromFlags !== undefined) return runFromFlags(ctx, fromFlags)
     const { kv } = await ctx.connect()
     const input = withLineCount(readLines(ctx.readStdinChunks(interactive ? undefined : notice)))
-    const onWarning = (text: string): void => ctx.warning(`txn, line ${input.count}: ${text}`)
+    const onWarning = (text: string): void => ctx.mistake(`txn, line ${input.count}: ${text}`)
     const promptAndReadSection = async <T>(
       title: string,
       parseLine: (line: string) => T | Promise<T>,
@@ -112,7 +112,7 @@ async function runFromFlags(
   ctx: CommandContext,
   { compares, success, failure }: NonNullable<TxnOptions['fromFlags']>,
 ): Promise<void> {
-  const onWarning = (text: string): void => ctx.warning(`txn: ${text}`)
+  const onWarning = (text: string): void => ctx.mistake(`txn: ${text}`)
   const parseOperations = async (lines: readonly string[], flag: string) => {
     const parsed = []
     for (const line of lines)
@@ -124,17 +124,23 @@ async function runFromFlags(
     success: await parseOperations(success, '--then'),
     failure: await parseOperations(failure, '--else'),
   }
+  const hasCount = [...request.success, ...request.failure].some(
+    (it) => it.request_range?.count_only,
+  )
+  if (hasCount && ctx.outputFormat === 'simple')
+    onWarning('the result of --count-only is printed only with -w fields or -w json')
   const { kv } = await ctx.connect()
   const response = await kv.txn(request, ctx.commandTimeout())
   await ctx.print({ kind: 'txn', response })
-  const executed = response.succeeded ? request.success : request.failure
-  if (ctx.outputFormat === 'simple' && executed.some((it) => it.request_range?.count_only)) {
-    onWarning('the result of --count-only is printed only with -w fields or -w json')
-  }
   if (!response.succeeded && failure.length === 0) throw new CommandExit(ExitCode.conditionNotMet)
 }
 
-const toOperationContext = ({ writeStderr, clock }: CommandContext) => ({ writeStderr, clock })
+const toOperationContext = ({ writeStderr, clock, isStrict, mistake }: CommandContext) => ({
+  writeStderr,
+  clock,
+  isStrict,
+  mistake,
+})
 
 function parseCompareWithWarning(
   line: string,

@@ -76,13 +76,15 @@ export const waitCommand = defineCommand({
     const connection = await ctx.connect({ logsInLazily: true })
     using _outages = reportOutages(ctx, connection)
     const hintOptions = { command: 'wait', key, hasRangeFlag: options.isPrefix } as const
-    using _hint = scheduleNoKeysHint(ctx, hintOptions, () => progress.hasResponse && !tally.hadKeys)
+    const isSilent = (): boolean => progress.hasResponse && !tally.hadKeys
+    await using _hint = scheduleNoKeysHint(ctx, hintOptions, isSilent)
     try {
       const waitMs = timeoutMs > 0 ? timeoutMs : Number.POSITIVE_INFINITY
       await waitForLogin(connection, { waitMs, dialTimeoutMs: ctx.globals.dialTimeoutMs })
       if (await waitForGoal(connection, options, { tally, signal, progress })) {
-        // With --deleted, a mistaken key succeeds at once, so a script gets the hint too.
-        if (tally.hadKeys || ctx.program !== 'tsctl') return
+        // With --deleted, a mistaken key succeeds at once, so a script gets the hint too. Under
+        // --strict, `_hint` gives it.
+        if (tally.hadKeys || ctx.program !== 'tsctl' || ctx.isStrict) return
         return (await import('../framework/hints/no-keys.js')).explainNoKeys(ctx, hintOptions)
       }
     } catch (error) {

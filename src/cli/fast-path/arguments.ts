@@ -15,7 +15,7 @@ export const connectionFlags = [
 /** The flags with a value that the fast path understands. */
 const valueFlags = [...connectionFlags, 'rev', 'consistency', 'lease'] as const
 
-const booleanFlags = ['print-value-only', 'keys-only'] as const
+const booleanFlags = ['print-value-only', 'keys-only', 'strict'] as const
 
 export type FlagName = (typeof valueFlags)[number] | (typeof booleanFlags)[number]
 
@@ -49,10 +49,10 @@ export function splitArguments(args: readonly string[]): SimpleArguments | undef
     }
     const booleanFlag = booleanFlags.find((name) => arg === `--${name}`)
     if (booleanFlag !== undefined) {
-      // If this flag precedes the command name, the full parser (like etcdctl) does not recognize
-      // it as boolean and treats the next argument as its value. Leave such a command line to the
-      // full parser.
-      if (positionals.length === 0) return undefined
+      // If a command's own flag precedes its name, the full parser (like etcdctl) does not
+      // recognize it as boolean and treats the next argument as its value. Leave such a command
+      // line to the full parser.
+      if (positionals.length === 0 && booleanFlag !== 'strict') return undefined
       flags.set(booleanFlag, 'true')
       continue
     }

@@ -6,8 +6,8 @@
 //     del KEY
 //     member list
 //
-// Each also takes the `connectionFlags`. A request must be the one that the full CLI would send,
-// byte for byte; a property test compares them.
+// Each also takes the `connectionFlags` and --strict. A request must be the one that the full CLI
+// would send, byte for byte; a property test compares them.
 import { encodeBytesField, encodeNumberField } from '../../protocol/etcd/field-writer.js'
 import { readVarint, writeVarint64 } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
@@ -28,12 +28,16 @@ export interface FastCommand {
   format(response: Buffer): Promise<Uint8Array | undefined>
   /** Returns whether the full CLI may add a hint to this response on a terminal. */
   readonly mayNeedHint?: ((response: Buffer) => Promise<boolean>) | undefined
+  /** Whether --strict is on, under which the full CLI checks a result without keys. */
+  readonly isStrict: boolean
+  /** Returns whether a response that is printed says that no key was found. */
+  readonly isEmpty?: ((response: Buffer) => boolean) | undefined
 }
 
 /** The part of a command that does not depend on the connection settings. */
 interface Operation
   extends Pick<SingleRequest, 'path' | 'message' | 'isRead'>,
-    Omit<FastCommand, 'request'> {
+    Omit<FastCommand, 'request' | 'isStrict'> {
   /** The flags that the command takes in addition to `connectionFlags`. */
   readonly flags: readonly FlagName[]
 }
@@ -46,11 +50,16 @@ export async function parseFastCommand(
   const parsed = splitArguments(args)
   const operation = parsed && findOperation(parsed)
   if (parsed === undefined || operation === undefined) return undefined
-  const { flags, format, mayNeedHint, ...call } = operation
-  const allowedFlags = [...connectionFlags, ...flags]
+  const { flags, format, mayNeedHint, isEmpty, ...call } = operation
+  const allowedFlags = [...connectionFlags, 'strict', ...flags]
   for (const flag of parsed.flags.keys()) if (!allowedFlags.includes(flag)) return undefined
-  const target = await findTarget({ flags: parsed.flags, isRead: call.isRead }, environment)
-  return target && { request: { ...target, ...call }, format, mayNeedHint }
+  const variable = environment.env.TSCTL_STRICT ?? ''
+  const isStrict = parsed.flags.has('strict') || /^(1|true)$/.test(variable)
+  if (!/^(1|true|0|false|)$/.test(variable)) return undefined
+  // `put KEY @FILE` must fail before it writes.
+  if (isStrict && parsed.positionals[2]?.startsWith('@')) return undefined
+  const target = await findTarget({ ...parsed, isRead: call.isRead, isStrict }, environment)
+  return target && { request: { ...target, ...call }, format, mayNeedHint, isEmpty, isStrict }
 }
 
 function findOperation({ positionals, flags }: SimpleArguments): Operation | undefined {
@@ -125,7 +134,7 @@ function createDeleteOperation(key: string): Operation {
     message: encodeBytesField(1, Buffer.from(key)),
     isRead: false,
     format: async (response) => Buffer.from(`${readDeletedCount(response)}\n`),
-    mayNeedHint: async (response) => readDeletedCount(response) === 0,
+    isEmpty: (response) => readDeletedCount(response) === 0,
   }
 }
 

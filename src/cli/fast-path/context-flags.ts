@@ -25,7 +25,7 @@ export function resolveConnectionFlags(
   }
   const resolved = new Map<FlagName, string>()
   for (const { flag, value, origin } of resolveSettings({ parsed, env }, context).all) {
-    if (origin === 'default') continue
+    if (origin === 'default' || flag.key === 'strict') continue
     const name = connectionFlags.find((candidate) => candidate === flag.name)
     if (name === undefined) return undefined
     resolved.set(name, formatFlagValue(flag, value))

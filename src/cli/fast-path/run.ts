@@ -48,10 +48,13 @@ async function printResponse(
 ): Promise<boolean> {
   const text = await command.format(response).catch(() => undefined)
   if (text === undefined) return false
-  // On a terminal, an empty result is left to the full CLI, which explains it.
-  if (text.length === 0) return !io.isInteractive()
+  // On a terminal and under --strict, an empty result is left to the full CLI, which explains it.
+  if (text.length === 0) return !command.isStrict && !io.isInteractive()
+  const isEmpty = command.isEmpty?.(response)
+  if (isEmpty && command.isStrict) return false
   const stdout = io.openStdout()
-  if (stdout.isTTY && io.isInteractive() && (await command.mayNeedHint?.(response))) return false
+  const showsHints = stdout.isTTY && io.isInteractive()
+  if (showsHints && (isEmpty || (await command.mayNeedHint?.(response)))) return false
   const error = await new Promise<unknown>((resolve) => stdout.write(text, resolve))
   return !error
 }

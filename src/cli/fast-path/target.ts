@@ -48,7 +48,7 @@ const timeoutPattern = /^([1-9]|10)s$/
 
 /** Returns the first endpoint, or undefined if the connection settings need the full CLI. */
 export async function findTarget(
-  { flags, isRead }: { flags: SimpleArguments['flags']; isRead: boolean },
+  { flags, isRead, isStrict }: SimpleArguments & { isRead: boolean; isStrict: boolean },
   { env, program }: FastPathEnvironment,
 ): Promise<Target | undefined> {
   if (hasUnsupportedVariables(env)) return undefined
@@ -61,8 +61,8 @@ export async function findTarget(
     const context = await loadSelectedContext(selection, env)
     if (context === undefined) return createTarget(flags, env)
     // Only the full CLI enforces a guard, and warns that an unknown field may be a misspelt one.
-    if (!isRead && (context.guard !== undefined || context.unknownFields.length > 0))
-      return undefined
+    if (!isRead && context.guard !== undefined) return undefined
+    if ((!isRead || isStrict) && context.unknownFields.length > 0) return undefined
     const { resolveConnectionFlags } = await import('./context-flags.js')
     const resolvedFlags = resolveConnectionFlags(context, { flags, env })
     return resolvedFlags && createTarget(resolvedFlags, {})
@@ -102,6 +102,7 @@ const supportedVariables = [
   'ETCDCTL_KEY',
   'ETCDCTL_API',
   'TSCTL_CONTEXT',
+  'TSCTL_STRICT',
 ]
 
 function hasUnsupportedVariables(env: Environment): boolean {

@@ -10,6 +10,7 @@ import { createClusterOptions } from './command-run/cluster-options.js'
 import { createRunConnections } from './command-run/connections.js'
 import { createRunFiles } from './command-run/files.js'
 import type { Io, OutputState } from './command-run/io.js'
+import { createMistakeHandler, type StrictOrigin } from './command-run/mistakes.js'
 import { once } from './command-run/once.js'
 import { createResultPrinter } from './command-run/printer.js'
 import { StandardInput } from './command-run/standard-input.js'
@@ -35,6 +36,7 @@ export interface CommandRun {
 interface CommandRunOptions extends Pick<ResolvedCommand, 'isTsctlOnly'> {
   output: OutputState
   getCurrentContext: ContextGetter
+  strictOrigin: StrictOrigin | undefined
   loadRows(): Promise<DeclaredRows | undefined>
 }
 
@@ -45,7 +47,7 @@ interface CommandRunOptions extends Pick<ResolvedCommand, 'isTsctlOnly'> {
 export function createCommandRun(
   parsed: ParsedArgs,
   io: Io,
-  { output, getCurrentContext, isTsctlOnly, loadRows }: CommandRunOptions,
+  { output, getCurrentContext, isTsctlOnly, strictOrigin, loadRows }: CommandRunOptions,
 ): CommandRun {
   const { env, clock, random, lookup, onInterrupt } = io
   const abortController = new AbortController()
@@ -67,6 +69,9 @@ export function createCommandRun(
   })
   const globals = (): GlobalOptions => settings().options
   const warning = (text: string): void => (context.logWarning ?? context.warning)(text)
+  const abort = (): void => abortController.abort()
+  const mistake = createMistakeHandler({ parsed, output, strictOrigin, abort })
+  const isStrict = strictOrigin !== undefined
 
   const input = new StandardInput(io, (text) => context.hint(text))
   const writeToStderr = async (text: string): Promise<void> => writeStderr(text)
@@ -79,12 +84,14 @@ export function createCommandRun(
   }
 
   const { format, formatName, checkRowFlags, reportOnRows, finish, ...printer } =
-    createResultPrinter(io, { parsed, output, globals, loadRows })
+    createResultPrinter(io, { parsed, output, globals, loadRows, mistake })
   const { resolve, ...clusters } = createClusterOptions(io, {
     parsed,
     settings,
     promptPassword,
     warning,
+    mistake: isStrict ? mistake : warning,
+    isStrict,
   })
   const { closeAll, ...connections } = createRunConnections(io, {
     signal,
@@ -109,6 +116,8 @@ export function createCommandRun(
     writeStderr,
     warning: (text, command) => notify({ kind: 'warning', text, command }),
     hint: (text, command) => notify({ kind: 'hint', text, command }),
+    mistake,
+    isStrict,
     readStdin: (notice = 'reading standard input until Ctrl-D') => input.readAll(notice),
     readStdinChunks: (notice) => input.chunks(notice),
     promptPassword,
@@ -161,10 +170,13 @@ export function createCommandRun(
   }
 
   async function close(): Promise<void> {
-    reportOnRows()
-    stopCatchingInterrupts?.()
-    input.close()
-    if (!io.leavesConnections) await closeAll()
+    try {
+      reportOnRows()
+    } finally {
+      stopCatchingInterrupts?.()
+      input.close()
+      if (!io.leavesConnections) await closeAll()
+    }
   }
 
   return { context, checkRowFlags, finish, close }

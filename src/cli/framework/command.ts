@@ -14,6 +14,7 @@ import { hexId } from '../../protocol/etcd/ids.js'
 import type { Paint, StyledText } from '../output/colors.js'
 import type { Column } from '../output/column.js'
 import type { ValueDecoder } from '../output/decode.js'
+import type { Notice } from '../output/notice.js'
 import type { RangeOptions, Result } from '../output/result.js'
 import type { RowResultKind } from '../output/result-tables.js'
 import type { Batches, RowList, SimpleRowWriter } from '../output/row-list.js'
@@ -142,10 +143,17 @@ export interface CommandContext extends HostDeps {
    * of a prompt. The caller supplies the newline.
    */
   writeStderr(text: string): void
-  /** Prints a warning on standard error. See `Notice` for the rules of `text` and `command`. */
+  /** Prints a caution or an outage. See `Notice` for the rules of `text` and `command`. */
   warning(text: string, command?: string): void
-  /** Prints a hint on standard error. See `Notice` for the rules of `text` and `command`. */
+  /** Prints progress or a next step. See `Notice` for the rules of `text` and `command`. */
   hint(text: string, command?: string): void
+  /**
+   * Prints a notice which says that the result is probably not what the user meant. Under --strict
+   * it then throws, so call it before writing or starting a child wherever that is possible.
+   */
+  mistake(text: string, options?: MistakeOptions): void
+  /** Whether --strict is on. Mistakes that are costly to find are then looked for in a pipe too. */
+  readonly isStrict: boolean
   /** Reads standard input to the end. If it is a terminal, `notice` is printed first. */
   readStdin(notice?: string): Promise<Buffer>
   /**
@@ -213,6 +221,11 @@ export interface CommandContext extends HostDeps {
   readonly settings: Settings
   /** The name under which the CLI was invoked. */
   readonly program: ProgramName
+}
+
+export interface MistakeOptions extends Partial<Pick<Notice, 'kind' | 'command'>> {
+  /** The flag with which the user says that this is intended, also under --strict. */
+  readonly acceptedBy?: 'force' | 'leases' | 'range' | undefined
 }
 
 /** The description of --decode, which is shared by the commands that have that flag. */

@@ -36,7 +36,7 @@ export interface AuthImportOptions {
 }
 
 export async function importAccess(ctx: CommandContext, options: AuthImportOptions): Promise<void> {
-  const policy = { isWholeState: options.prune, force: options.force }
+  const policy = { isWholeState: options.prune, isStrict: ctx.isStrict, force: options.force }
   const onMistake = createMistakeReporter(policy, (text) => ctx.warning(text))
   const file =
     options.file === '-'

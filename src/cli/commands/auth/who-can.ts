@@ -39,7 +39,7 @@ async function findAccessRows(ctx: CommandContext, { operation, range }: Permiss
   const budget = ctx.startCommandTimeout()
   const requiredType = Permission_Type[operation === 'read' ? 'READ' : 'WRITE']
   if ((await isAuthEnabled(auth, budget())) === false)
-    ctx.warning('authentication is disabled, so every client has access, not only those listed')
+    ctx.mistake('authentication is disabled, so every client has access, not only those listed')
   const grants = new Map<string, readonly Grant[]>()
   for (const role of (await auth.roleList(budget())).roles) {
     const permissions = rolePermissions(role, await auth.roleGet({ role }, budget()))

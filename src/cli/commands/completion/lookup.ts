@@ -108,8 +108,9 @@ async function resolveWithoutPrompt(
   const deps = {
     password: async () => '',
     resolveSrv: async () => [],
-    warn: () => undefined,
     warning: () => undefined,
+    mistake: () => undefined,
+    isStrict: false,
   }
   return context === undefined
     ? resolveConnectOptions(settings.options, deps)

@@ -37,7 +37,7 @@ export async function exportNested(
   if (leased.firstKey !== undefined) {
     const others = leased.count > 1 ? ` and ${leased.count - 1} more` : ''
     const reason = 'keys with a lease are not exported with --nested'
-    ctx.warning(`left out ${displayText(leased.firstKey)}${others}: ${reason}`)
+    ctx.mistake(`left out ${displayText(leased.firstKey)}${others}: ${reason}`)
   }
   requirePrunable(entries, directory)
   let fileText = ''

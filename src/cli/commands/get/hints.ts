@@ -14,12 +14,15 @@ export interface HintOptions extends ReadOptions {
   raw: boolean
 }
 
-/** Runs `get`, which passes its responses to `inspect`, and then prints the hints for them. */
-export async function withHints<T>(
+/**
+ * Runs `get`, which passes its responses to `inspect` and returns whether a key has matched, and
+ * then prints the hints for them.
+ */
+export async function withHints(
   ctx: CommandContext,
   options: HintOptions,
-  get: (inspect: Inspect) => Promise<T>,
-): Promise<T> {
+  get: (inspect: Inspect) => Promise<boolean>,
+): Promise<boolean> {
   const { request } = options
   const isForPeople = !options.raw && /^(simple|table)$/.test(ctx.outputFormat) && showsHints(ctx)
   const values =
@@ -28,18 +31,22 @@ export async function withHints<T>(
       : undefined
   let isEmpty = !options.hasRevisionFilter && options.snapshot === undefined
   let needsDecoding = false
-  const result = await get((response, sent) => {
+  const hasMatch = await get((response, sent) => {
     isEmpty &&= !hasKeys(response, sent)
     needsDecoding ||= values?.hasKubernetesValue(response) === true
   }).catch((error: unknown) => Promise.reject(withBackupHint(ctx, options, error)))
   if (needsDecoding) ctx.hint('add --decode to print Kubernetes objects in a readable form')
-  if (isEmpty && isForPeople && !options.exitCode) {
+  // With --exit-code, an empty range is an expected result, but a prefix without --prefix is not.
+  const isExplained = options.exitCode
+    ? ctx.isStrict && options.keyArgs.end === undefined
+    : ctx.isStrict || isForPeople
+  if (isEmpty && !hasMatch && isExplained) {
     const { explainNoKeys } = await import('../../framework/hints/no-keys.js')
     const revision = Number(request.revision)
     const from = options.from ?? (revision > 0 ? { kind: 'cluster', revision } : undefined)
     await explainNoKeys(ctx, { ...options.keyArgs, command: 'get', from })
   }
-  return result
+  return hasMatch
 }
 
 const printsEncodedValues = (ctx: CommandContext, { request, decode }: HintOptions): boolean =>

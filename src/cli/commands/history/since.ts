@@ -4,7 +4,6 @@ import { resolveSince } from '../../../data/keyspace/deleted/deleted-keys.js'
 import { type Source, SourceError } from '../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { Since } from '../../framework/flags/deleted-flags.js'
-import { printNotices } from '../../framework/sources/sources.js'
 
 /** Returns the last revision before `since`, and warns if the history does not reach back to it. */
 export async function findRevisionBefore(
@@ -18,11 +17,11 @@ export async function findRevisionBefore(
     since,
     now: ctx.clock.wall(),
   })
-  if (warning !== undefined) printNotices(ctx, [warning])
+  if (warning !== undefined) ctx.warning(warning)
   const oldest = history.spans[0]?.after ?? 0
   // Revision 1 is the empty store, so a history that begins after it is complete.
   if (oldest > Math.max(revision, 1)) {
-    ctx.warning(`the history of ${source.name} is complete only after revision ${oldest}`)
+    ctx.mistake(`the history of ${source.name} is complete only after revision ${oldest}`)
   }
   return revision
 }

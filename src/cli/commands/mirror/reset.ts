@@ -52,7 +52,7 @@ export const resetCommand = defineCommand({
     const { obstacle, assessment } = reset
     if (obstacle !== undefined) {
       if (!options.dryRun) await explain(new MirrorStateError(obstacle))
-      ctx.warning(`without --dry-run, this would fail, because ${obstacle.problem}`)
+      ctx.mistake(`without --dry-run, this would fail, because ${obstacle.problem}`)
     }
     let mayHaveWritten = false
     const plan: Plan = {

@@ -3,7 +3,7 @@ import { isRegularFile } from '../../../platform/small-file.js'
 import { type CommandContext, goQuote } from '../../framework/command.js'
 import { showsHints } from '../../framework/hints/shows-hints.js'
 
-/** Runs `put`, with a warning before it or a hint after it. */
+/** Runs `put`, with a warning before it or a hint after it. --strict fails before it. */
 export async function withHints(
   ctx: CommandContext,
   { value = '', ignoredArgs }: { value: string | undefined; ignoredArgs: readonly string[] },
@@ -13,14 +13,16 @@ export async function withHints(
     const advice = ignoredArgs.some((arg) => arg.startsWith('--'))
       ? 'flags must come before the `--`'
       : 'a value with spaces needs quotes'
-    ctx.warning(`extra arguments ignored: ${ignoredArgs.join(' ')}; ${advice}`)
+    ctx.mistake(`extra arguments ignored: ${ignoredArgs.join(' ')}; ${advice}`)
   }
+  if (ctx.isStrict) await explainFileValue(ctx, value)
   await put()
-  if (/^(-$|@)/.test(value) && showsHints(ctx)) await explainFileValue(ctx, value)
+  if (!ctx.isStrict && showsHints(ctx)) await explainFileValue(ctx, value)
 }
 
 /** Other tools read standard input for the value `-`, and a file for `@FILE`. */
-async function explainFileValue(ctx: CommandContext, value: string): Promise<void> {
+export async function explainFileValue(ctx: CommandContext, value: string): Promise<void> {
+  if (!/^(-$|@)/.test(value)) return
   const file = /^@?-$/.test(value) ? undefined : value.slice(1)
   if (file !== undefined && !isRegularFile(file)) return
   const { quoteForLocalShell } = await import('../../framework/hints/suggested-command.js')
@@ -28,5 +30,6 @@ async function explainFileValue(ctx: CommandContext, value: string): Promise<voi
     file === undefined
       ? 'to store standard input, such as `< FILE`, leave the value out'
       : `to store the file, replace the value with \`< ${quoteForLocalShell(file)}\``
-  ctx.hint(`the text ${goQuote(value)} was stored; ${advice}`)
+  const outcome = ctx.isStrict ? 'would be stored' : 'was stored'
+  ctx.mistake(`the text ${goQuote(value)} ${outcome}; ${advice}`, { kind: 'hint' })
 }

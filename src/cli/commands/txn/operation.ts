@@ -25,7 +25,8 @@ import {
 
 type Operation = DeepPartial<RequestOp>
 
-interface OperationContext extends Pick<CommandContext, 'writeStderr' | 'clock'> {
+interface OperationContext
+  extends Pick<CommandContext, 'writeStderr' | 'clock' | 'isStrict' | 'mistake'> {
   /** Called with a warning when part of the line is ignored or probably mistyped. */
   onWarning?(text: string): void
   /** The flag whose value is parsed. Without it, the line is from standard input. */

@@ -22,5 +22,7 @@ export function withDistinctMessages(
     writeStderr: { value: distinct(ctx.writeStderr) },
     warning: { value: distinct(ctx.warning) },
     hint: { value: distinct(ctx.hint) },
+    // A request of a UI must not end it, even under --strict.
+    mistake: { value: distinct((text) => ctx.warning(text)) },
   })
 }

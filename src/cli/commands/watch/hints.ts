@@ -14,7 +14,7 @@ export async function followWithHints(
 ): ReturnType<typeof followWatch> {
   let hasEvents = false
   const hintOptions = { ...options.keyArgs, command: 'watch', isUnchecked: true } as const
-  using _hint = scheduleNoKeysHint(ctx, hintOptions, () => !hasEvents)
+  await using _hint = scheduleNoKeysHint(ctx, hintOptions, () => !hasEvents)
   const onResponse = ({ events }: WatchResponse): void => {
     hasEvents ||= events.length > 0
   }

@@ -46,7 +46,7 @@ export async function runInteractiveWatch(
     // etcdctl silently ignores its own flags on the command line.
     if (isLineFlag && ctx.program === 'etcdctl') continue
     const advice = isLineFlag ? '; add it to each "watch" line of the input instead' : ''
-    ctx.warning(`--${name} has no effect with --interactive${advice}`)
+    ctx.mistake(`--${name} has no effect with --interactive${advice}`)
   }
   const connection = await ctx.connect()
   using _outages = reportOutages(ctx, connection)

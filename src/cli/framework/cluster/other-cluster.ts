@@ -26,7 +26,7 @@ import {
 } from './connect-options.js'
 import { flagsOfFirstCluster } from './first-cluster-flags.js'
 
-type ContextDeps = ConnectOptionsDeps & Pick<CommandContext, 'warning'>
+type ContextDeps = ConnectOptionsDeps & Pick<CommandContext, 'mistake' | 'isStrict'>
 
 /**
  * Returns the connection options for a context, including its guard (its read-only and
@@ -37,6 +37,7 @@ export async function contextConnectOptions(
   deps: ContextDeps & { env: Environment },
 ): Promise<ConnectOptions> {
   const { options, guardContext } = settings
+  const guard = guardContext && guardWithWarning(guardContext, deps)
   const authJwtToken = options.authJwtToken.isEmpty
     ? await findIssuedToken(settings, deps.env)
     : options.authJwtToken
@@ -51,7 +52,6 @@ export async function contextConnectOptions(
   const refreshPassword = async () => new Secret(await readPassword(''))
   const baseOptions =
     user && isFromCommand ? { ...resolved, user: { ...user, refreshPassword } } : resolved
-  const guard = guardContext && guardWithWarning(guardContext, deps.warning)
   return guard === undefined ? baseOptions : { ...baseOptions, guard }
 }
 
@@ -79,11 +79,11 @@ async function findIssuedToken({ all, options }: Settings, env: Environment): Pr
 
 /**
  * Returns the context's guard. If the context has unknown fields, the guard also warns before the
- * first write, because such a field may be a misspelt restriction.
+ * first write, because such a field may be a misspelt restriction. --strict does not wait for one.
  */
 function guardWithWarning(
   { name, guard, unknownFields }: ClusterContext,
-  warn: (text: string) => void,
+  { mistake, isStrict }: ContextDeps,
 ): GuardRules | undefined {
   if (unknownFields.length === 0) return guard
   let hasWarned = false
@@ -92,8 +92,9 @@ function guardWithWarning(
     hasWarned = true
     const problem = `the context ${name} has unknown fields, which have no effect`
     const hint = 'the fields that restrict writes are "readOnly" and "protect"'
-    warn(`${problem}: ${unknownFields.join(', ')}; ${hint}`)
+    mistake(`${problem}: ${unknownFields.join(', ')}; ${hint}`)
   }
+  if (isStrict) onWrite()
   const noRules = { change: '', isReadOnly: false, protected: [], describeUnprotecting: () => '' }
   return { context: name, ...noRules, ...guard, onWrite }
 }

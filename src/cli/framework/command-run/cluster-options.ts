@@ -10,7 +10,8 @@ import { findUnknownVariables } from '../flags/settings.js'
 import type { Io } from './io.js'
 import { once, onceForEach } from './once.js'
 
-interface ClusterOptionsDeps extends Pick<CommandContext, 'promptPassword' | 'warning'> {
+interface ClusterOptionsDeps
+  extends Pick<CommandContext, 'promptPassword' | 'warning' | 'mistake' | 'isStrict'> {
   readonly parsed: ParsedArgs
   settings(): CommandContext['settings']
 }
@@ -23,9 +24,9 @@ export interface ClusterOptions
 
 export function createClusterOptions(
   { env, files, resolveSrv = (name) => resolveSrvInDns(name, files) }: Io,
-  { parsed, settings, promptPassword, warning }: ClusterOptionsDeps,
+  { parsed, settings, promptPassword, warning, mistake, isStrict }: ClusterOptionsDeps,
 ): ClusterOptions {
-  const connectDeps = { password: promptPassword, resolveSrv, warning }
+  const connectDeps = { password: promptPassword, resolveSrv, warning, mistake, isStrict }
   const loadContextSupport = () => import('../cluster/other-cluster.js')
   let isPasswordMissing = false
 
@@ -33,7 +34,7 @@ export function createClusterOptions(
     const unknown = findUnknownVariables(env).filter((name) => env[name])
     if (unknown.length === 0) return
     const { describeMisspelledVariables } = await import('../hints/misspelled-variables.js')
-    for (const text of describeMisspelledVariables(unknown, settings())) warning(text)
+    for (const text of describeMisspelledVariables(unknown, settings())) mistake(text)
   })
 
   const resolveCurrent = once(async (): Promise<ConnectOptions> => {

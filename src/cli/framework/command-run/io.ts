@@ -65,4 +65,6 @@ export interface OutputState {
   explanation?: string
   /** What the command has changed, to be reported if its result cannot be printed. */
   outcome?: string | undefined
+  /** The error of a mistake under --strict. It replaces any other result of the command. */
+  strictError?: Error
 }

@@ -27,7 +27,7 @@ import { isTsctl, shouldUseColor, tableWidth } from './appearance.js'
 import type { Io, OutputState } from './io.js'
 import { once } from './once.js'
 
-interface ResultPrinterDeps {
+interface ResultPrinterDeps extends Pick<CommandContext, 'mistake'> {
   readonly parsed: ParsedArgs
   readonly output: OutputState
   globals(): GlobalOptions
@@ -67,14 +67,16 @@ const writeOutcomes: Partial<Record<Result['kind'], string>> = {
 
 export function createResultPrinter(
   io: Io,
-  { parsed, output, globals, loadRows }: ResultPrinterDeps,
+  { parsed, output, globals, loadRows, mistake }: ResultPrinterDeps,
 ): ResultPrinter {
   const { writer } = output
   const textPaint = once(() => loadPaint(isTsctl(io) && shouldUseColor(globals(), io)))
   // A notice describes the output, so it is held until that has been written.
   const notices: Notice[] = []
+  const mistakes: string[] = []
   const printNotices = (): void => {
     for (const notice of notices.splice(0)) output.notify(notice)
+    for (const text of mistakes.splice(0)) mistake(text)
   }
   const loadDecoder = once(() => loadRequestedDecoder(parsed, io))
   const onNotice = (notice: Notice): unknown => notices.push(notice)
@@ -89,7 +91,7 @@ export function createResultPrinter(
   const formatSettings = once(async (): Promise<FormatSettings> => {
     const settings = await resolveFormatSettings(parsed, globals(), io)
     const decoder = await loadDecoder()
-    query = await loadRowQuery(parsed, { ...settings, onNotice }, decoder)
+    query = await loadRowQuery(parsed, settings, { decoder, onWarning: (it) => mistakes.push(it) })
     return { ...settings, ...toDecodeSettings(decoder), query, onNotice }
   })
   async function loadRequestedFormat(): Promise<Format> {
@@ -214,8 +216,8 @@ async function resolveFormatSettings(
 /** Fields are read from decoded values even without --decode, which only adds its keys. */
 async function loadRowQuery(
   { values: { where } }: ParsedArgs,
-  { columns = [], onNotice }: FormatSettings,
-  decoder: ValueDecoder | undefined,
+  { columns = [] }: FormatSettings,
+  { decoder, onWarning }: { decoder: ValueDecoder | undefined; onWarning(text: string): void },
 ): Promise<RowQuery | undefined> {
   const conditions = Array.isArray(where) ? where.map(argToBytes) : []
   if (conditions.length === 0 && !columns.some((name) => name.includes('.'))) return undefined
@@ -223,7 +225,7 @@ async function loadRowQuery(
   return createRowQuery({
     conditions,
     decode: decoder?.decode,
-    onWarning: (text) => onNotice?.({ kind: 'warning', text }),
+    onWarning,
   })
 }
 

@@ -60,7 +60,7 @@ export const normalizeFieldName = (name: string): string =>
   name.replaceAll(/[-_]/g, '').toLowerCase()
 
 /** The global flags that a context cannot set. */
-const excludedFlags: readonly string[] = ['context', 'debug']
+const excludedFlags: readonly string[] = ['context', 'debug', 'strict']
 
 /** The global flags that a context can set. */
 export const contextFlags: readonly GlobalFlag[] = globalFlags.filter(

@@ -63,6 +63,11 @@ export async function openDeletedKeys(
     ...(await describeUnsearchedRevisions(source, deleted, query)),
     ...describeAdjacentKeys(await findAdjacentDeletedKeys(source, fullQuery), query.directory),
   ])
+  // Nearly every cluster has been compacted, so this counts only for a period that the user named.
+  if (ctx.isStrict && query.since !== undefined && deleted.isIncomplete)
+    ctx.mistake(
+      'some deletions may be missing, because the period of --since is not fully recorded',
+    )
   return deleted
 }
 

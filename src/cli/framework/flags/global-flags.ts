@@ -3,8 +3,8 @@
 // all use this list.
 //
 // Each flag has an environment variable: ETCDCTL_ followed by its name in upper case, with `_` for
-// `-`. The exception is --context, which uses TSCTL_CONTEXT. In `globalFlags`, the flags from
-// --table-style onward do not exist in etcdctl.
+// `-`. The variables of --context and --strict begin with TSCTL_ instead. In `globalFlags`, the
+// flags from --table-style onward do not exist in etcdctl.
 
 import type { GuardRules } from '../../../connection/guard.js'
 import {
@@ -91,6 +91,8 @@ export interface GlobalOptions {
   readonly s3KmsKey: string
   /** The value of --context. The context that is actually in effect is `Settings.context`. */
   readonly context: string
+  /** The value of --strict. What is in effect is `CommandContext.isStrict`. */
+  readonly strict: boolean
 }
 
 /** The fields of `GlobalOptions` that hold the value of a flag. */
@@ -199,6 +201,13 @@ const optionalEnumKind = (choices: readonly string[]) => ({
   ...stringKind(),
   parse: withKind(choices, (arg: string) => arg && parseChoice(choices)(arg)),
 })
+
+export const strictFlag = booleanFlag(
+  'strict',
+  'strict',
+  false,
+  'exit with code 1 at a likely mistake, instead of warning or continuing',
+)
 
 export const globalFlags: readonly GlobalFlag[] = [
   valueFlag('endpoints', 'endpoints', endpointsKind, 'comma-separated list of cluster endpoints'),
@@ -343,6 +352,7 @@ export const globalFlags: readonly GlobalFlag[] = [
   ),
   valueFlag('s3-kms-key', 's3KmsKey', stringKind(), 'KMS key that encrypts uploads to S3'),
   valueFlag('context', 'context', contextKind, 'name of the context to use (see "help context")'),
+  strictFlag,
 ]
 
 /** The flags whose value is a path, or else the PEM text itself. */
@@ -350,8 +360,8 @@ export const fileKeys = globalFlags.filter((it) => it.parse.kind === 'path').map
 
 /** Returns the name of the environment variable for a global flag. */
 export function envVariableName(name: string): string {
-  if (name === 'context') return 'TSCTL_CONTEXT'
-  return `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`
+  const prefix = name === 'context' || name === 'strict' ? 'TSCTL' : 'ETCDCTL'
+  return `${prefix}_${name.toUpperCase().replaceAll('-', '_')}`
 }
 
 /**

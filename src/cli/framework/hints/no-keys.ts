@@ -20,9 +20,13 @@ export interface NoKeysOptions extends KeyArgs {
 
 const separator = Buffer.from('/')
 
-/** Prints a hint if a mistake is likely. It never fails, because the command has done its work. */
+/** A `?` before `name=` begins the query of a URL, which is a common part of a key. */
+const wildcardPattern = /\*|\?(?![^/]*=)/
+
+/** Prints a hint if a mistake is likely. Its own requests never fail the command. */
 export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions): Promise<void> {
   const { command, key, end, hasRangeFlag, from, isUnchecked } = options
+  const report = (text: string, command?: string) => ctx.mistake(text, { kind: 'hint', command })
   if (end !== undefined) {
     // `del` has warned of its range beforehand.
     if (command !== 'get') return
@@ -30,23 +34,23 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
     const advice = end.startsWith('--')
       ? 'flags must come before the `--`'
       : 'get two keys one at a time'
-    return ctx.hint(`two arguments select ${range}, which is empty; ${advice}`)
+    return report(`two arguments select ${range}, which is empty; ${advice}`)
   }
-  const hasWildcard = /[*?]/.test(key)
+  const hasWildcard = wildcardPattern.test(key)
   if ((hasRangeFlag && !hasWildcard) || (isUnchecked && (await mayExist(ctx, options)))) return
-  if (hasWildcard) return suggestFind(ctx, options)
+  if (hasWildcard) return report(...suggestFind(ctx, options))
   const directory = { prefix: argToBytes(key), separator }
   const keysBelow = await withSource(ctx, from, (it) => describeKeysBelow(it, directory)).catch(
     () => undefined,
   )
   if (keysBelow === undefined) return
   const problem = `there is no such key, but ${keysBelow}`
-  if (command === 'get') return ctx.hint(`${problem}; use --prefix for values, or \`ls\` for names`)
-  if (command !== 'del') return ctx.hint(`${problem}; add --prefix to include them`)
+  if (command === 'get') return report(`${problem}; use --prefix for values, or \`ls\` for names`)
+  if (command !== 'del') return report(`${problem}; add --prefix to include them`)
   // The prefix ends with the separator, because `del /dir --prefix` would also delete /dir2.
   const prefix = bytesToArg(childPrefix(directory))
   const args = prefix.startsWith('-') ? ['--prefix', '--', prefix] : [prefix, '--prefix']
-  ctx.hint(`${problem}; to delete everything there`, formatSuggestedCommand(['del', ...args], ctx))
+  report(`${problem}; to delete everything there`, formatSuggestedCommand(['del', ...args], ctx))
 }
 
 async function mayExist(ctx: CommandContext, { key, hasRangeFlag }: KeyArgs): Promise<boolean> {
@@ -60,11 +64,14 @@ async function mayExist(ctx: CommandContext, { key, hasRangeFlag }: KeyArgs): Pr
   }
 }
 
-function suggestFind(ctx: CommandContext, { key, from }: NoKeysOptions): void {
+function suggestFind(
+  ctx: CommandContext,
+  { key, from }: NoKeysOptions,
+): [text: string, command?: string] {
   const problem = 'a key has no wildcards; --prefix selects the keys that begin with a text'
   // A user may be allowed to read only this directory.
   const directory = /^[^-*?[][^*?[]*\//.exec(key) ?? []
   const command = formatSuggestedCommand(['find', ...directory, '--name', key], ctx)
-  if (from === undefined) ctx.hint(`${problem}, and this lists those that match`, command)
-  else ctx.hint(`${problem}, and \`find --name\` lists those that match`)
+  if (from === undefined) return [`${problem}, and this lists those that match`, command]
+  return [`${problem}, and \`find --name\` lists those that match`]
 }

@@ -6,7 +6,7 @@ import { isTransientFailure } from '../../../connection/failure-rules.js'
 import type { Log } from '../../../platform/log.js'
 import type { CommandContext } from '../command.js'
 import type { NoKeysOptions } from './no-keys.js'
-import { showsHints } from './shows-hints.js'
+import { looksForMistakes } from './shows-hints.js'
 
 const noticeDelayMs = 400
 
@@ -26,19 +26,32 @@ export function scheduleWaitingNotice(
 /** A command that has seen its key or has ended by this time makes no request for a hint. */
 const silenceMs = 1000
 
-/** Calls `explainNoKeys` if the command `isSilent` after a while. Disposing cancels that. */
+/**
+ * Calls `explainNoKeys` if the command `isSilent` after a while. Disposing cancels that, but
+ * --strict then checks at once, so that the exit code does not depend on the command's timeout.
+ */
 export function scheduleNoKeysHint(
   ctx: CommandContext,
   options: NoKeysOptions,
   isSilent: () => boolean,
-): Disposable {
-  async function explain(): Promise<void> {
-    if (!isSilent() || !showsHints(ctx)) return
-    const { explainNoKeys } = await import('./no-keys.js')
-    await explainNoKeys(ctx, options)
+): AsyncDisposable {
+  let explanation: Promise<void> | undefined
+  function explain(): Promise<void> | undefined {
+    if (!isSilent() || !looksForMistakes(ctx) || ctx.signal.aborted) return explanation
+    // Under --strict, a mistake ends the command through `ctx.signal`.
+    explanation ??= import('./no-keys.js')
+      .then(({ explainNoKeys }) => explainNoKeys(ctx, options))
+      .catch(() => undefined)
+    return explanation
   }
-  const timer = ctx.isTerminal ? ctx.clock.after(silenceMs, () => void explain()) : undefined
-  return { [Symbol.dispose]: () => timer?.cancel() }
+  const mayExplain = ctx.isTerminal || ctx.isStrict
+  const timer = mayExplain ? ctx.clock.after(silenceMs, () => void explain()) : undefined
+  return {
+    async [Symbol.asyncDispose]() {
+      timer?.cancel()
+      if (ctx.isStrict) await explain()
+    },
+  }
 }
 
 const checkIntervalMs = 1000

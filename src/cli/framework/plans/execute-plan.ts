@@ -106,6 +106,8 @@ export interface Plan extends PlannedChanges {
   prunesLeasedKeys?: boolean
   /** What the plan fails to do besides its skipped keys, as the error of --exit-code. */
   shortfall?: string | undefined
+  /** Returns a sentence if the source has no keys. It is called only if nothing would change. */
+  describeEmptySource?: (() => Promise<string | undefined>) | undefined
   /** Set if keys of Kubernetes go to a cluster that no API server uses yet, which is safe. */
   movesKubernetes?: boolean
   /** Set if the plan renames keys, so that its undo treats both names of a key as one. */
@@ -142,31 +144,36 @@ export async function executePlan(
     },
   ).finally(() => progress.stop())
   plan.printNotices?.()
-  reportEndedLeases(ctx, endedLeaseKeys)
+  reportEndedLeases(endedLeaseKeys, ctx.mistake)
   await reportSkipped(ctx, plan, summary.skipped)
   reportLostLeases(ctx, summary.losingLease)
   if (summary.kubernetesKeys && !plan.movesKubernetes) {
     ctx.warning(formatKubernetesWarning(summary.kubernetesKeys))
   }
   const total = summary.written + summary.deleted.count
+  const checksSource = total === 0 && (flags.exitCode || ctx.isStrict)
+  const emptiness = checksSource ? await plan.describeEmptySource?.() : undefined
+  if (emptiness !== undefined && ctx.isStrict) ctx.mistake(emptiness)
+  const shortfall = plan.shortfall ?? emptiness
   const outcome = {
     changeCount: total,
     skipReasons: [...summary.skipped.keys()],
     hasEndedLeases: endedLeaseKeys.count > 0,
-    shortfall: plan.source?.mayLackWrites ? 'the source may lack writes' : plan.shortfall,
+    shortfall: plan.source?.mayLackWrites ? 'the source may lack writes' : shortfall,
   }
   if (flags.dryRun) {
     checkExitCode(outcome, flags)
     // A read-only context is the usual way to preview a change, so it needs no warning.
     const isReadOnly = guard?.refusal() !== undefined
     const refusal = isReadOnly ? undefined : summary.guardError?.message
-    if (refusal !== undefined) ctx.warning(`without --dry-run, this would fail with: ${refusal}`)
+    if (refusal !== undefined) ctx.mistake(`without --dry-run, this would fail with: ${refusal}`)
     return
   }
   if (total === 0 && !flags.yes) await confirmLosses(ctx, plan, summary)
   if (total === 0) await ctx.write('nothing to change\n')
   else if ((await confirmAndApply(ctx, plan, { summary, flags })).hasEndedLeases)
     outcome.hasEndedLeases = true
+  if (outcome.hasEndedLeases && ctx.isStrict) ctx.mistake('some keys were skipped')
   if (plan.move !== undefined && (summary.skipped.size > 0 || outcome.hasEndedLeases))
     throw new CommandError('some keys were not moved', { code: 'conditionNotMet' })
   checkExitCode(outcome, flags)
@@ -335,7 +342,8 @@ async function applyPlan(
   }).finally(() => {
     stopCatching?.()
     progress.stop()
-    reportEndedLeases(ctx, endedLeaseKeys)
+    // A mistake would end the command before it has printed its summary and its undo.
+    reportEndedLeases(endedLeaseKeys, ctx.warning)
   })
   const result = await pendingResult.catch(async (error) => {
     // The error of an interruption already says that the plan is incomplete.

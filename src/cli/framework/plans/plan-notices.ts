@@ -17,8 +17,12 @@ export const formatKeyCount = (count: number, [singular, plural]: PluralForms): 
   formatCount(count, `key ${singular}`, `keys ${plural}`)
 
 interface SkipNotice {
-  /** A hint is for keys that the user's own flags have left out. */
-  readonly kind: 'warning' | 'hint'
+  /**
+   * A hint is for keys that the user's own flags have left out. A mistake is for a change that the
+   * command line asks for, but that is not made.
+   */
+  readonly kind: 'warning' | 'hint' | 'mistake'
+  readonly acceptedBy?: 'leases'
   readonly forms: PluralForms
   /** Whether the keys are listed, because the user has to look at each of them. */
   readonly listsKeys?: true
@@ -31,10 +35,11 @@ const undeletedNotice: SkipNotice = {
 
 const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
   leasedWrite: {
-    kind: 'warning',
+    kind: 'mistake',
+    acceptedBy: 'leases',
     forms: ['has a lease and is skipped', 'have a lease and are skipped'],
   },
-  leasedDeletion: undeletedNotice,
+  leasedDeletion: { ...undeletedNotice, kind: 'mistake', acceptedBy: 'leases' },
   leasedOmission: undeletedNotice,
   extra: {
     kind: 'hint',
@@ -47,7 +52,7 @@ const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
   leasedExtra: undefined,
   there: { kind: 'hint', forms: ['already exists and is kept', 'already exist and are kept'] },
   newer: {
-    kind: 'warning',
+    kind: 'mistake',
     forms: [
       'is not reverted, because it has been modified again since',
       'are not reverted, because they have been modified again since',
@@ -55,7 +60,7 @@ const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
     listsKeys: true,
   },
   renamed: {
-    kind: 'warning',
+    kind: 'mistake',
     forms: [
       'is not moved back, because the original key cannot be restored',
       'are not moved back, because the original keys cannot be restored',
@@ -63,7 +68,7 @@ const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
     listsKeys: true,
   },
   oldNameUsed: {
-    kind: 'warning',
+    kind: 'mistake',
     forms: [
       'is not moved back, because its old name was written again after the move',
       'are not moved back, because their old names were written again after the move',
@@ -95,7 +100,9 @@ export async function reportSkipped(
     if (notice === undefined) continue
     const advice = reason === 'leasedWrite' ? `; ${await suggestLeaseRules(plan)}${risk}` : ''
     const list = notice.listsKeys ? `:\n  ${keys.format(displayText, '\n  ')}` : ''
-    ctx[notice.kind](formatKeyCount(keys.count, notice.forms) + advice + list)
+    const text = formatKeyCount(keys.count, notice.forms) + advice + list
+    if (notice.kind === 'mistake') ctx.mistake(text, { acceptedBy: notice.acceptedBy })
+    else ctx[notice.kind](text)
   }
 }
 
@@ -120,14 +127,14 @@ export function reportLostLeases(ctx: CommandContext, keys: KeySample): void {
   ctx.warning(`Warning: ${message}: ${keys.format(displayText)}`)
 }
 
-export function reportEndedLeases(ctx: CommandContext, keys: KeySample): void {
+export function reportEndedLeases(keys: KeySample, report: (text: string) => void): void {
   if (keys.count === 0) return
   const message = formatKeyCount(keys.count, [
     'is skipped because its lease has ended',
     'are skipped because their leases have ended',
   ])
   const advice = 'to write such keys without a lease, use --leases drop'
-  ctx.warning(`${message}: ${keys.format(displayText)}; ${advice}`)
+  report(`${message}: ${keys.format(displayText)}; ${advice}`)
 }
 
 export function formatKubernetesWarning({ firstKey, count }: KubernetesKeys): string {

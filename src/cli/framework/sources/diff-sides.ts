@@ -8,7 +8,7 @@ import { archiveFormatOf } from '../../../data/snapshot/file/compressed.js'
 import type { Files } from '../../../platform/files.js'
 import { type CommandContext, UsageError } from '../command.js'
 import { resolveLocation } from './location.js'
-import { printNotices, withSource } from './sources.js'
+import { reportInputMistakes, withSource } from './sources.js'
 
 export interface Side
   extends Pick<InputOptions, 'toPrefix' | 'acceptsPlainFolder' | 'format' | 'lists' | 'force'> {
@@ -48,7 +48,7 @@ export async function withSide(
       const problem = `--file-prefix does not apply to ${source.name}, which is an export`
       throw new UsageError(`${problem}; pass the prefix of each side as an argument instead`)
     }
-    printNotices(ctx, source.notices)
+    reportInputMistakes(ctx, source)
     await action(source, namedKeys)
   } finally {
     await source.close()

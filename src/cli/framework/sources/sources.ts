@@ -68,6 +68,24 @@ export function printNotices(
   for (const notice of notices) ctx.warning(notice)
 }
 
+/** Reports the notices of an input of `import`, which all say that it may be misread. */
+export function reportInputMistakes(ctx: CommandContext, { notices = [] }: Source): void {
+  for (const notice of notices) ctx.mistake(notice, { acceptedBy: 'force' })
+}
+
+/** Under --strict, fails if none of `sides` has a key, since a prefix is then probably mistyped. */
+export async function checkHasKeys(
+  ctx: CommandContext,
+  ...sides: readonly { source: Source; directory: KeyDirectory }[]
+): Promise<void> {
+  if (!ctx.isStrict) return
+  const { describeEmptySource } = await import('../../../data/keyspace/plans/plan-checks.js')
+  const problems = new Set<string | undefined>()
+  for (const { source, directory } of sides)
+    problems.add(await describeEmptySource(source, directory))
+  if (!problems.has(undefined)) ctx.mistake([...problems].join(', and '))
+}
+
 /** Opens a source, calls `action` with it, and closes it. */
 export async function withSource<T>(
   ctx: CommandContext,

@@ -190,6 +190,7 @@ const options = (args: readonly string[], env: Record<string, string> = {}): Glo
 
 test('uses etcdctl’s defaults if no flags or variables are set', () => {
   expect(options([])).toEqual({
+    strict: false,
     endpoints: ['127.0.0.1:2379'],
     writeOut: 'simple',
     hex: false,

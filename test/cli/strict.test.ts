@@ -1,0 +1,188 @@
+// Tests --strict and TSCTL_STRICT in a pipe. A likely mistake ends the command with exit code 1
+// before it changes anything, whereas cautions and correct commands are as without the switch.
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { runWithFastPath } from './fast-path/run.js'
+import { type ContextsFixture, withContexts } from './framework/contexts/with-contexts.js'
+import { lastLine, type RunOptions } from './framework/run.js'
+
+let server: EmbeddedServer
+let other: EmbeddedServer
+let contexts: ContextsFixture
+const inFolder = (name: string): string => path.join(contexts.folder, name)
+
+/** DIR is a temporary folder, and JOB a command that creates the file DIR/started. */
+const argsOf = (line: string): string[] =>
+  [...line.matchAll(/'([^']*)'|\S+/g)].flatMap(([arg, quoted]) =>
+    arg === 'JOB'
+      ? [process.execPath, '-e', 'fs.writeFileSync(process.argv[1], "")', inFolder('started')]
+      : (quoted ?? arg)
+          .replace('DIR', contexts.folder)
+          .replace('BOTH', `${server.endpoint},${other.endpoint}`),
+  )
+
+const tsctl = (line: string, options: RunOptions = {}) =>
+  contexts.run(argsOf(line), { connection: 'real', ...options })
+
+async function outputOf(line: string, options?: RunOptions) {
+  const result = await tsctl(line, options)
+  expect(result.code, result.stderr).toBe(0)
+  return `${result.stdout}`
+}
+
+const strict = { env: { TSCTL_STRICT: '1' } }
+
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  other = await startEmbedded({ storage: 'memory', config: { initialClusterToken: 'other' } })
+  contexts = await withContexts(
+    `current: dev\ncontexts:\n  dev:\n    endpoints: [${server.endpoint}]\n` +
+      `  typo:\n    endpoints: [${server.endpoint}]\n    readOnyl: true\n`,
+  )
+  for (const args of ['/old/a 1', '/old/a 2', '/app/db/host db1', '/site/.htpasswd x'])
+    await outputOf(`put ${args}`)
+  await outputOf('compaction 5')
+  await outputOf('put /leased/a 1')
+  await outputOf('put /leased/b 1 --ttl 6000')
+  await outputOf('put /registry/secrets/a/b k8s:enc:aescbc:v1:key1:0123456789abcdef')
+  mkdirSync(inFolder('site'))
+  writeFileSync(inFolder('site/.htpasswd'), 'y')
+  writeFileSync(inFolder('site/index'), 'z')
+  writeFileSync(inFolder('twice.properties'), 'a=1\na=2\n')
+  writeFileSync(inFolder('value'), 'content')
+})
+afterAll(async () => {
+  contexts[Symbol.dispose]()
+  await server[Symbol.asyncDispose]()
+  await other[Symbol.asyncDispose]()
+})
+
+const readState = async () => [
+  await outputOf("get '' --prefix -w jsonl"),
+  await outputOf('lease list'),
+  contexts.text(),
+  existsSync(inFolder('started')),
+]
+
+test.each([
+  ['put /k hello world', 'extra arguments ignored'],
+  ['get /a /b /c', 'extra arguments ignored'],
+  ['member list m1', 'extra arguments ignored'],
+  ['put /k @DIR/value --if-absent', 'would be stored'],
+  ['put /k @DIR/value --while -- JOB', 'would be stored'],
+  ['del /app/', '1 key is below /app/'],
+  ['del /app/db/host /old', 'delete all keys between'],
+  ["txn --then 'del /app/db/host /old'", 'delete all keys between'],
+  ["txn --then 'get /app --count-only' --then 'put /k 1'", '--count-only is printed only'],
+  ...['', '--exit-code', '--raw', '-w json'].map((it) => [`get /app/ ${it}`, 'is below /app/']),
+  ['wait /app/ --deleted', 'add --prefix'],
+  ['wait /app/ --timeout 1ms', 'add --prefix'],
+  ['wait /app/ --timeout 0', 'add --prefix'],
+  ['watch /app/ --count 1 --timeout 1ms', 'add --prefix'],
+  ['watch /app/ -- JOB', 'add --prefix'],
+  ['history /app', 'use /app/ instead'],
+  ['ls /app/db/host', 'is a key'],
+  ['--context typo put /k 1', 'readOnyl'],
+  ['--context typo endpoint health', 'readOnyl'],
+  ['copy /app /new --to typo', 'readOnyl'],
+  ["--context '' version", '--context is empty'],
+  ['env /app --only DB_HOST,DB_PASSWORD -- JOB', 'no key for DB_PASSWORD'],
+  ['lock --ttl 0 name -- JOB', 'is not positive'],
+  ['diff /none /nothing --exit-code', 'has no keys below "/none", and'],
+  ['diff /site --from DIR/site --files --exit-code', 'are not compared'],
+  ['find /registry --decode --text x', 'encrypted or corrupt'],
+  ['find /old --deleted --since 2', 'not fully recorded'],
+  ['history /old/a --since 2', 'complete only after'],
+  ['copy /none /new', 'has no keys below "/none"'],
+  ['copy /leased /new --exit-code', 'has a lease and is skipped'],
+  ['copy /leased /new --move --yes', 'has a lease and is skipped'],
+  ['export /leased --nested', 'left out /leased/b'],
+  ['import DIR/twice.properties --to-prefix /new', 'line 2'],
+  ['endpoint status --endpoints BOTH', 'clusters'],
+  ['auth who-can read /app', 'authentication is disabled'],
+  ['get /app/ --prefix --columns value.port', 'is not JSON'],
+])('`%s` fails, and changes nothing', async (line, notice) => {
+  const before = await readState()
+  const { code, stderr } = await tsctl(line, strict)
+  expect([code, stderr]).toEqual([1, expect.stringContaining(notice)])
+  expect(await readState()).toEqual(before)
+})
+
+test('the error names the switch, and what accepts the mistake', async () => {
+  expect(lastLine(await tsctl('del /app/', strict))).toBe(
+    'Error: TSCTL_STRICT makes this an error; --strict=false accepts it',
+  )
+  expect(lastLine(await tsctl('del /x /y --strict'))).toBe(
+    'Error: --strict makes this an error; --range accepts it',
+  )
+})
+
+test('an extra argument is not printed, because it may be a part of a secret', async () => {
+  expect((await tsctl('put /k correct horse', strict)).stderr).not.toContain('horse')
+})
+
+test.each([
+  'del /app/ --strict=false',
+  'del /x /y --range',
+  'copy /leased /accepted --leases skip',
+  'import DIR/twice.properties --to-prefix /accepted --force',
+  'diff /site --from DIR/site --files --force',
+  // These print a caution or a next step, or have an empty result that a script may expect.
+  'copy /registry/secrets/a /registry/secrets/c',
+  'compaction --keep 1000',
+  'find /old --deleted',
+  ...['find /none', 'ls /none', 'get /none', 'del /none', 'diff /app /none'],
+])('`%s` succeeds', async (line) => {
+  await outputOf(line, strict)
+})
+
+test.each(['get /none --exit-code', 'get /x /y --exit-code', 'diff /app /none --exit-code'])(
+  '`%s` keeps exit code 7',
+  async (line) => {
+    expect(await tsctl(line, strict)).toMatchObject({ code: 7, stderr: '' })
+  },
+)
+
+test('a value of TSCTL_STRICT that is no boolean does not turn the checks off', async () => {
+  const { code, stderr } = await tsctl('del /none', { env: { TSCTL_STRICT: 'yes' } })
+  expect([code, stderr]).toEqual([1, expect.stringContaining('environment variable TSCTL_STRICT')])
+})
+
+test('a context does not save --strict', async () => {
+  await outputOf(`--strict context set new --endpoints ${server.endpoint}`, strict)
+  expect(contexts.text()).not.toContain('strict')
+})
+
+test('the flag of doctor and the variable are independent', async () => {
+  const misspelled = { ETCDCTL_CA_FILE: 'x' }
+  const doctor = async (flags: string, env: Record<string, string>) =>
+    (await tsctl(`doctor --timeout 30s ${flags}`, { env })).stderr
+  expect(await doctor('--strict', misspelled)).not.toContain('makes this an error')
+  expect(await doctor('', { ...misspelled, ...strict.env })).toContain('makes this an error')
+  // A cluster that has no metrics for --for is a warning of doctor.
+  const line = 'doctor --timeout 30s --for 1ms --metrics-endpoints http://127.0.0.1:1'
+  expect([(await tsctl(line, strict)).code, (await tsctl(`${line} --strict`)).code]).toEqual([0, 1])
+})
+
+describe.each([
+  ['the flag', ['--strict'], {}],
+  ['the variable', [], strict.env],
+])('the fast path with %s', (_name, flags, env) => {
+  const fast = (line: string) =>
+    runWithFastPath([...flags, ...argsOf(line)], { env: { ...contexts.env, ...env } })
+
+  test('completes correct commands', async () => {
+    for (const line of ['put /fast 1', 'get /fast', 'del /fast'])
+      expect(await fast(line)).toMatchObject({ code: 0, usedFullCli: false })
+  })
+
+  test.each(['get /app/', 'del /app/', 'put /fast @DIR/value', '--context typo get /old/a'])(
+    'fails at `%s`',
+    async (line) => {
+      const before = await readState()
+      expect([(await fast(line)).code, await readState()]).toEqual([1, before])
+    },
+  )
+})
